@@ -4,7 +4,10 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from '../scripts/setup/paths.mjs';
 
-const modules = { agent: 'agent/dist/program.js', coordinator: 'coordinator/dist/cli/whole-program.js' };
+const modules = {
+  agent: 'agent/dist/program.js',
+  coordinator: 'coordinator/dist/cli/program/whole-program.js',
+};
 
 /**
  * @typedef {{ flags: string, short?: string, long?: string, value?: string, description: string, choices: string[] }} Flag

@@ -4,10 +4,15 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { configKeys, configSchema } from '../agent/dist/host/config.js';
-import { examples } from '../coordinator/dist/cli/help-texts.js';
-import { topologyJsonSchema } from '../coordinator/dist/topology/json-schema.js';
-import { isInstall, isPlace, needsRestart, notApplicable } from '../coordinator/dist/topology/may-apply.js';
-import { topologyTemplate } from '../coordinator/dist/topology/template.js';
+import { examples } from '../coordinator/dist/cli/program/help-texts.js';
+import { topologyJsonSchema } from '../coordinator/dist/store/topology/json-schema.js';
+import {
+  isInstall,
+  isPlace,
+  needsRestart,
+  notApplicable,
+} from '../coordinator/dist/store/topology/may-apply.js';
+import { topologyTemplate } from '../coordinator/dist/store/topology/template.js';
 import { commandsOf, flattened } from './commands.mjs';
 import { commandsPage } from './commands-page.mjs';
 import { completions } from './completion.mjs';

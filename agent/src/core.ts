@@ -2,16 +2,16 @@
 
 export { healExecutors } from './heal/execute-heal.js';
 export { type HealParts, healParts } from './heal/healer.js';
-export { HealStore } from './heal/memory.js';
 export * as guards from './heal/plan/guards.js';
 export { healRules, planHeal } from './heal/plan/plan-heal.js';
 export { peerView } from './heal/views.js';
 export type { AgentHost, Chance, Machine, PeerLinks, SpecAgent } from './host/agent-host.js';
 export { configSchema, pathsOf } from './host/config.js';
+export { HealStore } from './host/memory.js';
 export { Store, type StoredIdentity } from './host/store.js';
 export { pendingRestart } from './member/pending-restart.js';
-export { type Reconciler, startReconciler } from './member/reconciler.js';
 export { startEtcd } from './member/start-etcd.js';
+export { type Reconciler, startReconciler } from './reconciler/reconciler.js';
 export type { CallContext } from './rpc/call-context.js';
 export { applySpec, handlers } from './rpc/handlers.js';
 export type { DataDirRequest } from './snapshots/snapshots.js';

@@ -21,9 +21,9 @@ import {
   systemClock,
   systemdServices,
 } from '@etcd-agent/platform';
-import { HealStore } from './heal/memory.js';
 import type { AgentHost, Machine } from './host/agent-host.js';
 import { type AgentConfig, pathsOf } from './host/config.js';
+import { HealStore } from './host/memory.js';
 import { ensureReserve, withReserve } from './host/reserved-space.js';
 import { Store } from './host/store.js';
 import { installedEtcd } from './member/installed-version.js';

@@ -3,7 +3,7 @@
  * own, without the commands: loading them takes several times as long as Node's own start. bin/ and the packages run it for lines
  * with such a word in them.
  */
-import { exitCodeOf, program } from './cli/whole-program.js';
+import { exitCodeOf, program } from './cli/program/whole-program.js';
 
 class IsCommand extends Error {}
 

@@ -2,9 +2,9 @@
  * The program `coordinator`. What it can do is registered by the files in cli/; here it is run, and ends.
  */
 import { config } from 'zod';
-import { runAgain } from './advice/again.js';
-import { exitCodeOf, program } from './cli/whole-program.js';
-import { exitCodes } from './failure.js';
+import { runAgain } from './base/advice/again.js';
+import { exitCodes } from './base/failure.js';
+import { exitCodeOf, program } from './cli/program/whole-program.js';
 
 // Compiling the checks of a few messages takes longer than the checks do.
 config({ jitless: true });

@@ -30,7 +30,33 @@ const inFolder = (folder: string) => (path: string) => path.startsWith(`${folder
 const imports = (source: Source, wanted: (from: string) => boolean) =>
   source.imports.filter(({ from }) => wanted(from)).map(({ from }) => from)[0];
 
+const forPlans = [
+  /^\.\//,
+  /\/plan\//,
+  /^@etcd-agent\/(protocol|etcd|pki)$/,
+  /\/base\/(advice\/[a-z-]+|failure)\.js$/,
+  /\/store\/topology\/(?!read\.js)/,
+];
+
+/** Top to bottom. */
+const layers = ['cli', 'operations', 'cluster', 'store', 'base'];
+const layerOf = (path: string) => layers.findIndex((layer) => path.startsWith(`coordinator/src/${layer}/`));
+
 const walls: readonly Wall[] = [
+  {
+    name: 'every folder of the coordinator is in a layer',
+    of: (path) => /^coordinator\/src\/.*\//.test(path) && !isTest(path),
+    breach: ({ path }) => (layerOf(path) === -1 ? 'no layer' : undefined),
+  },
+  {
+    name: 'a layer of the coordinator imports no layer above it',
+    of: (path) => layerOf(path) !== -1 && !isTest(path),
+    breach: (source) =>
+      imports(source, (from) => {
+        const target = layerOf(join(source.path, '..', from));
+        return target !== -1 && target < layerOf(source.path);
+      }),
+  },
   ...['protocol', 'pki', 'etcd', 'platform', 'strict-yaml'].map((name) => ({
     name: `packages/${name} imports nothing of ours`,
     of: inFolder(`packages/${name}`),
@@ -49,7 +75,7 @@ const walls: readonly Wall[] = [
   },
   {
     name: 'coordinator imports agent in the playground only',
-    of: (path) => inFolder('coordinator')(path) && !path.startsWith('coordinator/src/playground/'),
+    of: (path) => inFolder('coordinator')(path) && !path.startsWith('coordinator/src/cli/playground/'),
     breach: (source) => imports(source, (from) => from.startsWith('@etcd-agent/agent')),
   },
   {
@@ -63,13 +89,12 @@ const walls: readonly Wall[] = [
       ),
   },
   {
-    name: 'a plan imports its own folder, packages, types, and the words of advice',
+    name: 'a plan imports other plans, packages, types, topology values, advice and Failure',
     of: (path) => /\/plan\//.test(path) && !isTest(path),
     breach: (source) =>
       source.imports.find(
         ({ from, typeOnly }) =>
-          from.startsWith('node:') ||
-          (!typeOnly && !/^\.\/|^@etcd-agent\/(protocol|etcd|pki)$|\/advice\/[a-z-]+\.js$/.test(from)),
+          from.startsWith('node:') || (!typeOnly && !forPlans.some((allowed) => allowed.test(from))),
       )?.from,
   },
   {
@@ -92,7 +117,7 @@ const walls: readonly Wall[] = [
   },
   {
     name: 'the next command after a refusal is written in the table of advice only',
-    of: (path) => inFolder('coordinator/src')(path) && !path.startsWith('coordinator/src/advice/'),
+    of: (path) => inFolder('coordinator/src')(path) && !path.startsWith('coordinator/src/base/advice/'),
     breach: ({ text }) => /(?:^|[{,])\s*next:\s*\[?\s*['"`].*/m.exec(withoutComments(text))?.[0],
   },
 ];
@@ -113,16 +138,28 @@ it('every wall stands', async () => {
 
 it('no file of the product imports itself by way of others, types included', async () => {
   const product = (await sourcesOnce()).filter(({ path }) => !isTest(path));
-  expect(circles(product)).toEqual([]);
+  expect(cycles(fileGraph(product))).toEqual([]);
   const planted = [
     sourceOf('agent/src/a.ts', `import type { B } from './plan/b.js';`),
     sourceOf('agent/src/plan/b.ts', `export { c } from '../c.js';`),
     sourceOf('agent/src/c.ts', `import { a } from './a.js';`),
     sourceOf('agent/src/d.ts', `import { a } from './a.js';`),
   ];
-  expect(circles(planted)).toEqual([
+  expect(cycles(fileGraph(planted))).toEqual([
     'agent/src/a.ts > agent/src/plan/b.ts > agent/src/c.ts > agent/src/a.ts',
   ]);
+});
+
+it('no folders of a program import each other in a cycle', async () => {
+  const programs = (await sourcesOnce()).filter(
+    ({ path }) => /^(agent|coordinator)\//.test(path) && !isTest(path),
+  );
+  expect(cycles(folderGraph(programs))).toEqual([]);
+  const planted = [
+    sourceOf('agent/src/a/one.ts', `import type { B } from '../b/plan/one.js';`),
+    sourceOf('agent/src/b/two.ts', `import { a } from '../a/two.js';`),
+  ];
+  expect(cycles(folderGraph(planted))).toEqual(['agent/src/a > agent/src/b > agent/src/a']);
 });
 
 it.each(walls.map(({ name }) => name))('has something behind it: %s', async (name) => {
@@ -149,6 +186,8 @@ it('sees a breach of each wall', () => {
     ['agent/src/plan/x.ts', `export { a } from '../execute.js';`],
     ['agent/src/plan/x.ts', `import { type A } from '../execute.js';`],
     ['agent/src/x.ts', `run('systemctl');`],
+    ['coordinator/src/extras/x.ts', ''],
+    ['coordinator/src/store/state/x.ts', `import type { A } from '../../cluster/core/a.js';`],
     ['coordinator/src/x.ts', 'throw new Failure({ what, next: `look at it` });'],
     ['coordinator/src/x.ts', "throw new Failure({\n  what,\n  next: [\n    'look',\n  ].join(),\n});"],
   ];
@@ -170,9 +209,24 @@ function breaches(sources: readonly Source[]): string[] {
   );
 }
 
-/** Every way from a file back to itself that a search from the first file on meets. */
-function circles(sources: readonly Source[]): string[] {
-  const imported = new Map(
+type Graph = ReadonlyMap<string, readonly string[]>;
+
+/** Imports between sibling folders, at every depth. A folder includes its subfolders. */
+function folderGraph(sources: readonly Source[]): Graph {
+  const graph = new Map<string, string[]>();
+  for (const [path, targets] of fileGraph(sources))
+    for (const target of targets) {
+      const [from, to] = [path.split('/').slice(0, -1), target.split('/').slice(0, -1)];
+      const fork = from.findIndex((name, at) => name !== to[at]);
+      if (fork === -1 || fork === to.length) continue;
+      const folder = from.slice(0, fork + 1).join('/');
+      graph.set(folder, [...(graph.get(folder) ?? []), to.slice(0, fork + 1).join('/')]);
+    }
+  return graph;
+}
+
+function fileGraph(sources: readonly Source[]): Graph {
+  return new Map(
     sources.map(({ path, imports: all }) => [
       path,
       all
@@ -180,6 +234,10 @@ function circles(sources: readonly Source[]): string[] {
         .map(({ from }) => join(path, '..', from).replace(/\.js$/, '.ts')),
     ]),
   );
+}
+
+/** The cycles that a depth-first search finds. */
+function cycles(imported: Graph): string[] {
   const found: string[] = [];
   const done = new Set<string>();
   const visit = (path: string, way: readonly string[]): void => {
@@ -189,7 +247,7 @@ function circles(sources: readonly Source[]): string[] {
     for (const next of imported.get(path) ?? []) visit(next, [...way, path]);
     done.add(path);
   };
-  for (const { path } of sources) visit(path, []);
+  for (const path of imported.keys()) visit(path, []);
   return found;
 }
 

@@ -1,7 +1,7 @@
 import { createAuthority } from '@etcd-agent/pki';
 import { expect, test } from 'vitest';
-import type { EventLog } from '../heal/events.js';
 import type { AgentHost } from '../host/agent-host.js';
+import type { EventLog } from '../host/events.js';
 import { CertificateWatch } from './certificate-watch.js';
 
 test('an event for each certificate that comes closer to its end, once for each step', async () => {

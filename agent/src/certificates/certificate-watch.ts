@@ -1,7 +1,7 @@
 /** Writes down which of this node's certificates come close to their end: not everybody asks for the status of a cluster. */
 import { type Standing, standingOf } from '@etcd-agent/pki';
-import type { EventLog } from '../heal/events.js';
 import type { AgentHost } from '../host/agent-host.js';
+import type { EventLog } from '../host/events.js';
 import { certificateViews } from './node-keys.js';
 
 const everyMs = 3_600_000;

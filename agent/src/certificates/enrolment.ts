@@ -2,7 +2,6 @@
  * How an agent gets its identity: one attempt per connection, the coordinator proves itself first, and the key is on
  * disk before anybody sees the request for it. See docs/dev/protocol.md, Enrolment.
  */
-
 import {
   certificatePem,
   createRequest,
@@ -31,9 +30,9 @@ import {
   serveRpc,
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
+import { asFault } from '../host/host-faults.js';
 import type { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/store.js';
-import { asFault } from '../rpc/host-faults.js';
 import { objectionTo } from './renew-identity.js';
 
 /** Why an enrolment was refused: told in the log in full, on the wire as one sentence without detail. */

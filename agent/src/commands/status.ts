@@ -4,8 +4,8 @@
  */
 import { hostname } from 'node:os';
 import { linuxFiles, lockHolder } from '@etcd-agent/platform';
-import { HealStore } from '../heal/memory.js';
 import { type ConfigSources, loadConfig, pathsOf } from '../host/config.js';
+import { HealStore } from '../host/memory.js';
 import { Store } from '../host/store.js';
 import { judgeDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';

@@ -24,10 +24,10 @@ import type { Healer } from '../heal/healer.js';
 import { walTail } from '../heal/local-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { quarantinePaths, readWal } from '../member/data-dir.js';
-import { viewSpec } from '../member/observe.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
 import { databaseOf, readDatabase } from '../member/read-database.js';
 import { viewService } from '../member/view-service.js';
+import { viewSpec } from '../reconciler/observe.js';
 import { membersOnDisk } from './members-on-disk.js';
 
 /** Longest wait for an answer of this node's own etcd, which has nothing to wait for. */

@@ -12,8 +12,8 @@ import {
 } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { memoizeByText } from '../host/memoize-by-text.js';
+import type { RememberedPosition } from '../host/memory.js';
 import type { LogEnding } from './local-facts.js';
-import type { RememberedPosition } from './memory.js';
 import type { EndpointObservation, MemberHash, Observation } from './observe-cluster.js';
 import type {
   ClusterFacts,

@@ -3,7 +3,7 @@
  * are events when they are new, and once in a while after that.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { EventLog } from './events.js';
+import type { EventLog } from '../host/events.js';
 import type { HealPlan } from './plan/plan-heal.js';
 import type { HealStep } from './plan/step.js';
 

@@ -17,12 +17,12 @@ import { FileError, type Files, type ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec, Position } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
+import type { HealMemory } from '../host/memory.js';
 import type { DataDirRecord } from '../host/store.js';
 import { isContent, readWal } from '../member/data-dir.js';
 import { damagedFiles, type NodePems } from '../member/etcd-files.js';
 import { readDatabase } from '../member/read-database.js';
 import { viewService } from '../member/view-service.js';
-import type { HealMemory } from './memory.js';
 import type {
   CrashFacts,
   DataFacts,

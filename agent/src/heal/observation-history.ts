@@ -2,8 +2,7 @@
  * What was seen over many observations: since when each node is as it is, how long each condition has held, and the highest place
  * in the log that each member was seen at. In memory; the places are also kept on disk, by the healer.
  */
-
-import type { RememberedPosition } from './memory.js';
+import type { RememberedPosition } from '../host/memory.js';
 import type { EndpointObservation, Observation } from './observe-cluster.js';
 
 type AgentState = 'up' | 'silent' | 'unknown';

@@ -5,7 +5,7 @@
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import type { HealStore } from './memory.js';
+import type { HealStore } from '../host/memory.js';
 
 export async function pruneQuarantines(
   { files, clock, log }: Pick<AgentHost, 'files' | 'clock' | 'log'>,

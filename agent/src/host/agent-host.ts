@@ -5,8 +5,8 @@
 import type { EtcdAdmin, EtcdConnection } from '@etcd-agent/etcd';
 import type { Accounts, Clock, Files, Logger, Owner, ServiceManager } from '@etcd-agent/platform';
 import type { MemberSpec, PeerView } from '@etcd-agent/protocol';
-import type { HealStore } from '../heal/memory.js';
 import type { AgentConfig, AgentPaths } from './config.js';
+import type { HealStore } from './memory.js';
 import type { Store, StoredIdentity } from './store.js';
 
 /** Chance as a port: names and jitter. */

@@ -19,9 +19,9 @@ import {
 } from '@etcd-agent/platform';
 import { healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { HealStore } from '../heal/memory.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { configSchema, pathsOf } from '../host/config.js';
+import { HealStore } from '../host/memory.js';
 import { Store } from '../host/store.js';
 import { linuxOutside } from '../linux-host.js';
 import { claimDataDir, judgeDataDir, quarantineDataDir, readWal } from './data-dir.js';

@@ -3,8 +3,8 @@
  * has another id, which is the agent's own to remember, and while one joins it is the journal's.
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
-import type { Journal } from '../heal/journal.js';
 import type { AgentHost } from '../host/agent-host.js';
+import type { Journal } from '../host/journal.js';
 
 /** The spec with the id that this node's data must carry; undefined before there is a spec. */
 export async function effectiveSpec({

@@ -7,9 +7,10 @@ import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { readWal, recordDataDir } from '../member/data-dir.js';
 import { installConf } from '../member/etcd-files.js';
+import { findQuarantine } from '../member/find-quarantine.js';
 import { ownerOf } from '../member/start-etcd.js';
 import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
-import { classifyData, findQuarantine, quarantineForOperation, stopEtcd } from './quarantine.js';
+import { classifyData, quarantineForOperation, stopEtcd } from './quarantine.js';
 
 /**
  * Where the operation that is undone has moved nothing usable aside, etcd is stopped and its data stays: a node that came to the

@@ -2,19 +2,12 @@
  * Moving a node's data aside for an operation, under a name that follows from the operation: where it is need not be
  * remembered, and a step that was cut short finds what it has done.
  */
-import { join } from 'node:path';
 import { type ClusterOperation, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import { walTail } from '../heal/local-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
-import {
-  isContent,
-  judgeDataDir,
-  moveAside,
-  quarantinePaths,
-  readWal,
-  recordDataDir,
-} from '../member/data-dir.js';
+import { isContent, judgeDataDir, moveAside, recordDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
+import { findQuarantine } from '../member/find-quarantine.js';
 import { killMs } from '../member/stop-deadlines.js';
 import { requireOperationSpec } from './operation-spec.js';
 
@@ -80,24 +73,6 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
     case 'unknown':
       throw new Fault('failed', `${dataDir} cannot be looked at: ${view.why}`);
   }
-}
-
-/** What this operation has moved aside on this node. */
-export async function findQuarantine(
-  { files }: Pick<AgentHost, 'files'>,
-  { etcd: { dataDir } }: Pick<MemberSpec, 'etcd'>,
-  operation: string,
-): Promise<OperationView['quarantine']> {
-  const { sibling, inside } = quarantinePaths(dataDir, operation);
-  for (const path of [sibling, inside]) {
-    if ((await files.stat(path)).kind !== 'directory') continue;
-    // Where there is none, nothing of etcd's was moved here, or it was put back.
-    if (!(await files.exists(join(path, 'member')))) continue;
-    const wal = await readWal(files, join(path, 'member', 'wal')).catch(() => undefined);
-    const ids = wal?.kind === 'present' ? wal : { clusterId: null, memberId: null };
-    return { path, clusterId: ids.clusterId, memberId: ids.memberId };
-  }
-  return null;
 }
 
 /** The volume of the data may not be mounted now: what is put in its place would be gone when it is. */

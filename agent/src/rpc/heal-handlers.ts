@@ -5,10 +5,10 @@
 import { memberId } from '@etcd-agent/etcd';
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import { diskReport } from '../disk-report/disk-report.js';
-import type { Journal } from '../heal/journal.js';
 import { myId } from '../heal/plan/conditions.js';
 import { failing, guardsToBegin } from '../heal/plan/guards.js';
 import { healStatus, peerView } from '../heal/views.js';
+import type { Journal } from '../host/journal.js';
 import { refuseDuringOperation } from '../operation/operation-spec.js';
 import type { CallContext } from './call-context.js';
 import { recordRefusal } from './refusals.js';

@@ -11,12 +11,12 @@ import { votersBut } from '../heal/membership-calls.js';
 import { myId } from '../heal/plan/conditions.js';
 import { countsWithout, failing, guardLosing } from '../heal/plan/guards.js';
 import { guardPrecedence, noClaim } from '../heal/plan/precedence.js';
+import { findChoice } from '../install/use-etcd.js';
 import { etcdProgram } from '../member/etcd-program.js';
 import { optionProblems } from '../member/option-problems.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
-import { restartEtcd } from '../member/restart-etcd.js';
 import { orderlyMsMax } from '../member/stop-deadlines.js';
-import { findChoice } from '../member/use-etcd.js';
+import { restartEtcd } from '../reconciler/restart-etcd.js';
 import type { CallContext } from './call-context.js';
 import { recordRefusal } from './refusals.js';
 

@@ -3,8 +3,8 @@
  * guard said no with which numbers. What the agent refuses itself is the healer's to tell.
  */
 import { type Evidence, Fault, type GuardView, type Handlers, type MethodTable } from '@etcd-agent/protocol';
-import type { EventLog } from '../heal/events.js';
 import { failing, sentence } from '../heal/plan/guards.js';
+import type { EventLog } from '../host/events.js';
 import type { CallContext } from './call-context.js';
 
 /** The names under which what an operator asks for stands among the events; a method without one has its own name. */

@@ -4,7 +4,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import { type AnnouncedFile, beginUpload, partialPath, receivePiece } from '../host/file-upload.js';
 import { SingleTask } from '../host/single-task.js';
 import { effectiveSpec } from '../member/effective-spec.js';
-import { findQuarantine } from '../operation/quarantine.js';
+import { findQuarantine } from '../member/find-quarantine.js';
 import { copyDatabase } from './copy-database.js';
 import { assertRestorable } from './requirements.js';
 import { type RestoreRequest, restoreSnapshot } from './restore-snapshot.js';

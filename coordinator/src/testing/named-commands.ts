@@ -1,6 +1,6 @@
 /** Whether a command that a text names can be typed: by the command line's own definitions, options too. */
 import type { Command } from 'commander';
-import { program } from '../cli/whole-program.js';
+import { program } from '../cli/program/whole-program.js';
 
 /** From the word `coordinator` to what ends a command: a quote, a bracket, a comment, the next command. */
 export const commandWords = /coordinator((?: +[^\s`'"();,#|]+)+)/g;

@@ -1,10 +1,10 @@
 /** Situations of a bootstrap, random and exact: what agents may report and what the coordinator may have on record. */
 import type { NodeObservation } from '@etcd-agent/protocol';
 import fc from 'fast-check';
-import type { NodeSituation, Situation } from '../bootstrap/plan/situation.js';
-import type { ClusterRecord } from '../state/records.js';
-import { expectedIds, type NodeAddress, nodeAddressesOf } from '../topology/node-addresses.js';
-import { topologySchema } from '../topology/schema.js';
+import type { NodeSituation, Situation } from '../operations/bootstrap/plan/situation.js';
+import type { ClusterRecord } from '../store/state/records.js';
+import { expectedIds, type NodeAddress, nodeAddressesOf } from '../store/topology/node-addresses.js';
+import { topologySchema } from '../store/topology/schema.js';
 
 export const ourBootstrap = '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11';
 export const otherBootstrap = 'c0ffee00-6b6b-4f4e-9c0f-3a6b0b6f2d11';

@@ -1,7 +1,7 @@
 /** Random topologies that are valid, and their text: what the property tests of topology, specs and plan begin with. */
 import fc from 'fast-check';
 import { stringify } from 'yaml';
-import type { TopologyFile } from '../topology/schema.js';
+import type { TopologyFile } from '../store/topology/schema.js';
 
 /** A topology as an operator would write it: only some of the keys, the others by default. */
 export interface WrittenTopology {

@@ -6,10 +6,9 @@
  * promote it, verify. Preconditions stand at each step; every membership call is decided again, from a new observation, under
  * the lock.
  */
-
 import type { MemberId } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
-import type { Journal } from '../journal.js';
+import type { Journal } from '../../host/journal.js';
 import { guardAccess } from './access-rules.js';
 import { hasCorruptAlarm, hasFormerData, isStopped, runs } from './conditions.js';
 import type { Guard } from './guard.js';

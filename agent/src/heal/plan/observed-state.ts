@@ -4,7 +4,7 @@
  */
 import type { Alarm, ClusterId, Member, MemberId } from '@etcd-agent/etcd';
 import type { HealingPolicy, Pause, PeerView, Position } from '@etcd-agent/protocol';
-import type { Journal } from '../journal.js';
+import type { Journal } from '../../host/journal.js';
 
 export interface ObservedState {
   /** Wall time in milliseconds: for pauses, certificates and the dates of former repairs only. */

@@ -1,7 +1,7 @@
 /**
  * Every reason for which healing waits, by name: the rule that waits, and the cause where a rule has several. A reason is written
  * `startEtcd` or `startEtcd/masked`. The coordinator has a row of advice for each name here, or it does not compile: see
- * coordinator/src/advice/waits.ts.
+ * coordinator/src/base/advice/waits.ts.
  */
 
 /** Rules that say why nothing is done, as `coordinator events` shows them. */

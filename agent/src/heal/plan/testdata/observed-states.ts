@@ -1,7 +1,7 @@
 /** Pictures to start a test from: three voters of 3.5, all well, seen by the agent of etcd2. */
 import type { MemberId } from '@etcd-agent/etcd';
 import { healingPolicySchema, type PeerView } from '@etcd-agent/protocol';
-import type { Journal } from '../../journal.js';
+import type { Journal } from '../../../host/journal.js';
 import type { ClusterFacts, ClusterMember, ObservedState, PeerFacts } from '../observed-state.js';
 
 export const id = (digit: number) => `000000000000000${digit}` as MemberId;

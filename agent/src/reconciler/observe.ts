@@ -1,0 +1,163 @@
+/**
+ * One look at this host: everything the plan and the coordinator want to know, as plain JSON. A part that cannot be
+ * seen says so; the others are told all the same.
+ */
+import { EtcdError } from '@etcd-agent/etcd';
+import { hostFacts } from '@etcd-agent/platform';
+import type { EtcdView, FilesView, MemberSpec, NodeObservation, Waiting } from '@etcd-agent/protocol';
+import { clientCredentials } from '../certificates/client-certificate.js';
+import { certificateViews } from '../certificates/node-keys.js';
+import { completePems } from '../certificates/stored-pems.js';
+import { filesFacts } from '../heal/local-facts.js';
+import type { AgentHost } from '../host/agent-host.js';
+import { judgeDataDir } from '../member/data-dir.js';
+import { effectiveSpec } from '../member/effective-spec.js';
+import { viewConf } from '../member/etcd-files.js';
+import { ownEndpoint } from '../member/own-endpoint.js';
+import { pendingRestart } from '../member/pending-restart.js';
+import type { Local } from '../member/plan/local.js';
+import { viewService } from '../member/view-service.js';
+
+/** Longest wait for an answer of our own etcd; a healthy one answers in milliseconds. */
+const etcdAnswerMsMax = 1_500;
+
+export interface AgentSelf {
+  readonly node: string;
+  readonly version: string;
+  readonly startedAt: Date;
+}
+
+/** What the loop needs each tick: local files and the service manager, no etcd call. */
+export type LocalView = Pick<NodeObservation, 'service' | 'dataDir' | 'conf'> & {
+  readonly spec: MemberSpec | undefined;
+  readonly firstStartPermit: boolean;
+  readonly dataDirStage: Local['stage'];
+};
+
+/** `lookAtService`: how the service manager is asked. */
+export async function observeLocal(
+  host: AgentHost,
+  lookAtService = () => host.services.observe(),
+): Promise<LocalView> {
+  const { store, files, paths } = host;
+  const [spec, record] = await Promise.all([effectiveSpec(host), store.dataDirRecord()]);
+  const [service, dataDir, conf, permit] = await Promise.all([
+    lookAtService(),
+    spec === undefined
+      ? ({ kind: 'unknown', why: 'no spec names one yet' } as const)
+      : judgeDataDir(files, spec.etcd, { record, spec }),
+    viewConf(host),
+    files.exists(paths.firstStartPermit),
+  ]);
+  const isOfSpec = record?.bootstrapId === spec?.cluster.bootstrapId;
+  const ofOther = record?.stage === 'claimed' ? 'claimedForOther' : 'none';
+  return {
+    spec,
+    service: viewService(service),
+    dataDir,
+    conf,
+    firstStartPermit: permit,
+    dataDirStage: isOfSpec ? (record?.stage ?? 'none') : ofOther,
+  };
+}
+
+export async function observeNode(
+  host: AgentHost,
+  self: AgentSelf,
+  waiting: readonly Waiting[],
+  { askEtcd }: { readonly askEtcd: boolean },
+): Promise<NodeObservation> {
+  const local = await observeLocal(host);
+  const { spec, service } = local;
+  const runs = service.kind === 'active' || service.kind === 'activating';
+  const [certificates, files, etcd, pending, facts] = await Promise.all([
+    certificateViews(host),
+    viewFiles(host, local.spec),
+    askEtcd ? viewEtcd(host, local) : ({ kind: 'notAsked', why: 'the caller asked for files only' } as const),
+    spec !== undefined && runs ? pendingRestart(host, spec) : undefined,
+    hostFacts(),
+  ]);
+  return {
+    node: self.node,
+    observedAt: host.clock.now().toISOString(),
+    agent: {
+      version: self.version,
+      pid: process.pid,
+      startedAt: self.startedAt.toISOString(),
+      rssBytes: process.memoryUsage.rss(),
+    },
+    host: {
+      hostname: facts.hostname,
+      os: `${facts.os.distro} ${facts.os.release}`.trim(),
+      kernel: facts.os.kernel,
+      arch: facts.os.arch,
+      cpus: facts.cpus,
+      memoryBytes: facts.memoryBytes,
+      bootId: facts.bootId,
+    },
+    spec: viewSpec(local.spec),
+    service: local.service,
+    dataDir: local.dataDir,
+    certificates,
+    files,
+    conf: local.conf,
+    etcd,
+    ...(pending === undefined ? {} : { pendingRestart: pending }),
+    waiting: [...waiting],
+  };
+}
+
+export function viewSpec(spec: MemberSpec | undefined): NodeObservation['spec'] {
+  if (spec === undefined) return { kind: 'none' };
+  const { bootstrapId, clusterId } = spec.cluster;
+  return { kind: 'present', generation: spec.generation, bootstrapId, clusterId, memberId: spec.memberId };
+}
+
+/** Never rejects: files that cannot be read say so. */
+export async function viewFiles(host: AgentHost, spec: MemberSpec | undefined): Promise<FilesView> {
+  if (spec === undefined) return { kind: 'unknown', why: 'no spec names them yet' };
+  try {
+    const facts = await filesFacts(host, spec, await completePems(host));
+    return facts.kind === 'damaged' ? { ...facts, which: [...facts.which] } : facts;
+  } catch (error) {
+    return { kind: 'unknown', why: (error as Error).message };
+  }
+}
+
+/** Our own etcd, as its client. */
+async function viewEtcd(host: AgentHost, { spec, service }: LocalView): Promise<EtcdView> {
+  if (spec === undefined) return { kind: 'notAsked', why: 'no spec yet' };
+  if (service.kind !== 'active' && service.kind !== 'activating') {
+    return { kind: 'notAsked', why: `the service is ${service.kind}` };
+  }
+  const credentials = await clientCredentials(host);
+  if (credentials === undefined) return { kind: 'notAsked', why: 'no certificates yet' };
+  const endpoint = await ownEndpoint(host, spec);
+  const admin = await host.connectEtcd({ endpoint, ...credentials, deadlineMs: etcdAnswerMsMax });
+  try {
+    const [status, healthy] = await Promise.all([
+      admin.status(),
+      admin.linearizableRead().then(
+        () => true,
+        () => false,
+      ),
+    ]);
+    const { version, memberId, clusterId, leader, raftIndex, raftTerm, dbSizeBytes } = status;
+    return {
+      kind: 'answering',
+      version,
+      memberId,
+      clusterId,
+      leader,
+      healthy,
+      raftIndex,
+      raftTerm,
+      dbSize: dbSizeBytes,
+    };
+  } catch (error) {
+    if (error instanceof EtcdError) return { kind: 'unreachable', why: `${error.kind}: ${error.message}` };
+    throw error;
+  } finally {
+    admin.close();
+  }
+}

@@ -1,0 +1,179 @@
+/** Every situation has a cause and a command to go on with, and each command is one that there is. */
+import { type Evidence, waitCauses, waitRules } from '@etcd-agent/protocol';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { program } from '../../cli/program/whole-program.js';
+import { commandWords, objection } from '../../testing/named-commands.js';
+import { adviceOn, adviceOnWait, withoutCommand } from './advice.js';
+import {
+  commandsOnState,
+  coordinator,
+  sameCommand,
+  setStateFlag,
+  setTypedWords,
+  withState,
+} from './coordinator.js';
+import { refusals } from './refusals.js';
+import { situationAdvice } from './situations.js';
+
+const about = { node: 'etcd1' };
+const names = [
+  ...waitRules,
+  ...waitCauses,
+  ...(Object.keys(situationAdvice) as (keyof typeof situationAdvice)[]),
+];
+
+describe('a situation has a cause, and commands that can be typed', () => {
+  it.each(names)('%s', (name) => {
+    const { cause, next } = adviceOn(name, about);
+    expect(cause).toMatch(/[^.\s]$/);
+    expect(next.length).toBeGreaterThan(0);
+    const commands = next.flatMap((line) => [...line.matchAll(commandWords)].map(([words]) => words));
+    expect(commands.map(objection).filter((why) => why !== undefined)).toEqual([]);
+    expect(next.join('\n')).toMatch(/coordinator |on etcd1: /);
+    // `explain` says more than that `explain` says more.
+    expect(withoutCommand(next, 'explain etcd1')).not.toEqual([]);
+  });
+});
+
+/** One of everything that a refusal's row may name. */
+const sample: UnionToIntersection<RowFacts> = {
+  exchanged: false,
+  locked: [
+    { user: 'app', lacks: 'user', needsPassword: true },
+    { user: 'other', lacks: 'role', needsPassword: false },
+  ],
+  command: 'coordinator restore FILE',
+  subcommand: 'explain',
+  operation: 'op-1',
+  nodes: ['etcd0', 'etcd1'],
+  node: 'etcd1',
+  unwanted: ['etcd2'],
+  others: ['etcd1'],
+  leaveOut: '--without',
+  cluster: 'prod',
+  dataDir: '/var/lib/etcd',
+  directory: '/backup',
+  aside: { node: 'etcd1', path: '/var/lib/etcd.aside' },
+  type: 'NOSPACE',
+  types: ['NOSPACE', 'CORRUPT'],
+  revision: '7',
+  theirs: '3.6',
+  ours: '3.5',
+  bytes: 8_000_000_000,
+  enough: true,
+  canTakeBack: true,
+  host: 'etcd1.example',
+  byHand: 'ssh etcd1.example',
+  user: 'ann',
+  kind: 'deb',
+  machine: 'x86_64',
+  firewall: 'ufw',
+  port: 2379,
+  ports: [2379, 2380],
+  version: '3.5.30',
+  minor: '3.5',
+  file: 'cluster.yaml',
+  path: '/usr/bin/etcd',
+  dir: '/tmp/playground',
+  size: '4 GiB',
+  faults: ['kill', 'hang'],
+};
+type Rows = typeof refusals;
+type RowFacts = {
+  [Name in keyof Rows]: Parameters<Rows[Name]> extends [infer Facts] ? Facts : never;
+}[keyof Rows];
+type UnionToIntersection<U> = (U extends unknown ? (each: U) => void : never) extends (all: infer I) => void
+  ? I
+  : never;
+
+describe('a refusal names a next step, and each command in it can be typed', () => {
+  beforeEach(() => setTypedWords(['recover']));
+  afterEach(() => setTypedWords([]));
+
+  it.each(Object.entries(refusals))('%s', (_, row) => {
+    const { cause = 'it is so', next } = (row as (facts: typeof sample) => { cause?: string; next: string })(
+      sample,
+    );
+    expect(cause).toMatch(/[^.\s]$/);
+    expect(next).toMatch(/\S/);
+    const commands = [...next.matchAll(commandWords)].map(([words]) => words);
+    expect(commands.map(objection).filter((why) => why !== undefined)).toEqual([]);
+  });
+});
+
+describe('what an agent waits for', () => {
+  it('is advised on by its cause, and by its rule where it tells none or a newer one', () => {
+    const masked = adviceOn('masked', about);
+    const start = adviceOn('startEtcd', about);
+    expect(adviceOnWait({ rule: 'startEtcd', cause: 'masked' }, about)).toEqual(masked);
+    expect(adviceOnWait({ rule: 'startEtcd' }, about)).toEqual(start);
+    expect(adviceOnWait({ rule: 'startEtcd', cause: 'ofTomorrow' }, about)).toEqual(start);
+    expect(adviceOnWait({ rule: 'ofTomorrow' }, about)).toBeUndefined();
+  });
+
+  it('names the log of etcd that its agent names, else the journal', () => {
+    const log = 'tail -n 100 /srv/agent/etcd.log';
+    const says = (evidence: Evidence) =>
+      adviceOnWait({ rule: 'etcdCrashes', cause: 'startsFail', evidence }, about)?.next[0];
+    expect(says({ log })).toBe(`what etcd says: on etcd1: ${log}`);
+    expect(says({})).toBe('what etcd says: on etcd1: journalctl -u etcd -n 50');
+  });
+});
+
+describe('a printed command', () => {
+  afterEach(() => {
+    setStateFlag(undefined);
+    setTypedWords([]);
+  });
+
+  it('is plain where the environment or the default names the state', () => {
+    expect(coordinator()).toBe('coordinator');
+    expect(withState('next: coordinator status')).toBe('next: coordinator status');
+  });
+
+  it('carries the --state that was given, as a shell takes it', () => {
+    setStateFlag("/srv/ann's test");
+    expect(`${coordinator()} status`).toBe(`coordinator --state '/srv/ann'\\''s test' status`);
+  });
+
+  it('carries it where an agent sent the text, once', () => {
+    setStateFlag('TEST');
+    expect(withState('if it does not come back: coordinator member remove etcd1; coordinator status')).toBe(
+      'if it does not come back: coordinator --state TEST member remove etcd1; coordinator --state TEST status',
+    );
+    expect(withState('eval "$(coordinator env)"')).toBe('eval "$(coordinator --state TEST env)"');
+    for (const text of [
+      'waiting for the coordinator',
+      'use the coordinator state that made it',
+      'coordinator --state OTHER status',
+      'coordinator playground up',
+      'coordinator state import FILE --state NEWDIR',
+    ])
+      expect(withState(text)).toBe(text);
+  });
+
+  it('that is to be typed again has every option that was given, so that it does no more than was asked for', () => {
+    const again = (...words: string[]) => {
+      setTypedWords(words);
+      return sameCommand('--yes');
+    };
+    expect(again('snapshot', 'prune', '--keep', '20', '--max-age=90d', '--dry-run')).toBe(
+      'coordinator snapshot prune --keep 20 --max-age=90d --yes',
+    );
+    expect(again('restore', "ann's.db", '--without', 'etcd2', '-y', '--confirm', 'other')).toBe(
+      "coordinator restore 'ann'\\''s.db' --without etcd2 --yes",
+    );
+    expect(again('data', 'delete', '--', '-x', '--yes')).toBe('coordinator data delete --yes -- -x --yes');
+    setStateFlag('TEST');
+    expect(again('--state', 'TEST', 'compact', '--revision', '7')).toBe(
+      'coordinator --state TEST compact --revision 7 --yes',
+    );
+    expect(again('compact', '--state=TEST')).toBe('coordinator --state TEST compact --yes');
+  });
+
+  it('knows every command that acts on a state', () => {
+    const own = ['template', 'playground', 'state', 'help'];
+    const all = program.commands.map((each) => each.name()).filter((name) => !own.includes(name));
+    expect([...commandsOnState].sort()).toEqual(all.sort());
+  });
+});

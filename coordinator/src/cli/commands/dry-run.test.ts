@@ -1,0 +1,39 @@
+/** What only looks changes nothing: an operation that is under way does not go on by it. */
+import { randomUUID } from 'node:crypto';
+import { expect, it } from 'vitest';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { finishedCluster } from '../../testing/fake-agents.js';
+import { restore } from './restore.js';
+import { restoreUndo } from './restore-undo.js';
+
+const flags = {
+  without: [],
+  bumpRevision: undefined,
+  skipHashCheck: false,
+  dryRun: true,
+  yes: false,
+  confirm: undefined,
+  timeoutMs: 1_000,
+};
+
+async function whileUnderWay(underWay: Partial<ClusterRecord['underWay']>) {
+  const { cluster, record } = await finishedCluster();
+  const base = { id: randomUUID(), command: 'coordinator restore --resume', nodes: ['n0', 'n1', 'n2'] };
+  await cluster.state.writeJson({ ...record, underWay: { ...base, ...underWay } }, 'bootstrap.json');
+  return { stateDir: cluster.state.path, progress: { phase: () => Promise.reject(new Error('it began')) } };
+}
+
+it('restore FILE --dry-run', async () => {
+  const snapshot = { sha256: 'a'.repeat(64), bytes: 1, bumpRevision: 0 };
+  const context = await whileUnderWay({ kind: 'restore', snapshot });
+  await expect(restore(context, 'a.db', flags)).rejects.toMatchObject({
+    parts: { exit: 'refused', what: expect.stringContaining('a restore has not ended') },
+  });
+});
+
+it('restore undo --dry-run', async () => {
+  const context = await whileUnderWay({ kind: 'undo', of: randomUUID() });
+  await expect(restoreUndo(context, flags)).rejects.toMatchObject({
+    parts: { exit: 'refused', what: expect.stringContaining('the undoing of a restore has not ended') },
+  });
+});

@@ -1,0 +1,59 @@
+/** `coordinator env`: what the real etcdctl needs, as shell exports. */
+import { execFile } from 'node:child_process';
+import { dirname } from 'node:path';
+import { isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
+import { proxyVariablesIn } from '@etcd-agent/platform';
+import { coordinator } from '../../base/advice/coordinator.js';
+import { shellWord } from '../../base/advice/shell-word.js';
+import { findOnPath, findUnpacked } from '../../base/advice/user-shell.js';
+import type { CommandContext } from '../../base/context.js';
+import type { View } from '../../base/view.js';
+import { wantedNodes } from '../../cluster/core/finished-record.js';
+import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+
+const etcdctlMsMax = 2_000;
+
+export async function env({ stateDir }: CommandContext): Promise<View> {
+  const { state, nodeAddresses } = await openCluster(stateDir);
+  // Checked now, so that etcdctl does not fail over a missing file later.
+  await readAdminCredentials(state);
+  const variables = {
+    ETCDCTL_API: '3',
+    ETCDCTL_ENDPOINTS: wantedNodes(nodeAddresses, await readClusterRecord(state))
+      .map(({ clientURL }) => clientURL)
+      .join(','),
+    ETCDCTL_CACERT: state.file('ca', 'etcd-root-ca.pem'),
+    ETCDCTL_CERT: state.file('admin', 'etcd-client.pem'),
+    ETCDCTL_KEY: state.file('admin', 'etcd-client-key.pem'),
+  };
+  const onPath = findOnPath('etcdctl');
+  const unpacked = onPath === undefined ? findUnpacked('etcdctl') : undefined;
+  const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${shellWord(value)}`);
+  if (await knowsOneApi(onPath ?? unpacked)) lines[0] = 'unset ETCDCTL_API';
+  if (unpacked !== undefined) lines.push(`export PATH="$PATH":${shellWord(dirname(unpacked))}`);
+  // etcdctl would ask the proxy for the members.
+  const addresses = nodeAddresses.map(({ address }) => address).join(',');
+  if (proxyVariablesIn(process.env).length > 0) lines.push(...withoutProxy(addresses));
+  return {
+    document: { kind: 'Env', variables },
+    table: lines.join('\n'),
+    ...(process.stdout.isTTY ? { notes: [`next: eval "$(${coordinator()} env)"; etcdctl member list`] } : {}),
+  };
+}
+
+/** The first line is for a shell that refuses variables that are not set (`set -u`). */
+export function withoutProxy(addresses: string): readonly string[] {
+  return [`no_proxy="\${no_proxy-}"`, `export NO_PROXY="\${NO_PROXY:-$no_proxy}",${shellWord(addresses)}`];
+}
+
+/** Up to 3.3 etcdctl speaks API 2 unless told; from 3.6 on it complains of the variable at each call. */
+async function knowsOneApi(etcdctl: string | undefined): Promise<boolean> {
+  if (etcdctl === undefined) return false;
+  const told = await new Promise<string>((resolve) => {
+    const options = { env: { ETCDCTL_API: '3' }, timeout: etcdctlMsMax };
+    execFile(etcdctl, ['version'], options, (_, stdout) => resolve(stdout));
+  });
+  const version = parseEtcdVersion(/^etcdctl version: (\S+)/m.exec(told)?.[1] ?? '');
+  return version !== undefined && isAtLeast(version, '3.6.0');
+}

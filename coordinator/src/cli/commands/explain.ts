@@ -1,0 +1,59 @@
+/** `coordinator explain NODE`: what is seen of a node, what happens next, what that waits for, what a person can do. */
+import type { CommandContext } from '../../base/context.js';
+import type { View } from '../../base/view.js';
+import { askAgents, withAgents } from '../../cluster/core/ask-agents.js';
+import { nodeAddressOf, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { reachabilityRows } from '../../cluster/status/reachability.js';
+import { type ExplainInputs, explanation } from '../output/explain.js';
+
+export async function explain({ stateDir }: CommandContext, node: string): Promise<View> {
+  const cluster = await openCluster(stateDir);
+  const nodeAddress = nodeAddressOf(cluster, node, 'explain');
+  const record = await readClusterRecord(cluster.state);
+  const { answered, silent } = await withAgents(cluster, cluster.nodeAddresses, (reached) =>
+    askAgents(reached, async (link) =>
+      link.nodeAddress === nodeAddress
+        ? { status: await link.call('heal.status', {}) }
+        : { view: await link.call('peer.view', {}) },
+    ),
+  );
+  const status = answered.flatMap(({ value }) => value.status ?? [])[0];
+  const views = answered.flatMap(({ value }) => value.view ?? []);
+  const inputs: ExplainInputs = {
+    node,
+    dataDir: nodeAddress.dataDir,
+    names: cluster.nodeAddresses.map(({ name }) => name),
+    own:
+      status === undefined
+        ? {
+            kind: 'silent',
+            why:
+              silent.find((each) => each.nodeAddress === nodeAddress)?.failure.parts.what ??
+              'its agent was not asked',
+          }
+        : { kind: 'answers', status },
+    views,
+    isUnwanted: record?.unwanted.includes(node) === true,
+    now: new Date(),
+  };
+  const paragraphs = explanation(inputs);
+  const nobody = status === undefined && views.length === 0;
+  return {
+    document: {
+      kind: 'Explain',
+      node,
+      unwanted: inputs.isUnwanted,
+      status: status ?? null,
+      sights: reachabilityRows(views).filter((row) => row.node === node),
+      advice: paragraphs.find(({ head }) => head === 'What you can do')?.lines ?? [],
+    },
+    table: [
+      `${node} (${nodeAddress.address})`,
+      ...paragraphs.flatMap(({ head, lines }) => ['', `${head}:`, ...lines.map((line) => `  ${line}`)]),
+    ].join('\n'),
+    exit: nobody ? 'unreachable' : silent.length > 0 ? 'degraded' : 'ok',
+    notes: silent
+      .filter((each) => each.nodeAddress !== nodeAddress)
+      .map((each) => `${each.nodeAddress.name}: ${each.failure.parts.what}`),
+  };
+}

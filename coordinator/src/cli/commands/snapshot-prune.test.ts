@@ -1,0 +1,75 @@
+/** What a person has agreed to remove is what is removed, or nothing. */
+import { randomUUID } from 'node:crypto';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { PassThrough } from 'node:stream';
+import { expect, it, vi } from 'vitest';
+import { noteSaved } from '../../store/state/saved-snapshots.js';
+import { finishedCluster, reachedOf } from '../../testing/fake-agents.js';
+import { pruneOn } from './snapshot-prune.js';
+
+/** Two verified snapshots, of which the older one goes; `meanwhile` happens while a person is asked, who agrees. */
+async function prune(meanwhile: (newer: string) => void, underWay?: object) {
+  const { cluster, record } = await finishedCluster();
+  await cluster.state.writeJson({ ...record, underWay }, 'bootstrap.json');
+  const [older, newer] = ['older', 'newer'].map((name) => cluster.state.file(`${name}.db`)) as [
+    string,
+    string,
+  ];
+  const content = {
+    ...{ revision: '7', keys: 1, hash: 1, compactRevision: '-1' },
+    ...{ dbSizeBytes: 1, etcdMinor: '3.5', tookMs: 1 },
+  };
+  for (const [day, file] of [older, newer].entries()) {
+    writeFileSync(file, 'x');
+    const at = `2026-01-0${day + 1}T00:00:00.000Z`;
+    const note = { file, node: 'n0', at, revision: '7', keys: 1, bytes: 1, sha256: `${day}`.repeat(64) };
+    await noteSaved(cluster.state, 'test', (notes) => [
+      ...notes,
+      { ...note, verified: { at, on: 'n0', content } },
+    ]);
+  }
+  const input = Object.assign(new PassThrough(), { isTTY: true });
+  const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as never);
+  const { isTTY } = process.stderr;
+  process.stderr.isTTY = true;
+  const written = vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
+    if (String(text).includes('Remove these')) {
+      meanwhile(newer);
+      input.write('y\n');
+    }
+    return true;
+  });
+  try {
+    await pruneOn(cluster, reachedOf([]), { keep: 1, maxAgeMs: 1e12, dryRun: false, yes: false });
+  } finally {
+    process.stderr.isTTY = isTTY;
+    written.mockRestore();
+    stdin.mockRestore();
+  }
+  return { older, newer };
+}
+
+it('the older one goes after a yes', async () => {
+  const { older, newer } = await prune(() => {});
+  expect([older, newer].map((file) => existsSync(file))).toEqual([false, true]);
+});
+
+it('nothing goes where the newer one is gone by then', async () => {
+  let older = '';
+  const pruned = prune((newer) => {
+    older = newer.replace('newer', 'older');
+    rmSync(newer);
+  });
+  await expect(pruned).rejects.toMatchObject({ parts: { exit: 'refused' } });
+  expect(existsSync(older)).toBe(true);
+});
+
+it('nothing is asked under a restore that has not ended: it goes on from one', async () => {
+  const restoring = {
+    ...{ kind: 'restore', id: randomUUID(), command: 'coordinator restore --resume', nodes: ['n0'] },
+    snapshot: { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 },
+  };
+  const asked = vi.fn();
+  await expect(prune(asked, restoring)).rejects.toMatchObject({ parts: { exit: 'refused' } });
+  expect(asked).not.toHaveBeenCalled();
+});

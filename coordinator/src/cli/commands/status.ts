@@ -1,0 +1,20 @@
+/** `coordinator status`: cluster, quorum, members, agents and certificates on one page. */
+import type { CommandContext } from '../../base/context.js';
+import type { View } from '../../base/view.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
+import { clusterStatus } from '../../cluster/status/cluster-status.js';
+import { gatherStatus } from '../../cluster/status/gather.js';
+import { openKeyNotes } from '../../store/ca/authority.js';
+import { statusDocument, statusNotes, statusPage } from '../output/status.js';
+
+export async function status({ stateDir }: CommandContext): Promise<View> {
+  const cluster = await openCluster(stateDir);
+  const facts = await gatherStatus(cluster);
+  const found = clusterStatus(facts);
+  return {
+    document: statusDocument(found),
+    table: statusPage(found),
+    exit: found.verdict,
+    notes: [...(await openKeyNotes(cluster.state)), ...statusNotes(found, facts.agents.notes)],
+  };
+}

@@ -1,0 +1,44 @@
+/** `coordinator support-bundle`: one file for a bug report. */
+import { statSync } from 'node:fs';
+import { sizeText } from '@etcd-agent/protocol';
+import type { CommandContext } from '../../base/context.js';
+import type { View } from '../../base/view.js';
+import { silentNotes } from '../../cluster/core/ask-agents.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
+import { table } from '../output/table.js';
+import { collect } from '../support/collect.js';
+import { writeBundle } from '../support/write-bundle.js';
+
+export async function supportBundle(
+  { stateDir, progress }: CommandContext,
+  file: string | undefined,
+): Promise<View> {
+  const cluster = await openCluster(stateDir);
+  const folder = `${cluster.topology.name}-support-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}`;
+  const path = file ?? `${folder}.tar.gz`;
+  const { files, silent } = await progress.phase('Ask every agent', () => collect(cluster));
+  await writeBundle(path, folder, files);
+  const { size: bytes } = statSync(path);
+  const contents = files.map(({ path: name, what, text }) => ({
+    path: name,
+    what,
+    bytes: Buffer.byteLength(text),
+  }));
+  return {
+    document: {
+      kind: 'SupportBundle',
+      file: path,
+      bytes,
+      files: contents,
+      silent: silent.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what })),
+    },
+    table: table(
+      ['FILE', 'SIZE', 'CONTENT'],
+      contents.map((each) => [each.path, sizeText(each.bytes), each.what]),
+    ),
+    notes: [
+      ...silentNotes(silent, 'is not in it'),
+      `${path} (${sizeText(bytes)}) has names and addresses of the hosts, and no keys, tokens or data of etcd. Look through it before you send it.`,
+    ],
+  };
+}

@@ -1,0 +1,48 @@
+/** What agents say of their healing, as a table and sentences. Pure. */
+import type { GuardView, HealStatus } from '@etcd-agent/protocol';
+import type { Answers } from '../../cluster/core/ask-agents.js';
+import { repairText, waitingText } from '../../cluster/status/healing-text.js';
+import { table } from './table.js';
+
+const dayMs = 24 * 60 * 60 * 1000;
+
+/** A row a node in the order of the topology, then what each waits for. */
+export function healingTable(order: readonly string[], answers: Answers<HealStatus>, now: Date): string {
+  const statuses = new Map(answers.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
+  const rows = order.map((name) => {
+    const status = statuses.get(name);
+    if (status === undefined) return [name, 'no answer', '', '', '', '', ''];
+    const { policy, pause, repair, waiting } = status;
+    return [
+      name,
+      policy === null ? 'no spec' : policy.mode,
+      status.view.etcd,
+      pause === null ? '' : `until ${pause.until}`,
+      repair === null ? '' : repairText(repair, now),
+      String(repairsOfDay(status, now)),
+      String(waiting.length),
+    ];
+  });
+  const lines = order.flatMap((name) => {
+    const status = statuses.get(name);
+    if (status === undefined) return [];
+    const pause =
+      status.pause === null ? [] : [`${name} is paused by ${status.pause.by}: ${status.pause.reason}`];
+    return [...pause, ...status.waiting.map((each) => `${name} ${waitingText(each)}`)];
+  });
+  const head = ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKED BY'];
+  return [table(head, rows), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n');
+}
+
+/** Repairs that began within the last day, one under way included. */
+function repairsOfDay({ history, repair }: HealStatus, now: Date): number {
+  const recent = history.filter(({ startedAt }) => now.getTime() - Date.parse(startedAt) < dayMs);
+  return recent.length + (repair === null ? 0 : 1);
+}
+
+export function guardTable(guards: readonly GuardView[]): string {
+  return table(
+    ['GUARD', 'OK', 'REASON'],
+    guards.map(({ guard, ok, reason }) => [guard, ok ? 'yes' : 'NO', reason]),
+  );
+}

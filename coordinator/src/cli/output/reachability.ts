@@ -1,0 +1,35 @@
+/** The reachability matrix of the agents. */
+import { ageText } from '../../base/durations.js';
+import type { Reachability } from '../../cluster/status/reachability.js';
+import { etcdTrouble } from '../../cluster/status/reachability.js';
+import { table } from './table.js';
+
+/** Rows see, columns are seen. An agent that did not answer has an empty row. */
+export function reachabilityTable(
+  names: readonly string[],
+  rows: readonly Reachability[],
+  seers: readonly string[] = names,
+): string {
+  const cell = (by: string, node: string) => {
+    const row = rows.find((each) => each.by === by && each.node === node);
+    return row === undefined ? '' : cellText(row);
+  };
+  return table(
+    ['FROM', ...names],
+    seers.map((by) => [by, ...names.map((node) => cell(by, node))]),
+  );
+}
+
+function cellText(row: Reachability): string {
+  const etcd = etcdText(row);
+  const agent = row.agent === 'silent' ? `agent silent ${ageText(row.agentForMs)}` : '';
+  if (row.etcd === 'unknown' && agent !== '') return agent;
+  return [etcd === '' && agent === '' ? 'ok' : etcd, agent].filter(Boolean).join(', ');
+}
+
+/** Empty where all is well. */
+function etcdText(row: Reachability): string {
+  if (row.etcd === 'unknown') return '?';
+  const trouble = etcdTrouble(row);
+  return trouble === '' ? '' : `etcd ${trouble} ${ageText(row.etcdForMs)}`;
+}

@@ -1,0 +1,114 @@
+/** What `recover` says where there is nothing to recover, or not yet; and what it found, for scripts. */
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { View } from '../../base/view.js';
+import type { Candidate, ObservedDisks, RecoverPlan } from '../../operations/recover/plan/plan-recover.js';
+import { lossSentences, survivorTable } from './recovery.js';
+
+/** Why there is nothing to recover, and what is to be done instead. Throws Failure where there is nothing to show. */
+export function noRecoveryView(cluster: string, plan: Exclude<RecoverPlan, { kind: 'recover' }>): View {
+  switch (plan.kind) {
+    case 'quorum':
+      throw new Failure({
+        exit: 'refused',
+        what: `cluster ${cluster} still has a quorum: reads go through ${plan.through.join(', ')}`,
+        ...refusals.quorumStands(),
+      });
+    case 'notSilent':
+      throw new Failure({
+        exit: 'usage',
+        what: `${plan.nodes.join(', ')} cannot be given up: its agent answers, and it takes part`,
+        ...refusals.agentsAnswer(),
+      });
+    case 'noSuchSurvivor':
+      throw new Failure({
+        exit: 'usage',
+        what: `${plan.from} has no data of the cluster to go on from`,
+        ...refusals.noSuchSurvivor({ nodes: plan.survivors }),
+      });
+    case 'start':
+      return {
+        document: { ...recoveryDocument(cluster, plan), start: plan.intact },
+        table: `${startText(cluster, plan)}\n\n${survivorTable(plan)}`,
+        exit: 'refused',
+        notes: startNotes(plan),
+      };
+    case 'silent':
+      return {
+        document: { ...recoveryDocument(cluster, plan), missing: plan.missing },
+        table: [
+          `${plan.missing.join(', ')} cannot be reached, so the data on their disks is unknown.`,
+          '',
+          survivorTable(plan),
+        ].join('\n'),
+        exit: 'refused',
+        notes: [
+          `next: ${refusals.survivorsSilent({ nodes: plan.missing, enough: plan.enough }).next}`,
+          'warning: hosts that were given up and still see each other may go on acknowledging writes, which will be lost; make sure that they are off',
+        ],
+      };
+    case 'noData':
+      return {
+        document: { ...recoveryDocument(cluster, plan), aside: plan.aside },
+        table: [
+          `No node that was reached has data of cluster ${cluster}.`,
+          '',
+          survivorTable(plan),
+          ...plan.aside.map(
+            ({ node, path, at }) => `${node}: data of this cluster was moved aside at ${at}: ${path}`,
+          ),
+        ].join('\n'),
+        exit: 'refused',
+        notes: [`next: ${refusals.noSurvivor({ aside: plan.aside[0] }).next}`],
+      };
+  }
+}
+
+function startText(cluster: string, { intact, voters }: Extract<RecoverPlan, { kind: 'start' }>): string {
+  const names = intact.map(({ node }) => node).join(', ');
+  const allRun = intact.every(({ runs }) => runs);
+  return [
+    `Cluster ${cluster} lost its quorum, and not its data: ${intact.length} of ${voters.length} voters have theirs (${names}).`,
+    allRun
+      ? 'They run and do not find a leader: the network between their peer ports is where to look.'
+      : 'Started, they are the cluster again and nothing is lost. A recovery would lose writes for nothing.',
+  ].join('\n');
+}
+
+function startNotes({ intact }: Extract<RecoverPlan, { kind: 'start' }>): string[] {
+  const commands = [...new Set(intact.flatMap((each) => each.commands))];
+  const next =
+    commands.length > 0
+      ? commands
+      : intact.slice(0, 1).map(({ node }) => refusals.memberUnhealthy({ node }).next);
+  return [...next.map((command) => `next: ${command}`), `then: ${refusals.clusterUnhealthy().next}`];
+}
+
+/** What was found, for scripts. */
+export function recoveryDocument(cluster: string, plan: { readonly kind: string } & ObservedDisks) {
+  const recovery = plan as Partial<Extract<RecoverPlan, { kind: 'recover' }>>;
+  return {
+    kind: 'RecoverPlan' as const,
+    cluster,
+    outcome: plan.kind,
+    voters: plan.voters.length,
+    survivors: plan.candidates.map(survivorDocument),
+    empty: plan.empty,
+    silent: plan.silent,
+    ...(recovery.chosen === undefined
+      ? {}
+      : {
+          recommended: recovery.recommended!.survivor.node,
+          reason: recovery.reason,
+          chosen: recovery.chosen.survivor.node,
+          losses: { ...recovery.chosen.losses, sentences: lossSentences(recovery.chosen) },
+          takePart: recovery.takePart,
+          givenUp: recovery.givenUp,
+        }),
+  };
+}
+
+function survivorDocument({ survivor, losses }: Candidate) {
+  const { report, members: _, changedAt = null, behind = null, ...facts } = survivor;
+  return { ...facts, changedAt, behind, losses, quarantines: report.quarantines };
+}

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import type { ClusterStatus } from '../../cluster/status/cluster-status.js';
+import { statusPage } from './status.js';
+
+const agent = (name: string) => ({
+  ...{ name, address: '10.0.0.1:2400', connected: true, state: 'running' },
+  pendingRestart: null,
+});
+const silent = { agent: 'up', agentForMs: 0, etcd: 'silent', etcdForMs: 60_000 } as const;
+
+test('the etcd of a node that was removed on purpose is no trouble', () => {
+  const page = (unwanted: readonly string[]) =>
+    statusPage({
+      ...{ name: 'test', verdict: 'ok', quorum: { voters: 2, healthy: 2, needed: 2 } },
+      record: { clusterId: 'c', unwanted },
+      ...{ leader: 'n1', alarms: [], members: [], withoutVoter: [], healing: [], advice: [] },
+      agents: ['n1', 'n2'].map(agent),
+      reachability: [{ by: 'n1', node: 'n2', ...silent }],
+      snapshots: { every: null, newest: null, overdue: [] },
+      certificates: [],
+    } as unknown as ClusterStatus);
+  expect(page([])).toContain('etcd of n2: down 60s');
+  expect(page(['n2'])).not.toContain('etcd of n2');
+  expect(page(['n2'])).toContain('removed on purpose: n2');
+});

@@ -1,0 +1,165 @@
+/** The status of a cluster as a document and on one page. */
+import type { HealStatus } from '@etcd-agent/protocol';
+import { adviceOn, withoutCommand } from '../../base/advice/advice.js';
+import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import type { View } from '../../base/view.js';
+import { isPending, isUpgrade, pendingText } from '../../cluster/core/pending-restarts.js';
+import { alarmNotes } from '../../cluster/status/alarms.js';
+import { certificateLine, certificateWarnings, renewals } from '../../cluster/status/certificates.js';
+import type { ClusterStatus } from '../../cluster/status/cluster-status.js';
+import { reachabilityProblems } from '../../cluster/status/reachability.js';
+import { scheduledLine } from '../../cluster/status/scheduled-snapshots.js';
+import { verdictText } from '../../cluster/status/verdict.js';
+import { isUndoing } from '../../operations/restore/run-operation.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { alarmTable } from './alarms.js';
+import { memberTable } from './members.js';
+import { reachabilityTable } from './reachability.js';
+import { table } from './table.js';
+
+export function statusDocument(status: ClusterStatus) {
+  const { record, healing } = status;
+  return {
+    kind: 'Status',
+    cluster: {
+      name: status.name,
+      id: record?.clusterId ?? null,
+      bootstrapped: record?.completedAt !== undefined,
+    },
+    quorum: status.quorum,
+    leader: status.leader ?? null,
+    alarms: status.alarms,
+    members: status.members,
+    agents: status.agents,
+    unwanted: record?.unwanted ?? [],
+    underWay: record?.underWay ?? null,
+    accessDenied: healing
+      .filter(({ waiting }) => waiting.some(({ rule }) => rule === 'accessDenied'))
+      .map(({ node }) => node),
+    pauses: healing.flatMap(({ node, pause }) => (pause === null ? [] : [{ node, ...pause }])),
+    advice: status.advice,
+    sights: status.reachability,
+    snapshots: status.snapshots,
+    certificates: status.certificates,
+    caExchange: status.rotation ?? null,
+  } satisfies View['document'];
+}
+
+export function statusPage(status: ClusterStatus): string {
+  const { record, verdict, quorum, alarms, members, agents, advice, reachability, certificates } = status;
+  const id = record === undefined ? '' : ` (${record.clusterId})`;
+  const names = agents.map(({ name }) => name);
+  const wanted = names.filter((name) => record?.unwanted.includes(name) !== true);
+  const missing =
+    status.withoutVoter.length === 0 ? '' : `; without a voter: ${status.withoutVoter.join(', ')}`;
+  return [
+    `Cluster ${status.name}${id}: ${verdictText(verdict, quorum, alarms)}${missing}`,
+    ...(record?.underWay === undefined ? [] : ['', underWayText(record.underWay, isUndoing(record))]),
+    ...section([
+      ...pauseLines(status.healing),
+      ...advice
+        // Said with its end and its reason.
+        .filter(({ situation }) => situation !== 'notPaused')
+        .map(({ nodes, cause }) => `${nodes.join(', ')}: ${cause}`),
+    ]),
+    ...section(alarms.length === 0 ? [] : [alarmTable(alarms)]),
+    ...section(members.length === 0 ? [] : [memberTable(members)]),
+    '',
+    table(
+      ['AGENT', 'ADDRESS', 'CONNECTED', 'ETCD'],
+      agents.map(({ name, address, connected, state }) => [name, address, connected ? 'yes' : 'no', state]),
+    ),
+    ...section(restartLines(agents)),
+    ...section(
+      reachability.length === 0
+        ? []
+        : [
+            reachabilityTable(names, reachability),
+            ...reachabilityProblems(wanted, reachability).map((line) => `  ${line}`),
+          ],
+    ),
+    ...section(
+      record === undefined || record.unwanted.length === 0
+        ? []
+        : [`removed on purpose: ${record.unwanted.join(', ')}`],
+    ),
+    ...section(
+      record?.leaving === undefined
+        ? []
+        : [`leaving as soon as every new node has joined: ${record.leaving.join(', ')}`],
+    ),
+    ...section(record === undefined ? [] : [scheduledLine(status.snapshots)]),
+    '',
+    certificateLine(certificates),
+    ...certificateWarnings(certificates),
+    ...rotationLines(status.rotation),
+  ].join('\n');
+}
+
+/** What to do next. `agentNotes`: why agents were not reached. */
+export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]): readonly string[] {
+  const { record, verdict, alarms, agents, advice, certificates, rotation, unwell = 'NODE' } = status;
+  if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
+  const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
+  const next = new Set([...lost, ...advice.flatMap((each) => each.next)]);
+  if (restartLines(agents).length > 0)
+    next.add((upgradeWaits(status) ? refusals.upgradeInstead() : refusals.restartPending()).next);
+  if (rotation !== undefined)
+    next.add(refusals.rotationEndsFirst({ exchanged: rotation.exchanged === true }).next);
+  for (const command of renewals(certificates)) next.add(`${coordinator()} ${command}`);
+  const commands = withoutCommand([...next], 'status').map((line) => `next: ${line}`);
+  return verdict === 'ok'
+    ? commands
+    : [
+        ...agentNotes,
+        ...new Set([...alarmNotes(alarms), ...commands]),
+        `next: ${refusals.memberUnhealthy({ node: unwell }).next}   # what is done about a node, and what you can do`,
+      ];
+}
+
+function rotationLines(rotation: ClusterStatus['rotation']): readonly string[] {
+  if (rotation === undefined) return [];
+  const names = Object.keys(rotation.former).join(', ');
+  return [
+    rotation.exchanged === true
+      ? 'the former etcd CA is still trusted, for applications'
+      : `an exchange of CAs has not ended: ${names}`,
+  ];
+}
+
+function underWayText(
+  { id, nodes, command }: NonNullable<ClusterRecord['underWay']>,
+  undoes: boolean,
+): string {
+  const what = undoes ? 'a restore is being taken back' : 'a restore is under way';
+  return `${what} on ${nodes.join(', ')} (operation ${id}); agents do nothing by themselves until it has ended: ${storedCommand(command)}`;
+}
+
+function restartLines(agents: ClusterStatus['agents']): readonly string[] {
+  return agents.flatMap(({ name, pendingRestart }) =>
+    pendingRestart === null || !isPending(pendingRestart)
+      ? []
+      : [`${name} waits for a restart: ${pendingText(pendingRestart)}`],
+  );
+}
+
+/** A restart would then begin an upgrade without its checks. */
+function upgradeWaits({ agents, members }: ClusterStatus): boolean {
+  return agents.some(({ name, pendingRestart }) =>
+    isUpgrade(pendingRestart ?? {}, members.find((member) => member.name === name)?.version),
+  );
+}
+
+/** A paragraph of its own, where there is anything in it. */
+function section(lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : ['', ...lines];
+}
+
+/** Agents that were paused together have the same pause. */
+function pauseLines(healing: readonly HealStatus[]): readonly string[] {
+  const pauses = healing.flatMap(({ pause }) =>
+    pause === null ? [] : [`healing is paused until ${pause.until} by ${pause.by}: ${pause.reason}`],
+  );
+  return [...new Set(pauses)];
+}

@@ -1,0 +1,33 @@
+/**
+ * A playground that was stopped while a member had lost its data: that member's agent repairs it, and a bootstrap refuses to go on
+ * before.
+ */
+import { join } from 'node:path';
+import { linuxFiles, systemClock } from '@etcd-agent/platform';
+import type { Progress } from '../../base/progress.js';
+import { type Cluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { viewCluster } from '../../cluster/core/probe-members.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+
+const repairMsMax = 60_000;
+const pollMs = 250;
+
+/** Returns when all members are healthy, or when it has waited long enough: what is wrong then is told by the bootstrap. */
+export async function awaitRepairs({ state, nodeAddresses }: Cluster, progress: Progress): Promise<void> {
+  if ((await readClusterRecord(state))?.completedAt === undefined) return;
+  const hasWal = await Promise.all(
+    nodeAddresses.map(({ dataDir }) => linuxFiles.exists(join(dataDir, 'member', 'wal'))),
+  );
+  const broken = nodeAddresses.filter((_, index) => !hasWal[index]).map(({ name }) => name);
+  // Without a quorum nobody is repaired.
+  if (broken.length === 0 || broken.length * 2 >= nodeAddresses.length) return;
+  await progress.phase(`Wait until the agents have repaired ${broken.join(', ')}`, async () => {
+    const credentials = await readAdminCredentials(state);
+    const endMs = systemClock.monotonicMs() + repairMsMax;
+    while (systemClock.monotonicMs() < endMs) {
+      const { endpoints } = await viewCluster(nodeAddresses, credentials);
+      if (endpoints.every(({ health }) => health.kind === 'healthy')) return;
+      await systemClock.sleep(pollMs);
+    }
+  });
+}

@@ -1,0 +1,152 @@
+/** `coordinator playground break NODE`: one fault, and the repair that follows it. */
+import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { View } from '../../../base/view.js';
+import { type Cluster, openCluster } from '../../../cluster/core/open-cluster.js';
+import { type AdminCredentials, viewCluster } from '../../../cluster/core/probe-members.js';
+import { memberRows } from '../../../cluster/status/members.js';
+import { readAdminCredentials } from '../../../store/ca/authority.js';
+import { healthLine } from '../../output/health-line.js';
+import { memberTable } from '../../output/members.js';
+import { breakNode, type Fault, faults, faultWords, losesMember, type Victim } from '../break-node.js';
+import { followHealing, newestEvent, type StoryLine, storyText } from '../follow-healing.js';
+import { onInterruption } from '../interruption.js';
+import { layout, playgroundDir, readMark, runningAgents } from '../layout.js';
+import { victimOf } from '../victim.js';
+
+export interface BreakFlags {
+  readonly dir: string | undefined;
+  readonly faults: readonly Fault[];
+  readonly follow: boolean;
+  readonly timeoutMs: number;
+}
+
+/** `tell` shows what happens as it happens. Throws Failure where it is not healthy in time. */
+export async function playgroundBreak(
+  name: string,
+  flags: BreakFlags,
+  tell: (text: string) => void,
+): Promise<View> {
+  const [fault, ...more] = flags.faults;
+  if (fault === undefined || more.length > 0) {
+    const given = flags.faults.map((each) => `--${each}`).join(' ');
+    throw new Failure({
+      exit: 'usage',
+      what: fault === undefined ? 'no fault was named' : `${given}: one fault at a time`,
+      ...refusals.oneFault({ faults }),
+    });
+  }
+  const dir = playgroundDir(flags.dir);
+  const cluster = await openPlayground(dir);
+  const credentials = await readAdminCredentials(cluster.state);
+  const seen = await viewCluster(cluster.nodeAddresses, credentials);
+  const victim = await victimOf(name, layout(dir), cluster, seen);
+  await requireAgent(dir, victim);
+  const afterEvent = await newestEvent(cluster, victim.nodeAddress);
+  const interruption = onInterruption();
+  const story: StoryLine[] = [];
+  const add = (line: StoryLine) => {
+    story.push(line);
+    tell(storyText(line));
+  };
+  const faultAt = Date.now();
+  await breakNode(fault, victim, credentials);
+  add({ atMs: 0, node: victim.nodeAddress.name, text: faultWords[fault] });
+  if (fault === 'hang') tell(undoText(cluster, victim));
+  if (!flags.follow) return brokenView(fault, victim);
+  const healed = await followHealing({
+    cluster,
+    credentials,
+    nodeAddress: victim.nodeAddress,
+    afterEvent,
+    faultAt,
+    formerMemberId: losesMember(fault) ? victim.memberId : undefined,
+    // One that hangs may also be woken up by hand; no read goes through it before.
+    formerEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
+    tell: add,
+    signal: interruption.signal,
+    timeoutMs: flags.timeoutMs,
+  }).catch((error: unknown) => {
+    throw interruption.signal.aborted ? leftAlone(victim) : error;
+  });
+  return healedView(fault, victim, { ...healed, story }, { cluster, credentials });
+}
+
+async function openPlayground(dir: string): Promise<Cluster> {
+  const { state } = layout(dir);
+  setStateFlag(state);
+  if ((await readMark(layout(dir))) !== undefined) return openCluster(state);
+  throw new Failure({
+    exit: 'failed',
+    what: `there is no playground in ${dir}`,
+    ...refusals.noPlayground(),
+  });
+}
+
+/** Nobody heals without one. */
+async function requireAgent(dir: string, { nodeAddress }: Victim): Promise<void> {
+  const mark = await readMark(layout(dir));
+  if (mark !== undefined && (await runningAgents(mark)).has(nodeAddress.name)) return;
+  throw new Failure({
+    exit: 'failed',
+    what: `the agent of ${nodeAddress.name} does not run, so nothing would be repaired; nothing was broken`,
+    ...refusals.playgroundStopped({ dir }),
+  });
+}
+
+function undoText({ topology }: Cluster, { etcd }: Victim): string {
+  return `to undo it: kill -CONT ${etcd.pid}; its agent restarts it after ${topology.healing.hang} without an answer`;
+}
+
+function brokenView(fault: Fault, { nodeAddress, memberId, etcd }: Victim): View {
+  return {
+    document: {
+      kind: 'PlaygroundBreak',
+      node: nodeAddress.name,
+      fault,
+      memberBefore: memberId,
+      pid: etcd.pid,
+    },
+    table: `${nodeAddress.name}: ${faultWords[fault]}`,
+    notes: [`next: ${coordinator()} events --node ${nodeAddress.name} --follow`],
+  };
+}
+
+async function healedView(
+  fault: Fault,
+  { nodeAddress, memberId }: Victim,
+  healed: { readonly healMs: number; readonly memberId: string; readonly story: readonly StoryLine[] },
+  { cluster, credentials }: { readonly cluster: Cluster; readonly credentials: AdminCredentials },
+): Promise<View> {
+  const seen = await viewCluster(cluster.nodeAddresses, credentials);
+  const members = memberRows(cluster.nodeAddresses, seen);
+  const { healMs, story } = healed;
+  return {
+    document: {
+      kind: 'PlaygroundBreak',
+      node: nodeAddress.name,
+      fault,
+      memberBefore: memberId,
+      memberAfter: healed.memberId,
+      healMs,
+      story,
+      members,
+    },
+    table: [
+      memberTable(members),
+      '',
+      ...seen.endpoints.map(healthLine),
+      '',
+      `time to heal  ${(healMs / 1000).toFixed(1)} s`,
+    ].join('\n'),
+  };
+}
+
+function leftAlone({ nodeAddress }: Victim): Failure {
+  return new Failure({
+    exit: 'interrupted',
+    what: `no longer watching; the agent of ${nodeAddress.name} goes on`,
+    ...refusals.leftAlone({ node: nodeAddress.name }),
+  });
+}

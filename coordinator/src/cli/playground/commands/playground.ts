@@ -1,0 +1,159 @@
+/** `coordinator playground up|status|down|demo`. */
+import { rm } from 'node:fs/promises';
+import { systemClock } from '@etcd-agent/platform';
+import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
+import { refusals } from '../../../base/advice/refusals.js';
+import { shellWord } from '../../../base/advice/shell-word.js';
+import { ownCommand } from '../../../base/advice/user-shell.js';
+import { Failure } from '../../../base/failure.js';
+import type { Progress } from '../../../base/progress.js';
+import type { View } from '../../../base/view.js';
+import { viewCluster } from '../../../cluster/core/probe-members.js';
+import { memberRows } from '../../../cluster/status/members.js';
+import { readAdminCredentials } from '../../../store/ca/authority.js';
+import { nodesMax } from '../../../store/topology/schema.js';
+import { status } from '../../commands/status.js';
+import { healthLine } from '../../output/health-line.js';
+import { memberTable } from '../../output/members.js';
+import { findEtcd } from '../etcd-binary.js';
+import { onInterruption, settled, untilAborted } from '../interruption.js';
+import { isStoppedSince, layout, playgroundDir, readMark, runningAgents } from '../layout.js';
+import { down, up } from '../playground.js';
+
+/** How soon an `up` that serves in the foreground ends after a `down` elsewhere. */
+const stoppedMs = 500;
+
+export interface PlaygroundFlags {
+  readonly dir: string | undefined;
+  readonly nodes: number;
+  readonly etcd: string | undefined;
+  readonly detach: boolean;
+}
+
+export async function playgroundUp(
+  progress: Progress,
+  flags: PlaygroundFlags,
+  show: (view: View) => void,
+): Promise<View> {
+  if (flags.nodes < 1 || flags.nodes > nodesMax) {
+    throw new Failure({ exit: 'usage', what: `--nodes ${flags.nodes} is not between 1 and ${nodesMax}` });
+  }
+  const dir = playgroundDir(flags.dir);
+  setStateFlag(layout(dir).state);
+  const before = await readMark(layout(dir));
+  // Ctrl-C takes away what this very run made; what was there before keeps its data.
+  const keep = before !== undefined;
+  const interruption = onInterruption();
+  const etcd = findEtcd(flags.etcd, before?.etcd);
+  const coming = comeUp(dir, untilAborted(progress, interruption.signal), etcd, flags.nodes);
+  const view = await Promise.race([coming, interruption.happened]).catch((error: unknown) => {
+    if (!interruption.signal.aborted) throw error;
+  });
+  if (!view) {
+    await settled(coming);
+    const leave = before === undefined ? new Set<string>() : new Set((await runningAgents(before)).keys());
+    throw await stopHalfUp(dir, progress, { remove: !keep && !flags.detach, leave, coming });
+  }
+  if (flags.detach) {
+    const more = ['break leader --wipe', 'down'].map(
+      (words) => `      ${ownCommand} playground ${words} --dir ${shellWord(dir)}`,
+    );
+    return { ...view, notes: [...view.notes, ...more] };
+  }
+  const ending = keep ? 'Ctrl-C stops it and keeps its data.' : 'Ctrl-C stops and removes it.';
+  show({ ...view, notes: [...view.notes, ending] });
+  const made = await readMark(layout(dir));
+  const isStopped = async () => made === undefined || (await isStoppedSince(layout(dir), made));
+  while (!interruption.signal.aborted && !(await isStopped()))
+    await systemClock.sleep(stoppedMs, interruption.signal).catch(() => {});
+  // Another one may be in its place by now.
+  if (await isStopped())
+    return { document: undefined, table: undefined, notes: ['it was stopped by another command'] };
+  const { table, notes = [] } = await playgroundDown(progress, { dir, keep });
+  // One document has been printed already; there is only one.
+  return {
+    document: undefined,
+    table: undefined,
+    notes: [...(table === undefined ? [] : [table]), ...notes],
+  };
+}
+
+async function comeUp(dir: string, progress: Progress, etcd: string, nodes: number) {
+  const { state } = layout(dir);
+  const cluster = await up({ dir, nodes, etcd, progress });
+  const seen = await viewCluster(cluster.nodeAddresses, await readAdminCredentials(cluster.state));
+  const members = memberRows(cluster.nodeAddresses, seen);
+  return {
+    document: { kind: 'Playground', dir, state, members },
+    table: [memberTable(members), '', ...seen.endpoints.map(healthLine)].join('\n'),
+    notes: [`next: eval "$(${coordinator()} env)"; etcdctl member list`, `      ${coordinator()} status`],
+  };
+}
+
+/** Stops what an interrupted `up` has started; agents that ran before it go on. Returns what to tell. */
+async function stopHalfUp(
+  dir: string,
+  progress: Progress,
+  options: {
+    readonly remove: boolean;
+    readonly leave: ReadonlySet<string>;
+    readonly coming: Promise<unknown>;
+  },
+): Promise<Failure> {
+  const { remove, leave, coming } = options;
+  // Without a mark nothing was started and nothing written.
+  if ((await readMark(layout(dir))) !== undefined) await down(dir, progress, { remove, leave });
+  if (remove) {
+    // A phase that was slow to end may have written once more.
+    await settled(coming);
+    await rm(dir, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
+    return new Failure({ exit: 'interrupted', what: 'interrupted; everything was stopped and removed' });
+  }
+  return new Failure({
+    exit: 'interrupted',
+    what: `interrupted; what was started was stopped, ${dir} is kept`,
+    ...refusals.playgroundHalfUp({ dir }),
+  });
+}
+
+export async function playgroundStatus(progress: Progress, dirFlag: string | undefined): Promise<View> {
+  const dir = playgroundDir(dirFlag);
+  const mark = await readMark(layout(dir));
+  if (mark === undefined) {
+    throw new Failure({
+      exit: 'failed',
+      what: `there is no playground in ${dir}`,
+      ...refusals.noPlayground(),
+    });
+  }
+  const agents = await runningAgents(mark);
+  const { state } = layout(dir);
+  setStateFlag(state);
+  const view = await status({ stateDir: state, progress });
+  const dead = mark.nodes.filter(({ name }) => !agents.has(name)).map(({ name }) => name);
+  return {
+    ...view,
+    document: { ...view.document, kind: 'PlaygroundStatus', dir },
+    notes: [
+      ...(view.notes ?? []),
+      ...(dead.length === 0
+        ? []
+        : [`agents that do not run: ${dead.join(', ')}; next: ${refusals.playgroundStopped({ dir }).next}`]),
+    ],
+  };
+}
+
+export async function playgroundDown(
+  progress: Progress,
+  flags: { readonly dir: string | undefined; readonly keep: boolean },
+): Promise<View> {
+  const dir = playgroundDir(flags.dir);
+  const { stopped } = await down(dir, progress, { remove: !flags.keep });
+  return {
+    document: { kind: 'PlaygroundDown', dir, stopped, removed: !flags.keep },
+    table: flags.keep
+      ? `Stopped ${stopped} nodes; ${dir} is kept, to go on with the same data.`
+      : `Stopped ${stopped} nodes and removed ${dir}.`,
+    ...(flags.keep ? { notes: [`next: ${refusals.playgroundStopped({ dir }).next}`] } : {}),
+  };
+}

@@ -1,0 +1,60 @@
+/** Which etcd of a playground is meant by `etcd1`, `leader` or `follower`, and whether it may be broken. */
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { entryOf } from '../../cluster/core/entry-of.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { ClusterView } from '../../cluster/core/probe-members.js';
+import { leaderOf } from '../../cluster/status/members.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { ownEtcd, type Victim } from './break-node.js';
+import type { Layout } from './layout.js';
+
+/** Throws Failure for a name that is none, and for a node that is not well enough to be broken. */
+export async function victimOf(
+  name: string,
+  at: Layout,
+  { nodeAddresses }: Cluster,
+  seen: ClusterView,
+): Promise<Victim> {
+  const nodeAddress = placeNamed(name, nodeAddresses, seen);
+  const memberId = entryOf(nodeAddress, seen.members ?? [])?.id;
+  if (memberId === undefined) {
+    throw new Failure({
+      exit: 'failed',
+      what: `${nodeAddress.name} is no member of the cluster just now`,
+      ...refusals.brokenAlready(at),
+    });
+  }
+  const other = nodeAddresses.find((each) => each.name !== nodeAddress.name && isHealthy(each, seen));
+  return { nodeAddress, memberId, etcd: await ownEtcd(at, nodeAddress), other };
+}
+
+function placeNamed(name: string, nodeAddresses: readonly NodeAddress[], seen: ClusterView): NodeAddress {
+  const leader = leaderOf(seen);
+  const leads = (nodeAddress: NodeAddress) => entryOf(nodeAddress, seen.members ?? [])?.id === leader;
+  if (name !== 'leader' && name !== 'follower') {
+    const found = nodeAddresses.find((nodeAddress) => nodeAddress.name === name);
+    if (found !== undefined) return found;
+    throw new Failure({
+      exit: 'usage',
+      what: `there is no node ${name} in this playground`,
+      cause: `its nodes are ${nodeAddresses.map((nodeAddress) => nodeAddress.name).join(', ')}; leader and follower name one by what it does`,
+    });
+  }
+  const found =
+    leader === undefined
+      ? undefined
+      : nodeAddresses.find(
+          (nodeAddress) => isHealthy(nodeAddress, seen) && leads(nodeAddress) === (name === 'leader'),
+        );
+  if (found !== undefined) return found;
+  throw new Failure({
+    exit: 'failed',
+    what: `no healthy member is ${name} just now`,
+    ...refusals.noSuchMember(),
+  });
+}
+
+function isHealthy({ name }: NodeAddress, { endpoints }: ClusterView): boolean {
+  return endpoints.some((each) => each.name === name && each.health.kind === 'healthy');
+}

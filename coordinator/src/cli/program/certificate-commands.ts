@@ -1,0 +1,99 @@
+/** Certificates over their life. */
+import { Argument, Option } from 'commander';
+import { type Program, programs } from '../../operations/clients/plan/settings.js';
+import type { AuthorityName } from '../../store/ca/plan/renewal.js';
+import { command, commandGroup, context, runCommand } from './program.js';
+
+export function certificateCommands(): void {
+  const certs = commandGroup('certs', 'show, renew, issue and revoke certificates, and exchange their CAs');
+  command(certs, 'check', 'list all certificates and CAs, and when they expire').action(() =>
+    runCommand(async () => (await import('../commands/certs.js')).certsCheck(await context())),
+  );
+  command(certs, 'renew [nodes...]', 'make certificates anew for the same keys; nothing restarts')
+    .option('--due', 'only those past two thirds of their life')
+    .action((nodes: string[], options: { due?: boolean }) =>
+      runCommand(async () =>
+        (await import('../commands/certs.js')).certsRenew(await context(), {
+          nodes,
+          due: options.due === true,
+        }),
+      ),
+    );
+  command(certs, 'client <name>', 'make a certificate for an application, or renew it')
+    .option('--out <dir>', 'where the files are written; left out: a directory with its name')
+    .option('--csr <file>', 'certify the key of this request; the key stays where it is')
+    // In this order: the other one would make it true where nothing is said.
+    .option('--cn', 'with its name as common name; so it is for most programs')
+    .option('--no-cn', "without a common name, which etcd takes for a user's")
+    .option('--expiry <duration>', 'how long it is valid, such as 2160h; left out: pki.expiry')
+    .addOption(new Option('--for <program>', 'print the settings of this program').choices(programs))
+    .action((name: string, options: ClientOptions) =>
+      runCommand(async () =>
+        (await import('../commands/clients.js')).certsClient(await context(), {
+          ...{ name, out: options.out, csr: options.csr, cn: options.cn },
+          ...{ expiry: options.expiry, program: options.for },
+        }),
+      ),
+    );
+  command(certs, 'list', 'list the certificates of applications').action(() =>
+    runCommand(async () => (await import('../commands/clients.js')).certsList(await context())),
+  );
+  command(certs, 'revoke <name|serial>', 'have etcd turn an application away from now on')
+    .option('-y, --yes', 'do not ask')
+    .action((which: string, { yes }: { yes?: boolean }) =>
+      runCommand(async () =>
+        (await import('../commands/clients.js')).certsRevoke(await context(), which, yes === true),
+      ),
+    );
+  command(certs, 'rotate-ca', 'exchange the CAs for others with new keys, by one restart of each member')
+    .addArgument(new Argument('[cas...]', 'which; left out: all').choices(['etcd', 'peer', 'agent']))
+    .option('--stolen', 'somebody else has a key: nobody trusts the former CAs from now on')
+    .addOption(
+      new Option(
+        '--finish',
+        'end the trust in the former CAs, when no application needs them any more',
+      ).conflicts(['stolen', 'dryRun']),
+    )
+    .option('--dry-run', 'print the steps and change nothing')
+    .option('-y, --yes', 'do not ask')
+    .action((authorities: AuthorityName[], { stolen, finish, dryRun, yes }: RotateOptions) =>
+      runCommand(async () => {
+        const { finishRotation, rotateCa } = await import('../commands/rotate-ca.js');
+        if (finish === true) return finishRotation(await context(), yes === true);
+        return rotateCa(await context(), {
+          ...{ authorities, stolen: stolen === true, dryRun: dryRun === true, yes: yes === true },
+        });
+      }),
+    );
+}
+
+export function accessCommands(): void {
+  const auth = commandGroup('auth', "show and switch etcd's access control");
+  command(
+    auth,
+    'status',
+    'show whether it is on, whom etcd knows, and who is or would be turned away',
+  ).action(() => runCommand(async () => (await import('../commands/auth.js')).authStatus(await context())));
+  command(auth, 'enable', 'switch it on, if no application that has a certificate loses access')
+    .option('-y, --yes', 'do not ask')
+    .action(({ yes }: { yes?: boolean }) =>
+      runCommand(async () => (await import('../commands/auth.js')).authEnable(await context(), yes === true)),
+    );
+  command(auth, 'disable', 'switch it off; users and roles stay')
+    .option('-y, --yes', 'do not ask')
+    .action(({ yes }: { yes?: boolean }) =>
+      runCommand(async () =>
+        (await import('../commands/auth.js')).authDisable(await context(), yes === true),
+      ),
+    );
+}
+
+type RotateOptions = Partial<Record<'stolen' | 'finish' | 'dryRun' | 'yes', boolean>>;
+
+interface ClientOptions {
+  readonly out?: string;
+  readonly csr?: string;
+  readonly cn?: boolean;
+  readonly expiry?: string;
+  readonly for?: Program;
+}

@@ -1,0 +1,92 @@
+/** Whatever a document or a screen tells to type is a command that there is, with options that it has. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { expect, it } from 'vitest';
+import { commandsOnState } from '../../base/advice/coordinator.js';
+import { commandWords, objection } from '../../testing/named-commands.js';
+
+const root = resolve(import.meta.dirname, '../../../..');
+
+function inDocument(text: string): string[] {
+  const code = [...text.matchAll(/`([^`\n]+)`/g), ...text.matchAll(/^ {4,}(\S.*)$/gm)].map(
+    (match) => match[1]!,
+  );
+  return code.flatMap((piece) => found(piece, /^(?:.*[;&(] *)?$/));
+}
+
+/** In strings, where it stands at the beginning, or after what introduces a command. */
+function inSource(text: string): string[] {
+  return text
+    .replaceAll(/\$\{(coordinator\(\)|ownCommand)\}/g, 'coordinator')
+    .split('\n')
+    .flatMap((line) => found(line, /(?:^|[`'"]|next: |then: |[;:(] ?)$/));
+}
+
+function found(text: string, before: RegExp): string[] {
+  return [...text.matchAll(commandWords)]
+    .filter(({ index }) => before.test(text.slice(0, index)))
+    .map(([words]) => words);
+}
+
+function files(directory: string, ending: RegExp): string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((name) => ending.test(name) && !/(^|\/)(node_modules|dist|bundle|testing)\//.test(name))
+    .map((name) => join(directory, name));
+}
+
+const documents = [join(root, 'README.md'), ...files(join(root, 'docs'), /\.md$/)];
+const sources = ['coordinator/src', 'agent/src'].flatMap((directory) =>
+  files(join(root, directory), /(?<!\.test)\.ts$/),
+);
+
+it.each([
+  ['document', documents, inDocument, 40],
+  ['source', sources, inSource, 100],
+] as const)('every command that a %s names can be typed', (_what, paths, commandsIn, atLeast) => {
+  const named = paths.flatMap((path) =>
+    commandsIn(readFileSync(path, 'utf8')).map((line) => ({ path: relative(root, path), line })),
+  );
+  expect(named.length).toBeGreaterThan(atLeast);
+  const wrong = named.flatMap(({ path, line }) => {
+    const why = objection(line);
+    return why === undefined ? [] : [`${path}: ${line} (${why})`];
+  });
+  expect(wrong).toEqual([]);
+});
+
+it('what cannot be typed is seen', () => {
+  expect(objection('coordinator member destroy n1')).toContain('no command destroy');
+  expect(objection('coordinator member remove n1 --quickly')).toContain('--quickly is no option');
+  expect(objection('coordinator --state DIR member remove NODE --yes')).toBeUndefined();
+});
+
+/** Commands in strings that leave out the `--state` that the user gave: pasted, they would act on another cluster. */
+function withoutState(text: string): string[] {
+  const spelled = new RegExp(`\\bcoordinator (${commandsOnState.join('|')})\\b`);
+  // What a lock is held for, and what is stored, is no command to paste.
+  const isOther =
+    /\.(?:lock|whileLocked)\(|StateDir\.create\(|(?:change|note)Saved\(|^export const \w+Command = |^\s*(\/\/|\/?\*)/;
+  return text.split('\n').filter((line) => spelled.test(line) && !isOther.test(line));
+}
+
+it('every command that a source prints begins with coordinator(), which adds --state', () => {
+  const printing = files(join(root, 'coordinator/src'), /(?<!\.test)\.ts$/).filter(
+    (path) => !/src\/(cli\/program|base\/advice)\/|topology\/template\.ts$/.test(path),
+  );
+  const wrong = printing.flatMap((path) =>
+    withoutState(readFileSync(path, 'utf8')).map((line) => `${relative(root, path)}: ${line.trim()}`),
+  );
+  expect(wrong).toEqual([]);
+  expect(withoutState("  next: 'coordinator status',")).toHaveLength(1);
+});
+
+it('the Chinese README has the commands of the English one', () => {
+  const commandsOf = (name: string) =>
+    [...readFileSync(join(root, name), 'utf8').matchAll(/^```\n([\s\S]*?)^```$/gm)]
+      .flatMap(([, block]) => block!.split('\n'))
+      .map((line) => line.replace(/\s+#.*$/, ''))
+      // What is drawn is no command.
+      .filter((line) => /^[.a-z]/.test(line));
+  expect(commandsOf('README.zh-CN.md')).toEqual(commandsOf('README.md'));
+  expect(commandsOf('README.md').length).toBeGreaterThan(10);
+});

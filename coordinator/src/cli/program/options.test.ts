@@ -1,0 +1,55 @@
+import type { Command } from 'commander';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { setStateFlag } from '../../base/advice/coordinator.js';
+import { fileAndNodes } from './restore-commands.js';
+import { program } from './whole-program.js';
+
+function everyCommand(command: Command): readonly Command[] {
+  return [command, ...command.commands.flatMap(everyCommand)];
+}
+
+it('help shows each default as it can be typed', () => {
+  const shown = everyCommand(program).flatMap((command) => {
+    const help = command.createHelp();
+    return command.options.flatMap((option) => {
+      const [, text] = /\(default: (.*)\)$/.exec(help.optionDescription(option)) ?? [];
+      return option.parseArg === undefined || text === undefined || text === 'none' ? [] : [{ option, text }];
+    });
+  });
+  expect(shown.length).toBeGreaterThan(8);
+  for (const { option, text } of shown)
+    expect(option.parseArg!(text, undefined as never), `${option.flags}: ${text}`).toEqual(
+      option.defaultValue,
+    );
+});
+
+it.each(['restore', 'recover'])('%s --resume changes something, and takes no --dry-run', async (name) => {
+  const command = program.commands.find((each) => each.name() === name)!;
+  command.configureOutput({ writeErr: () => {} });
+  await expect(program.parseAsync([name, '--resume', '--dry-run'], { from: 'user' })).rejects.toMatchObject({
+    code: 'commander.conflictingOption',
+  });
+});
+
+describe('restore --without', () => {
+  it('leaves the file to the command, before or behind it', () => {
+    expect(fileAndNodes(undefined, ['etcd2', 'a.db'])).toEqual({ file: 'a.db', without: ['etcd2'] });
+    expect(fileAndNodes('a.db', ['etcd1', 'etcd2'])).toEqual({ file: 'a.db', without: ['etcd1', 'etcd2'] });
+  });
+
+  it('takes a single word for a node: the file is missing', () => {
+    expect(fileAndNodes(undefined, ['etcd2'])).toEqual({ file: undefined, without: ['etcd2'] });
+  });
+});
+
+it('what is refused before anything is read names the --state that was given, too', async () => {
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    setStateFlag(undefined);
+    process.exitCode = undefined;
+  });
+  vi.spyOn(process, 'once').mockReturnThis();
+  const printed = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  await program.parseAsync(['restore', '--state', 'TEST'], { from: 'user' });
+  expect(printed.mock.calls.join()).toContain('coordinator --state TEST restore FILE');
+});

@@ -1,0 +1,98 @@
+/** One question to many agents at once: who answered what, and who did not and why. */
+import type { ExitName, Failure } from '../../base/failure.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { type Reached, reachAll } from '../link/connect.js';
+import { nodeFailure } from '../link/dial-error.js';
+import type { NodeLink } from '../link/dial-node.js';
+import { type Cluster, credentialsOf } from './open-cluster.js';
+
+interface Answered<T> {
+  readonly nodeAddress: NodeAddress;
+  readonly value: T;
+}
+export interface Silent {
+  readonly nodeAddress: NodeAddress;
+  readonly failure: Failure;
+}
+export interface Answers<T> {
+  /** In the order of the links. */
+  readonly answered: readonly Answered<T>[];
+  /** Nodes that were not reached, and nodes that failed to answer. */
+  readonly silent: readonly Silent[];
+}
+
+/** Links to these nodes, closed when `act` has ended. Enrols nobody and burns no token. `mayBeExpired`: see ReachOptions. */
+export async function withAgents<T>(
+  cluster: Cluster,
+  nodeAddresses: readonly NodeAddress[],
+  act: (reached: Reached) => Promise<T>,
+  mayBeExpired = false,
+): Promise<T> {
+  const { state, topology } = cluster;
+  const credentials = await credentialsOf(cluster);
+  const reached = await reachAll(nodeAddresses, {
+    state,
+    cluster: topology.name,
+    credentials,
+    mayEnrol: false,
+    mayBeExpired,
+  });
+  try {
+    return await act(reached);
+  } finally {
+    for (const link of reached.links) link.close();
+  }
+}
+
+/** Without the silent ones among nodes whose member was removed: their hosts may be gone for good. */
+export function ofWanted({ links, failures }: Reached, record: Pick<ClusterRecord, 'unwanted'>): Reached {
+  return {
+    links,
+    failures: failures.filter(({ nodeAddress }) => !record.unwanted.includes(nodeAddress.name)),
+  };
+}
+
+/** Never rejects for a node. */
+export async function askAgents<T>(
+  { links, failures }: Reached,
+  ask: (link: NodeLink) => Promise<T>,
+): Promise<Answers<T>> {
+  const outcomes = await Promise.all(
+    links.map(async (link) => {
+      try {
+        return { nodeAddress: link.nodeAddress, value: await ask(link) };
+      } catch (error) {
+        return { nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) };
+      }
+    }),
+  );
+  return {
+    answered: outcomes.flatMap((each) => ('value' in each ? [each as Answered<T>] : [])),
+    silent: [...failures, ...outcomes.flatMap((each) => ('failure' in each ? [each as Silent] : []))],
+  };
+}
+
+/** How a command ends that needed an answer from everybody. */
+export function exitOfAnswers({
+  answered,
+  silent,
+}: {
+  readonly answered: readonly unknown[];
+  readonly silent: readonly Silent[];
+}): ExitName {
+  if (silent.length === 0) return 'ok';
+  if (answered.length > 0) return 'degraded';
+  const all = (exit: ExitName) => silent.every(({ failure }) => failure.parts.exit === exit);
+  return all('identity') ? 'identity' : all('refused') ? 'refused' : 'unreachable';
+}
+
+/** The silent ones for stderr, a line each, then what to do about them. */
+export function silentNotes(silent: readonly Silent[], consequence = ''): string[] {
+  const lines = silent.map(
+    ({ nodeAddress, failure }) =>
+      `${nodeAddress.name}${consequence === '' ? '' : ` ${consequence}`}: ${failure.parts.what}`,
+  );
+  const nexts = [...new Set(silent.flatMap(({ failure }) => failure.parts.next ?? []))];
+  return [...lines, ...nexts.map((next) => `next: ${next}`)];
+}

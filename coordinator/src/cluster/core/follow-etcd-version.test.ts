@@ -1,0 +1,34 @@
+import type { MemberSpec } from '@etcd-agent/protocol';
+import { expect, it } from 'vitest';
+import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';
+import { followEtcd } from './follow-etcd-version.js';
+import { readClusterRecord } from './open-cluster.js';
+
+async function upgraded() {
+  const { cluster, record } = await finishedCluster();
+  const sent: MemberSpec[] = [];
+  const links = cluster.nodeAddresses.map((nodeAddress) =>
+    fakeLink(nodeAddress, {
+      'node.observe': () => ({ etcd: { kind: 'answering', version: '3.5.30' } }) as never,
+      'spec.apply': ({ spec }) => {
+        sent.push(spec);
+        return { changed: true };
+      },
+    }),
+  );
+  return { cluster, record, sent, reached: reachedOf(links) };
+}
+
+it('after an upgrade agents are told its version, and the topology that an apply has written meanwhile', async () => {
+  const { cluster, sent, reached } = await upgraded();
+  await cluster.state.write(
+    `${await cluster.state.text('cluster.yaml')}\nhealing: { mode: watch }\n`,
+    'cluster.yaml',
+  );
+  const record = await followEtcd(cluster, reached);
+  expect([record?.etcdVersion, record?.generation]).toEqual(['3.5.30', 4]);
+  expect(sent.map(({ etcd, healing }) => [etcd.version, healing?.mode])).toEqual(
+    Array.from({ length: 3 }, () => ['3.5.30', 'watch']),
+  );
+  expect((await readClusterRecord(cluster.state))?.generation).toBe(4);
+});

@@ -1,0 +1,25 @@
+/** After an upgrade of etcd, by whatever means: the agents are told the version that all members run now. */
+import type { ClusterRecord } from '../../store/state/records.js';
+import type { Reached } from '../link/connect.js';
+import { versionNow } from './etcd-versions.js';
+import { wantedNodes } from './finished-record.js';
+import { type Cluster, openCluster, readClusterRecord } from './open-cluster.js';
+import { publish } from './publish-specs.js';
+
+/** The record as it is now; undefined before the first bootstrap. Where nothing was upgraded, nothing is written or sent. */
+export async function followEtcd(cluster: Cluster, reached: Reached): Promise<ClusterRecord | undefined> {
+  const { state, nodeAddresses } = cluster;
+  const record = await readClusterRecord(state);
+  if (!isSettled(record)) return record;
+  const wanted = wantedNodes(nodeAddresses, record).map(({ name }) => name);
+  if ((await versionNow(reached, wanted, record)) === record.etcdVersion) return record;
+  return state.whileLocked('coordinator check', async () => {
+    // Another command may have changed topology and record since they were read.
+    const now = await readClusterRecord(state);
+    return isSettled(now) ? (await publish(await openCluster(state.path), now, reached)).record : now;
+  });
+}
+
+function isSettled(record: ClusterRecord | undefined): record is ClusterRecord {
+  return record?.completedAt !== undefined && record.underWay === undefined && record.resetting === undefined;
+}

@@ -1,0 +1,37 @@
+/** What there is to say about nodes, from what their agents tell: `explain` shows it of one, `status` of all. Pure. */
+import type { HealStatus } from '@etcd-agent/protocol';
+import { type Advice, adviceOn, adviceOnWait } from '../../base/advice/advice.js';
+import type { About } from '../../base/advice/row.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+
+/** By what is so, in the order in which the agent's rules are asked; each cause once. */
+export function adviceOnNode(about: About, status: HealStatus): readonly Advice[] {
+  const { pause, policy, view, waiting } = status;
+  const found = [
+    ...(pause === null ? [] : [adviceOn('notPaused', about)]),
+    ...(policy?.mode === 'watch' ? [adviceOn('mode', about)] : []),
+    ...(view.generation === 0 ? [adviceOn('notBootstrapped', about)] : []),
+    ...waiting.flatMap((wait) => adviceOnWait(wait, about) ?? []),
+  ];
+  return found.filter(({ cause }, at) => found.findIndex((each) => each.cause === cause) === at);
+}
+
+export interface SharedAdvice extends Advice {
+  readonly nodes: readonly string[];
+}
+
+/** The same of many nodes: each cause once, with the nodes that it holds for and the commands of the first of them. */
+export function adviceOnNodes(
+  statuses: readonly HealStatus[],
+  nodeAddresses: readonly NodeAddress[],
+): readonly SharedAdvice[] {
+  const shared = new Map<string, SharedAdvice>();
+  for (const status of statuses) {
+    const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
+    for (const advice of adviceOnNode({ node: status.node, dataDir }, status)) {
+      const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
+      shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });
+    }
+  }
+  return [...shared.values()];
+}

@@ -1,0 +1,89 @@
+/** How much room there is: every member's sizes and quota, who leads, what alarms are active. Each asked on its own, at once. */
+import {
+  type Alarm,
+  connectEtcd,
+  connectMaintenance,
+  EtcdError,
+  type MaintenanceClient,
+} from '@etcd-agent/etcd';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { entryOf } from './entry-of.js';
+import type { ClusterState, MemberState } from './plan/member-states.js';
+import { type AdminCredentials, viewCluster } from './probe-members.js';
+import { runningQuota } from './running-quota.js';
+
+const callMsMax = 5_000;
+
+export async function observeMembers(
+  nodeAddresses: readonly NodeAddress[],
+  credentials: AdminCredentials,
+): Promise<ClusterState> {
+  const view = await viewCluster(nodeAddresses, credentials);
+  const members = await Promise.all(
+    view.endpoints.map(async ({ name, endpoint, health, status }): Promise<MemberState> => {
+      const nodeAddress = nodeAddresses.find((each) => each.name === name)!;
+      const entry = view.members === undefined ? undefined : entryOf(nodeAddress, view.members);
+      const common = {
+        node: name,
+        endpoint,
+        answers: status !== undefined,
+        healthy: health.kind === 'healthy',
+        why: health.kind === 'unhealthy' ? health.why : '',
+        memberId: status?.memberId ?? entry?.id,
+      };
+      if (status === undefined) return common;
+      const [sizes, quotaBytes] = await Promise.all([
+        withMaintenanceClient(endpoint, credentials, (client) => client.sizes()).catch(undefinedForEtcdError),
+        runningQuota(endpoint, credentials),
+      ]);
+      return {
+        ...common,
+        version: status.version,
+        isLeader: status.leader === status.memberId,
+        fileBytes: sizes?.fileBytes ?? status.dbSizeBytes,
+        usedBytes: sizes?.usedBytes,
+        quotaBytes,
+        appliedIndex: status.raftAppliedIndex,
+      };
+    }),
+  );
+  const healthy = members.find((member) => member.healthy);
+  const listed = view.members ?? [];
+  if (healthy === undefined) return { members, listed, alarms: [] };
+  try {
+    return { members, listed, alarms: await readAlarms(healthy.endpoint, credentials) };
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    // It failed since it was looked at.
+    const failed = { ...healthy, healthy: false, why: error.reason };
+    return { members: members.map((member) => (member === healthy ? failed : member)), listed, alarms: [] };
+  }
+}
+
+/** A client of one member for one act. */
+export async function withMaintenanceClient<T>(
+  endpoint: string,
+  credentials: AdminCredentials,
+  act: (client: MaintenanceClient) => Promise<T>,
+): Promise<T> {
+  const client = await connectMaintenance({ endpoint, ...credentials, deadlineMs: callMsMax });
+  try {
+    return await act(client);
+  } finally {
+    client.close();
+  }
+}
+
+async function readAlarms(endpoint: string, credentials: AdminCredentials): Promise<readonly Alarm[]> {
+  const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: callMsMax });
+  try {
+    return await admin.alarms();
+  } finally {
+    admin.close();
+  }
+}
+
+function undefinedForEtcdError(error: unknown): undefined {
+  if (!(error instanceof EtcdError)) throw error;
+  return undefined;
+}

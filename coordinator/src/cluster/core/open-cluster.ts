@@ -1,0 +1,62 @@
+/** A coordinator state, opened: the topology it was made with, where its nodes are, and what it may show. */
+import { join } from 'node:path';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { type LinkCredentials, readLinkCredentials } from '../../store/ca/authority.js';
+import { type ClusterRecord, clusterRecordSchema } from '../../store/state/records.js';
+import { StateDir } from '../../store/state/state-dir.js';
+import { type NodeAddress, nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { parseTopology, type Topology } from '../../store/topology/read.js';
+
+export interface Cluster {
+  readonly state: StateDir;
+  readonly topology: Topology;
+  readonly nodeAddresses: readonly NodeAddress[];
+}
+
+/** Reads the topology kept in the state. Throws Failure where it is missing or was damaged by hand. */
+export async function openCluster(path: string): Promise<Cluster> {
+  const state = await StateDir.open(path);
+  const text = (await state.text('cluster.yaml'))!;
+  const named = new Map<string, string>();
+  for (const name of await state.names('cfssl')) named.set(name, (await state.text('cfssl', name)) ?? '');
+  const { topology } = parseTopology(text, join(path, 'cluster.yaml'), (name) => {
+    const found = named.get(storedName(name));
+    if (found !== undefined) return found;
+    throw new Failure({
+      exit: 'failed',
+      what: `the copy of ${name} is missing in ${state.file('cfssl')}`,
+      ...refusals.stateFileUnusable(),
+    });
+  });
+  const moving = (await readClusterRecord(state))?.moving ?? [];
+  const nodeAddresses = nodeAddressesOf(topology).map((nodeAddress) => {
+    const former = moving.find(({ node }) => node === nodeAddress.name);
+    return former === undefined ? nodeAddress : { ...nodeAddress, formerClientURL: former.clientURL };
+  });
+  return { state, topology, nodeAddresses };
+}
+
+/** The name under which a cfssl file is kept: its path with nothing that could lead elsewhere. */
+export function storedName(name: string): string {
+  return name.replace(/[^A-Za-z0-9._-]/g, '_').replace(/^\.+/, '_');
+}
+
+/** Throws Failure where there is no such node; `command` is what the person may run with another name. */
+export function nodeAddressOf({ nodeAddresses }: Cluster, name: string, command: string): NodeAddress {
+  const nodeAddress = nodeAddresses.find((each) => each.name === name);
+  if (nodeAddress !== undefined) return nodeAddress;
+  throw new Failure({
+    exit: 'usage',
+    what: `there is no node ${name} in this cluster`,
+    ...refusals.noSuchNode({ subcommand: command, nodes: nodeAddresses.map((each) => each.name) }),
+  });
+}
+
+export function credentialsOf({ state }: Cluster): Promise<LinkCredentials> {
+  return readLinkCredentials(state, new Date());
+}
+
+export function readClusterRecord(state: StateDir): Promise<ClusterRecord | undefined> {
+  return state.json(clusterRecordSchema, 'bootstrap.json');
+}

@@ -1,0 +1,46 @@
+/** What the running members lack of what their next start takes, as their agents tell it. */
+import { minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
+import type { PendingRestart } from '@etcd-agent/protocol';
+import type { Reached } from '../link/connect.js';
+import { askAgents } from './ask-agents.js';
+
+/** By node. Left out: nodes whose agent does not answer, or does not know. */
+export async function pendingRestarts(reached: Reached): Promise<ReadonlyMap<string, PendingRestart>> {
+  const { answered } = await askAgents(reached, (link) => link.call('node.observe', { etcd: 'leave' }));
+  return new Map(
+    answered.flatMap(({ nodeAddress, value: { pendingRestart } }) =>
+      pendingRestart === undefined ? [] : [[nodeAddress.name, pendingRestart] as const],
+    ),
+  );
+}
+
+export function isPending({ settings, trust, program }: PendingRestart): boolean {
+  return settings.length > 0 || trust || program;
+}
+
+/** In a few words: `ETCD_SNAPSHOT_COUNT, another etcd program (3.5.30)`. */
+export function pendingText({ settings, trust, program, etcd }: PendingRestart): string {
+  const other = `another etcd program${etcd === undefined ? '' : ` (${etcd})`}`;
+  return [...settings, ...(trust ? ['another CA'] : []), ...(program ? [other] : [])].join(', ');
+}
+
+/** Whether a member that runs version `running` would start again as another minor version. */
+export function isUpgrade({ etcd = '' }: Pick<PendingRestart, 'etcd'>, running = ''): boolean {
+  const [before, after] = [parseEtcdVersion(running), parseEtcdVersion(etcd)];
+  return before !== undefined && after !== undefined && minorOf(before) !== minorOf(after);
+}
+
+/**
+ * Nodes whose etcd was started with other settings or CAs. Another program does not count: an upgrade has a command of its own.
+ * @param changed nodes whose settings have changed just now: an agent that does not tell, an older one say, has to restart its etcd too
+ */
+export function waitForSettings(
+  pending: ReadonlyMap<string, PendingRestart>,
+  changed: readonly string[] = [],
+): string[] {
+  const unknown = changed.filter((node) => !pending.has(node));
+  const waiting = [...pending].flatMap(([node, { settings, trust }]) =>
+    settings.length > 0 || trust ? [node] : [],
+  );
+  return [...waiting, ...unknown];
+}

@@ -1,0 +1,117 @@
+/**
+ * The cluster as etcd itself tells it: every endpoint asked on its own, at once, with the operator's certificate.
+ */
+import { connectReader, EtcdError, type EtcdReader, type Member, type MemberStatus } from '@etcd-agent/etcd';
+import { openGrpc } from '@etcd-agent/platform';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+
+/** Longest wait for one endpoint: etcdctl's own command timeout. */
+const endpointMsMax = 5_000;
+
+export interface AdminCredentials {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
+}
+
+export interface EndpointView {
+  readonly name: string;
+  readonly endpoint: string;
+  /** A linearizable read, as `etcdctl endpoint health` does it. */
+  readonly health:
+    | { readonly kind: 'healthy'; readonly tookMs: number }
+    | { readonly kind: 'unhealthy'; readonly why: string };
+  readonly status: MemberStatus | undefined;
+}
+
+export interface ClusterView {
+  readonly endpoints: readonly EndpointView[];
+  /** From the first endpoint that could tell; linearizable where there is a quorum. */
+  readonly members: readonly Member[] | undefined;
+}
+
+/** One that moves serves at either place; its host may have lost the former address. */
+const formerMsMax = 1_000;
+
+export async function viewCluster(
+  endpoints: readonly Pick<NodeAddress, 'name' | 'clientURL' | 'formerClientURL'>[],
+  credentials: AdminCredentials,
+  deadlineMs = endpointMsMax,
+): Promise<ClusterView> {
+  const clientOf = (name: string, endpoint: string, ms: number) => ({
+    name,
+    admin: connectReader({ endpoint, ...credentials, deadlineMs: ms }, openGrpc),
+  });
+  const clients = endpoints.flatMap(({ name, clientURL, formerClientURL = clientURL }) => [
+    clientOf(name, clientURL, deadlineMs),
+    ...(formerClientURL === clientURL
+      ? []
+      : [clientOf(name, formerClientURL, Math.min(deadlineMs, formerMsMax))]),
+  ]);
+  try {
+    const view = await viewThrough(clients);
+    return { ...view, endpoints: endpoints.map(({ name }) => whereItAnswers(name, view.endpoints)) };
+  } finally {
+    for (const { admin } of clients) admin.close();
+  }
+}
+
+function whereItAnswers(name: string, views: readonly EndpointView[]): EndpointView {
+  const own = views.filter((view) => view.name === name);
+  return own.find(({ status }) => status !== undefined) ?? own[0]!;
+}
+
+/** The same over clients that are there already; they stay open. */
+export async function viewThrough(
+  clients: readonly { readonly name: string; readonly admin: EtcdReader }[],
+): Promise<ClusterView> {
+  const views = await Promise.all(clients.map(({ name, admin }) => viewEndpoint(name, admin)));
+  return {
+    endpoints: views,
+    members: await memberList(
+      views,
+      clients.map(({ admin }) => admin),
+    ),
+  };
+}
+
+async function viewEndpoint(name: string, admin: EtcdReader): Promise<EndpointView> {
+  const [health, status] = await Promise.all([healthOf(admin), orUndefined(admin.status())]);
+  return { name, endpoint: admin.endpoint, health, status };
+}
+
+async function healthOf(admin: EtcdReader): Promise<EndpointView['health']> {
+  try {
+    return { kind: 'healthy', tookMs: (await admin.linearizableRead()).tookMs };
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    return { kind: 'unhealthy', why: error.reason };
+  }
+}
+
+// With quorum the list is linearizable; without, whatever one member remembers is better than nothing.
+async function memberList(
+  views: readonly EndpointView[],
+  admins: readonly EtcdReader[],
+): Promise<readonly Member[] | undefined> {
+  const order = views
+    .map((view, index) => ({ view, admin: admins[index]! }))
+    .filter(({ view }) => view.status !== undefined);
+  order.sort(
+    (a, b) => Number(a.view.health.kind === 'unhealthy') - Number(b.view.health.kind === 'unhealthy'),
+  );
+  for (const { view, admin } of order) {
+    const members = await orUndefined(admin.memberList({ linearizable: view.health.kind === 'healthy' }));
+    if (members !== undefined) return members;
+  }
+  return undefined;
+}
+
+async function orUndefined<T>(promise: Promise<T>): Promise<T | undefined> {
+  try {
+    return await promise;
+  } catch (error) {
+    if (error instanceof EtcdError) return undefined;
+    throw error;
+  }
+}

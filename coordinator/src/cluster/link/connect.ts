@@ -1,0 +1,63 @@
+/** Links to all nodes at once; everything that failed, in one error. */
+import { Failure } from '../../base/failure.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { nodeFailure } from './dial-error.js';
+import type { NodeLink } from './dial-node.js';
+import { type ReachOptions, reachNode } from './reach-node.js';
+
+export interface Reached {
+  readonly links: readonly NodeLink[];
+  readonly failures: readonly { readonly nodeAddress: NodeAddress; readonly failure: Failure }[];
+}
+
+/** Never rejects for a node; the failures say why. */
+export async function reachAll(
+  nodeAddresses: readonly NodeAddress[],
+  options: ReachOptions,
+): Promise<Reached> {
+  const outcomes = await Promise.all(
+    nodeAddresses.map(async (nodeAddress) => {
+      try {
+        return { link: await reachNode(nodeAddress, options), failed: undefined };
+      } catch (error) {
+        return { link: undefined, failed: { nodeAddress, failure: nodeFailure(nodeAddress, error) } };
+      }
+    }),
+  );
+  return {
+    links: outcomes.flatMap(({ link }) => (link === undefined ? [] : [link])),
+    failures: outcomes.flatMap(({ failed }) => (failed === undefined ? [] : [failed])),
+  };
+}
+
+/** Acts on all of them at once and waits for all. Throws Failure where one has failed, with every such node's own words. */
+export async function onEvery<T>(
+  links: readonly NodeLink[],
+  act: (link: NodeLink) => Promise<T>,
+): Promise<readonly T[]> {
+  const outcomes = await Promise.allSettled(links.map((link) => act(link)));
+  const failures = outcomes.flatMap((outcome, at) => {
+    const { nodeAddress } = links[at]!;
+    return outcome.status === 'rejected'
+      ? [{ nodeAddress, failure: nodeFailure(nodeAddress, outcome.reason) }]
+      : [];
+  });
+  if (failures.length > 0) throw failureOf(failures);
+  return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
+}
+
+/** One Failure for several nodes: the gravest exit code, every node's own words. */
+export function failureOf(failures: Reached['failures'], next?: string): Failure {
+  const [first, ...rest] = failures;
+  if (first !== undefined && rest.length === 0) return first.failure;
+  const grave = failures.find(({ failure }) => failure.parts.exit === 'identity') ?? first;
+  const nexts = [...new Set(failures.flatMap(({ failure }) => failure.parts.next ?? []))];
+  return new Failure({
+    exit: grave?.failure.parts.exit ?? 'failed',
+    what: `${failures.length} nodes cannot be used`,
+    where: failures.map(({ failure }) =>
+      [failure.parts.what, failure.parts.cause].filter(Boolean).join(': '),
+    ),
+    ...(next !== undefined ? { next } : nexts.length > 0 ? { next: nexts.join('\n') } : {}),
+  });
+}

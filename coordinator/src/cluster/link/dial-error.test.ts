@@ -1,0 +1,27 @@
+/** What a person is told where an agent does not let the coordinator in, or does not know what it asks. */
+import { DialError } from '@etcd-agent/platform';
+import { Fault } from '@etcd-agent/protocol';
+import { expect, it } from 'vitest';
+import { nodeAddresses } from '../../testing/situations.js';
+import { nodeFailure } from './dial-error.js';
+
+const [nodeAddress] = nodeAddresses(1);
+
+it('an agent that does not know a parameter is to be upgraded', () => {
+  const { parts } = nodeFailure(
+    nodeAddress!,
+    new Fault('invalidParams', 'parameters of etcd.restart: Unrecognized key'),
+  );
+  expect(parts).toMatchObject({
+    cause: expect.stringContaining('may be older'),
+    next: expect.stringContaining('coordinator install n0 --package FILE'),
+  });
+});
+
+it.each([
+  [403, /^coordinator token n0/],
+  [401, /^use the state directory that it belongs to/],
+])('status %i has its next step, whatever the agent says with it', (status, next) => {
+  const { parts } = nodeFailure(nodeAddress!, new DialError('refused', 'in words of tomorrow', status));
+  expect(parts).toMatchObject({ exit: 'identity', next: expect.stringMatching(next) });
+});

@@ -1,0 +1,98 @@
+/** Turns what went wrong on the way to an agent into the error that a person needs. */
+import { DialError } from '@etcd-agent/platform';
+import { Fault, LinkError } from '@etcd-agent/protocol';
+import { withState } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure, type FailureParts } from '../../base/failure.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { clockParts } from './wrong-clock.js';
+
+/** A Failure that names the node, its address, the likely cause and what to do. */
+export function nodeFailure(nodeAddress: NodeAddress, error: unknown): Failure {
+  if (error instanceof Failure) return error;
+  const where = [`${nodeAddress.name} (${nodeAddress.address} port ${nodeAddress.agentPort})`];
+  return new Failure({ where, ...partsOf(nodeAddress, error) }, { cause: error });
+}
+
+function partsOf(nodeAddress: NodeAddress, error: unknown): FailureParts {
+  if (error instanceof DialError) return dialParts(nodeAddress, error);
+  if (error instanceof LinkError) {
+    return {
+      exit: 'unreachable',
+      what: `the link to ${nodeAddress.name} failed: ${error.message}`,
+      ...refusals.linkBroken(),
+    };
+  }
+  if (error instanceof Fault) {
+    // Agents take no parameter that they do not know: this program checks its own before it sends them.
+    const older = error.kind === 'invalidParams' ? refusals.agentOlder({ node: nodeAddress.name }) : {};
+    return {
+      exit: error.kind === 'refused' || error.kind === 'staleGeneration' ? 'refused' : 'failed',
+      what: `${nodeAddress.name} ${error.kind === 'refused' ? 'refused' : 'failed'}: ${withState(error.message)}`,
+      ...(error.hint === undefined ? older : { next: withState(error.hint) }),
+    };
+  }
+  return {
+    exit: 'failed',
+    what: `${nodeAddress.name}: ${error instanceof Error ? error.message : String(error)}`,
+  };
+}
+
+function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
+  const about = { node: nodeAddress.name };
+  switch (error.stage) {
+    case 'resolve':
+    case 'connect':
+    case 'timeout':
+      return {
+        exit: 'unreachable',
+        what: `the agent of ${nodeAddress.name} cannot be reached: ${error.message || error.code}`,
+        ...refusals[error.code === 'ECONNREFUSED' ? 'agentPortClosed' : 'agentNotReached'](about),
+      };
+    case 'tls':
+      return tlsParts(nodeAddress, error);
+    case 'identity':
+      return {
+        exit: 'identity',
+        what: `what answers for ${nodeAddress.name} is not its agent: ${error.message}`,
+        ...refusals.otherIdentity(about),
+      };
+    case 'refused':
+      return (
+        clockParts(nodeAddress, error.offsetMs) ?? {
+          exit: 'identity',
+          what: `the agent of ${nodeAddress.name} does not let this coordinator in: ${error.message}`,
+          // Of a coordinator it has nothing else to refuse than that it has no identity yet: a certificate of another CA is 401.
+          ...(error.status === 403 ? refusals.notEnrolled(about) : refusals.enrolledByOtherState()),
+        }
+      );
+  }
+}
+
+/** OpenSSL's names for a certificate that does not chain to our CA; an agent without identity shows such a one. */
+const foreignCertificate =
+  /^(INVALID_PURPOSE|DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|CERT_SIGNATURE_FAILURE|UNABLE_TO_.*)$/;
+
+function tlsParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
+  const { code = '', message } = error;
+  if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') {
+    const state = code === 'CERT_HAS_EXPIRED' ? 'has expired' : 'is not valid yet';
+    return {
+      exit: 'identity',
+      what: `the certificate of ${nodeAddress.name}'s agent ${state}`,
+      ...refusals.certificateNotOfNow({ node: nodeAddress.name }),
+    };
+  }
+  if (foreignCertificate.test(code)) {
+    return {
+      exit: 'identity',
+      what: `what answers for ${nodeAddress.name} shows a certificate that is not of this cluster's agent CA (${message})`,
+      ...refusals.otherAgentCa({ node: nodeAddress.name }),
+    };
+  }
+  return {
+    exit: 'identity',
+    what: `what answers for ${nodeAddress.name} is not its agent: ${message}`,
+    ...refusals.portTaken({ node: nodeAddress.name, port: nodeAddress.agentPort }),
+  };
+}

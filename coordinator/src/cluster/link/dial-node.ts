@@ -1,0 +1,104 @@
+/**
+ * An authenticated link to one agent: TLS with the agent CA on both sides, and a certificate that says it is that very
+ * node of this cluster.
+ */
+import { type Certificate, certificatePem, readCertificate } from '@etcd-agent/pki';
+import { DialError, dialLink } from '@etcd-agent/platform';
+import {
+  type AgentMethods,
+  agentMethods,
+  closeCodes,
+  identityOf,
+  limits,
+  linkPaths,
+  type ResultOf,
+  type RpcClient,
+  rpcClient,
+  subprotocols,
+} from '@etcd-agent/protocol';
+import type { LinkCredentials } from '../../store/ca/authority.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { version } from '../../version.js';
+import { agentWords } from './agent-message.js';
+
+export interface NodeLink extends RpcClient<AgentMethods> {
+  readonly nodeAddress: NodeAddress;
+  readonly hello: ResultOf<AgentMethods, 'agent.hello'>;
+  readonly certificateSha256: string;
+  /** The agent's clock less ours, and how sure that is (half the round trip). Milliseconds. */
+  readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
+  close(): void;
+}
+
+/**
+ * Dials and says hello. `current`: the certificate that the node was enrolled with last, where known; one that renews it has the same key.
+ * `mayBeExpired`: to renew it. The key is what proves then who answers.
+ */
+export async function dialNode(
+  nodeAddress: NodeAddress,
+  cluster: string,
+  credentials: LinkCredentials,
+  current: string | undefined,
+  mayBeExpired = false,
+): Promise<NodeLink> {
+  let shown = '';
+  const channel = await dialLink({
+    host: nodeAddress.address,
+    port: nodeAddress.agentPort,
+    path: linkPaths.link,
+    subprotocol: subprotocols.link,
+    certificate: credentials.certificate,
+    key: credentials.key,
+    trust: {
+      kind: 'ca',
+      ca: credentials.agentCa,
+      mayBeExpired: mayBeExpired && current !== undefined,
+      accept: (leaf) => {
+        const certificate = readCertificate(certificatePem(leaf));
+        shown = certificate.fingerprint256;
+        return objection(certificate, nodeAddress, cluster, current);
+      },
+    },
+    limits,
+  });
+  const caller = rpcClient<AgentMethods>(channel, agentMethods);
+  try {
+    const sentAt = Date.now();
+    const hello = await caller.call('agent.hello', { coordinatorVersion: version });
+    const receivedAt = Date.now();
+    if (hello.cluster !== cluster || hello.node !== nodeAddress.name) {
+      throw new DialError('identity', `it says it is ${hello.node} of ${hello.cluster}`);
+    }
+    const clock = {
+      offsetMs: Math.round(Date.parse(hello.now) - (sentAt + receivedAt) / 2),
+      uncertainMs: Math.ceil((receivedAt - sentAt) / 2),
+    };
+    return {
+      nodeAddress,
+      hello,
+      certificateSha256: shown,
+      clock,
+      call: async (method, params, timeoutMs) => agentWords(await caller.call(method, params, timeoutMs)),
+      close: () => channel.close(closeCodes.normal, ''),
+    };
+  } catch (error) {
+    channel.close(closeCodes.normal, '');
+    throw error;
+  }
+}
+
+function objection(
+  { uris, publicKeySha256 }: Certificate,
+  nodeAddress: NodeAddress,
+  cluster: string,
+  current: string | undefined,
+): string | undefined {
+  const identity = identityOf(uris);
+  if (identity === undefined || identity.cluster !== cluster)
+    return 'its certificate names no node of this cluster';
+  if (identity.role !== 'agent' || identity.name !== nodeAddress.name)
+    return `it is ${identity.role} ${identity.name}`;
+  if (current !== undefined && publicKeySha256 !== readCertificate(current).publicKeySha256)
+    return 'its certificate is not the one this node was enrolled with last';
+  return undefined;
+}

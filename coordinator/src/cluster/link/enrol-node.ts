@@ -1,0 +1,136 @@
+/**
+ * The coordinator's side of an enrolment: prove first, check the answer, write down what is signed before the agent gets
+ * it. The same token and the same key give the same certificate, however often; another key is refused.
+ */
+import { certificateSha256, readRequest } from '@etcd-agent/pki';
+import { dialLink } from '@etcd-agent/platform';
+import {
+  agentProof,
+  closeCodes,
+  coordinatorProof,
+  type EnrolmentMethods,
+  enrolmentKey,
+  enrolmentMethods,
+  exporterBytes,
+  exporterLabel,
+  Fault,
+  limits,
+  linkPaths,
+  proofsEqual,
+  rpcClient,
+  subprotocols,
+} from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { audit } from '../../store/audit/audit.js';
+import type { LinkCredentials } from '../../store/ca/authority.js';
+import { issueIdentity } from '../../store/ca/issue.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import type { TokenRecord } from '../../store/state/records.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { keepToken } from './join-tokens.js';
+import { keepNode } from './node-records.js';
+
+/** Longer than the agent holds back a refusal. */
+const answerMsMax = limits.enrolmentRefusalDelayMs + 10_000;
+
+/** Enrols `place` with its pending token. `onClock` hears of its clock less ours, where it tells. Throws DialError, Fault, LinkError or Failure; every refusal is audited. */
+export async function enrolNode(
+  state: StateDir,
+  nodeAddress: NodeAddress,
+  cluster: string,
+  credentials: LinkCredentials,
+  record: TokenRecord,
+  onClock: (offsetMs: number | undefined) => void,
+): Promise<void> {
+  const { token } = record;
+  const channel = await dialLink({
+    host: nodeAddress.address,
+    port: nodeAddress.agentPort,
+    path: linkPaths.enrolment,
+    subprotocol: subprotocols.enrolment,
+    certificate: credentials.certificate,
+    key: credentials.key,
+    // The agent has no identity to check yet; it proves that it holds the token, on this very connection.
+    trust: { kind: 'nobody' },
+    limits,
+  });
+  onClock(channel.offsetMs);
+  try {
+    const caller = rpcClient<EnrolmentMethods>(channel, enrolmentMethods);
+    const key = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
+    const answer = await caller.call(
+      'enrolment.prove',
+      {
+        cluster,
+        node: nodeAddress.name,
+        tokenId: token.id,
+        agentCa: credentials.agentCa,
+        proof: coordinatorProof(key, token, token.agentCaSha256),
+      },
+      answerMsMax,
+    );
+    const { publicKeySha256 } = await readRequest(answer.request);
+    if (!proofsEqual(answer.proof, agentProof(key, token, publicKeySha256))) {
+      throw refused(
+        nodeAddress,
+        'it does not know the secret of the token, or somebody relays the connection',
+      );
+    }
+    const certificate = await certify(state, nodeAddress, cluster, record, answer.request, publicKeySha256);
+    await caller.call('enrolment.install', { certificate }, answerMsMax);
+    await keepNode(state, {
+      name: nodeAddress.name,
+      certificate,
+      certificateSha256: certificateSha256(certificate),
+      enrolledAt: new Date().toISOString(),
+    });
+    await audit(state, {
+      action: 'enrol',
+      node: nodeAddress.name,
+      outcome: 'ok',
+      detail: { publicKeySha256, tokenId: token.id },
+    });
+  } catch (error) {
+    await audit(state, {
+      action: 'enrol',
+      node: nodeAddress.name,
+      outcome: error instanceof Failure || error instanceof Fault ? 'refused' : 'failed',
+      detail: { tokenId: token.id, why: (error as Error).message },
+    }).catch(() => {}); // What went wrong first is what a person must see.
+    throw error;
+  } finally {
+    channel.close(closeCodes.normal, '');
+  }
+}
+
+/** Bound, then told: the certificate is on disk with the key's hash before the agent can have it. */
+async function certify(
+  state: StateDir,
+  nodeAddress: NodeAddress,
+  cluster: string,
+  record: TokenRecord,
+  request: string,
+  publicKeySha256: string,
+): Promise<string> {
+  if (record.bound !== undefined) {
+    if (record.bound.publicKeySha256 === publicKeySha256) return record.bound.certificate;
+    throw refused(nodeAddress, 'the token was already used by another key');
+  }
+  const now = new Date();
+  const authority = await readAuthority(state, 'agent', now);
+  const { publicKey } = await readRequest(request);
+  const certificate = await issueIdentity(authority, cluster, nodeAddress, publicKey, now);
+  await keepToken(state, { ...record, bound: { publicKeySha256, certificate } });
+  return certificate;
+}
+
+function refused(nodeAddress: NodeAddress, why: string): Failure {
+  return new Failure({
+    exit: 'identity',
+    what: `${nodeAddress.name} was not enrolled: ${why}`,
+    where: [`${nodeAddress.address} port ${nodeAddress.agentPort}`],
+    ...refusals.proofRefused({ node: nodeAddress.name }),
+  });
+}

@@ -1,0 +1,133 @@
+/**
+ * From a node's name to a link, enrolling on the way where a token is out for it. The order matters: an agent that was
+ * enrolled but whose confirmation was lost is reached with the certificate that its token is bound to.
+ */
+import { DialError } from '@etcd-agent/platform';
+import { Fault, LinkError } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { LinkCredentials } from '../../store/ca/authority.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { dialNode, type NodeLink } from './dial-node.js';
+import { enrolNode } from './enrol-node.js';
+import { burnToken, readToken } from './join-tokens.js';
+import { keepNode, readNode } from './node-records.js';
+import { clockParts } from './wrong-clock.js';
+
+export interface ReachOptions {
+  readonly state: StateDir;
+  readonly cluster: string;
+  readonly credentials: LinkCredentials;
+  /** False for commands that only look: nothing is enrolled and no token burnt. */
+  readonly mayEnrol: boolean;
+  /** To renew the certificates of agents. */
+  readonly mayBeExpired?: boolean;
+}
+
+/** Throws DialError, LinkError, Fault or Failure: `nodeFailure` makes them readable. */
+export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions): Promise<NodeLink> {
+  const { state, cluster, credentials } = options;
+  const [node, token] = await Promise.all([
+    readNode(state, nodeAddress.name),
+    readToken(state, nodeAddress.name),
+  ]);
+  if (token === undefined || !options.mayEnrol) {
+    if (node === undefined) throw notEnrolled(nodeAddress, token !== undefined);
+    return dialNode(nodeAddress, cluster, credentials, node.certificate, options.mayBeExpired);
+  }
+  // A used token whose burning was cut short: the agent already has the identity.
+  if (token.bound !== undefined) {
+    const link = await tryDial(nodeAddress, cluster, credentials, token.bound.certificate);
+    if (link !== undefined) return burnt(state, nodeAddress, link, token.bound.certificate);
+  }
+  if (Date.parse(token.token.expiresAt) > Date.now() || token.bound !== undefined) {
+    let offsetMs: number | undefined;
+    try {
+      await enrolNode(state, nodeAddress, cluster, credentials, token, (its) => {
+        offsetMs = its;
+      });
+      const enrolled = await readNode(state, nodeAddress.name);
+      const link = await dialNode(nodeAddress, cluster, credentials, enrolled?.certificate);
+      return await burnt(state, nodeAddress, link, enrolled!.certificate);
+    } catch (error) {
+      // A token made for a node that is enrolled and has not got it yet: the old identity still counts.
+      const link =
+        node === undefined || !mayStillBeOld(error)
+          ? undefined
+          : await tryDial(nodeAddress, cluster, credentials, node.certificate);
+      if (link !== undefined) return link;
+      throw error instanceof Fault && error.kind === 'refused' ? tokenRefused(nodeAddress, offsetMs) : error;
+    }
+  }
+  if (node !== undefined) return dialNode(nodeAddress, cluster, credentials, node.certificate);
+  throw new Failure({
+    exit: 'identity',
+    what: `the join token of ${nodeAddress.name} expired at ${token.token.expiresAt}`,
+    ...refusals.notEnrolled({ node: nodeAddress.name }),
+  });
+}
+
+async function burnt(
+  state: StateDir,
+  nodeAddress: NodeAddress,
+  link: NodeLink,
+  certificate: string,
+): Promise<NodeLink> {
+  const known = await readNode(state, nodeAddress.name);
+  if (known?.certificateSha256 !== link.certificateSha256) {
+    await keepNode(state, {
+      name: nodeAddress.name,
+      certificate,
+      certificateSha256: link.certificateSha256,
+      enrolledAt: new Date().toISOString(),
+    });
+  }
+  await burnToken(state, nodeAddress.name);
+  return link;
+}
+
+async function tryDial(
+  nodeAddress: NodeAddress,
+  cluster: string,
+  credentials: LinkCredentials,
+  current: string,
+): Promise<NodeLink | undefined> {
+  try {
+    return await dialNode(nodeAddress, cluster, credentials, current);
+  } catch (error) {
+    if (error instanceof DialError || error instanceof LinkError) return undefined;
+    throw error;
+  }
+}
+
+function mayStillBeOld(error: unknown): boolean {
+  return (
+    error instanceof Fault ||
+    error instanceof LinkError ||
+    (error instanceof DialError && error.stage === 'refused')
+  );
+}
+
+function tokenRefused(nodeAddress: NodeAddress, offsetMs: number | undefined): Failure {
+  const where = [`${nodeAddress.address} port ${nodeAddress.agentPort}`];
+  const clock = clockParts(nodeAddress, offsetMs);
+  if (clock !== undefined) return new Failure({ where, ...clock });
+  return new Failure({
+    exit: 'identity',
+    what: `the agent of ${nodeAddress.name} refused the enrolment`,
+    where,
+    ...refusals.tokenRefused({ node: nodeAddress.name }),
+  });
+}
+
+function notEnrolled(nodeAddress: NodeAddress, tokenOut: boolean): Failure {
+  return new Failure({
+    exit: 'identity',
+    what: tokenOut
+      ? `${nodeAddress.name} has a join token but is not enrolled yet`
+      : `${nodeAddress.name} is not enrolled`,
+    where: [`${nodeAddress.address} port ${nodeAddress.agentPort}`],
+    ...(tokenOut ? refusals.tokenNotUsed() : refusals.notEnrolled({ node: nodeAddress.name })),
+  });
+}

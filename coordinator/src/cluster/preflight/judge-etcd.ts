@@ -1,0 +1,261 @@
+/** The checks of etcd itself on a node: program, version, unit, account, data dir. Pure. */
+import {
+  compareVersions,
+  type EtcdVersion,
+  featuresOf,
+  judgeVersion,
+  minorOf,
+  parseEtcdVersion,
+  skipsMinor,
+} from '@etcd-agent/etcd';
+import { comparedBytesMax, type EtcdView } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { newestOf } from '../core/plan/versions.js';
+import { type Expectation, type Finding, finding, type NodeReport } from './findings.js';
+
+export function etcdBinary({ nodeAddress, facts: { etcd } }: NodeReport): Finding {
+  switch (etcd.kind) {
+    case 'found':
+      return finding(nodeAddress, 'etcd', 'ok', `${etcd.path} ${etcd.version}`);
+    case 'missing':
+      return finding(nodeAddress, 'etcd', 'fail', `there is no ${etcd.path}`, refusals.noEtcd());
+    case 'broken':
+      return finding(
+        nodeAddress,
+        'etcd',
+        'fail',
+        etcd.why,
+        refusals.etcdBroken({ node: nodeAddress.name, path: etcd.path }),
+      );
+  }
+}
+
+// The same version everywhere: a cluster that begins mixed begins as its oldest member, and nobody meant that. One that runs is
+// upgraded member by member.
+export function etcdVersion(
+  { nodeAddress, facts }: NodeReport,
+  reports: readonly NodeReport[],
+  expected: Expectation | undefined,
+): Finding {
+  const check = 'etcd-version';
+  if (facts.etcd.kind !== 'found')
+    return finding(
+      nodeAddress,
+      check,
+      'fail',
+      'not known without an etcd that runs',
+      refusals.seeEtcdCheck(),
+    );
+  const version = parseEtcdVersion(facts.etcd.version)!;
+  const verdict = judgeVersion(version);
+  if (verdict.kind === 'refuse')
+    return finding(nodeAddress, check, 'fail', verdict.why, refusals.etcdVersionsDiffer());
+  const recorded = expected === undefined ? undefined : parseEtcdVersion(expected.etcdVersion);
+  if (recorded !== undefined && isOlderMinor(version, recorded))
+    return finding(
+      nodeAddress,
+      check,
+      'fail',
+      `${version.text}, but the members of this cluster run ${minorOf(recorded)} or newer`,
+      refusals.etcdTooOld({ minor: minorOf(recorded) }),
+    );
+  if (recorded !== undefined && expected?.completedAt !== undefined && skipsMinor(recorded, version))
+    return finding(
+      nodeAddress,
+      check,
+      'fail',
+      `${version.text} is installed, but the members run ${recorded.text}: the agent will not start an etcd that skips a minor version`,
+      refusals.etcdSkipsMinor({ minor: `${recorded.major}.${recorded.minor + 1}` }),
+    );
+  const others = reports.flatMap(({ facts: { etcd }, nodeAddress: other }) => {
+    const found = etcd.kind === 'found' ? parseEtcdVersion(etcd.version)! : version;
+    return compareVersions(found, version) === 0 ? [] : [{ name: other.name, found }];
+  });
+  const newest = newestOf([version, ...others.map(({ found }) => found)])!;
+  const differs = `${version.text}, but ${others.map(({ name, found }) => `${name} has ${found.text}`).join(', ')}`;
+  if (others.length > 0 && expected?.completedAt === undefined)
+    return finding(nodeAddress, check, 'fail', differs, refusals.etcdVersionsDiffer());
+  if (compareVersions(version, newest) < 0)
+    return finding(
+      nodeAddress,
+      check,
+      'warn',
+      differs,
+      refusals.etcdUpgradeUnderWay({ version: newest.text }),
+    );
+  return verdict.kind === 'warn'
+    ? finding(
+        nodeAddress,
+        check,
+        'warn',
+        verdict.why,
+        expected?.completedAt === undefined ? refusals.etcdUntried() : refusals.etcdUntriedInUse(),
+      )
+    : finding(nodeAddress, check, 'ok', version.text);
+}
+
+/** Told only where there is something to tell. */
+export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): Finding[] {
+  return optionProblems.map((problem) =>
+    finding(nodeAddress, 'etcd-options', 'fail', problem, refusals.optionsWrong()),
+  );
+}
+
+/**
+ * Whether agents compare the members' keys by themselves. One finding for all: their databases are about as large. etcd 3.6 and later
+ * compare what they compact.
+ */
+export function comparedKeys(members: readonly { nodeAddress: NodeAddress; etcd: EtcdView }[]): Finding[] {
+  const large = members.flatMap(({ nodeAddress, etcd }) => {
+    const version = etcd.kind === 'answering' ? parseEtcdVersion(etcd.version) : undefined;
+    const isCompared =
+      etcd.kind !== 'answering' ||
+      etcd.dbSize <= comparedBytesMax ||
+      (version !== undefined && featuresOf(version).compactHashCheck);
+    return isCompared ? [] : [{ nodeAddress, bytes: etcd.dbSize }];
+  })[0];
+  if (large === undefined) return [];
+  const size = (large.bytes / 1024 ** 3).toFixed(1);
+  const message = `its database has ${size} GiB: agents compare members' keys up to 1 GiB, and larger ones only while CORRUPT is active`;
+  return [finding(large.nodeAddress, 'keys', 'warn', message, refusals.keysNotCompared())];
+}
+
+function isOlderMinor(a: EtcdVersion, b: EtcdVersion): boolean {
+  return a.major < b.major || (a.major === b.major && a.minor < b.minor);
+}
+
+export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
+  const { unit: found } = service;
+  const message = found.detail === '' ? found.style : `${service.manager}: ${found.detail}`;
+  // Debian's package starts an etcd of its own when it is installed. It would go on under our unit's name, with its own
+  // data and its own configuration, and nothing would start ours.
+  const runs = ['active', 'activating', 'restarting'].includes(service.state.kind);
+  if (service.manager === 'systemd' && found.style !== 'ours' && runs) {
+    return finding(
+      nodeAddress,
+      'unit',
+      'fail',
+      `etcd.service runs already, and not for this cluster (${found.detail})`,
+      refusals.otherEtcdRuns({ node: nodeAddress.name }),
+    );
+  }
+  switch (found.style) {
+    case 'none':
+    case 'environment':
+    case 'ours':
+      return finding(nodeAddress, 'unit', 'ok', message);
+    case 'flags':
+      return finding(
+        nodeAddress,
+        'unit',
+        'warn',
+        `${message}; our drop-in replaces its command line`,
+        refusals.settingsIgnored(),
+      );
+    case 'configFile':
+      return finding(
+        nodeAddress,
+        'unit',
+        'warn',
+        `${message}; our drop-in replaces its command line, and etcd will no longer read that file`,
+        refusals.settingsIgnored(),
+      );
+    case 'unknown':
+      return finding(nodeAddress, 'unit', 'fail', message, refusals.unitUnusable({ node: nodeAddress.name }));
+  }
+}
+
+/** Told only where there is something to tell. */
+export function environment({ nodeAddress, facts: { environment: found } }: NodeReport): Finding[] {
+  const check = 'environment';
+  const { proxies = [], overridden = [] } = found ?? {};
+  if (overridden.length > 0) {
+    const files = [...new Set(overridden.map(({ file }) => file))];
+    const named = files.map((each) => {
+      const names = overridden.filter(({ file }) => file === each).map(({ name }) => name);
+      return `${names.join(', ')} in ${each}`;
+    });
+    return [
+      finding(
+        nodeAddress,
+        check,
+        'warn',
+        `etcd does not get ${named.join('; ')}: the agent's own configuration wins; other variables there count`,
+        refusals.settingsIgnored(),
+      ),
+    ];
+  }
+  if (proxies.length === 0) return [];
+  return [finding(nodeAddress, check, 'ok', `etcd does not use the proxy that ${proxies.join(', ')} sets`)];
+}
+
+export function account({ nodeAddress, facts: { account: found } }: NodeReport): Finding {
+  switch (found.kind) {
+    case 'present':
+      if (found.closed !== undefined)
+        return finding(
+          nodeAddress,
+          'account',
+          'fail',
+          `${found.name} may not enter ${found.closed}, which its etcd has to`,
+          refusals.directoryClosed({ node: nodeAddress.name, path: found.closed }),
+        );
+      return finding(nodeAddress, 'account', 'ok', `${found.name} (${found.uid})`);
+    case 'notUsed':
+      return finding(nodeAddress, 'account', 'ok', "etcd runs as the agent's own user");
+    case 'missing':
+      return finding(
+        nodeAddress,
+        'account',
+        'fail',
+        `there is no user ${found.name}`,
+        refusals.noAccount({ node: nodeAddress.name }),
+      );
+  }
+}
+
+export function dataDir(
+  { nodeAddress, facts: { dataDir: found } }: NodeReport,
+  expected: Expectation | undefined,
+): Finding {
+  const check = 'data-dir';
+  const where = { node: nodeAddress.name, dataDir: nodeAddress.dataDir };
+  switch (found.kind) {
+    case 'missing':
+    case 'empty':
+      return finding(
+        nodeAddress,
+        check,
+        'ok',
+        `${nodeAddress.dataDir} is ${found.kind === 'missing' ? 'not there yet' : 'empty'}`,
+      );
+    case 'ours': {
+      const same = expected !== undefined && found.bootstrapId === expected.bootstrapId;
+      if (same) return finding(nodeAddress, check, 'ok', `${nodeAddress.dataDir} is of this bootstrap`);
+      return finding(
+        nodeAddress,
+        check,
+        'fail',
+        `${nodeAddress.dataDir} holds data of bootstrap ${found.bootstrapId ?? 'unknown'}`,
+        expected === undefined ? refusals.otherState() : refusals.formerData(),
+      );
+    }
+    case 'foreign':
+      return finding(
+        nodeAddress,
+        check,
+        'fail',
+        `${nodeAddress.dataDir}: ${found.why}`,
+        refusals.foreignData(where),
+      );
+    case 'unknown':
+      return finding(
+        nodeAddress,
+        check,
+        'fail',
+        `${nodeAddress.dataDir}: ${found.why}`,
+        refusals.dataDirUnreadable(where),
+      );
+  }
+}

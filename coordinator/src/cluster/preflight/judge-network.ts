@@ -1,0 +1,107 @@
+/** The checks between nodes: addresses, ports, who reaches whom, and from where. Pure. */
+import type { PreflightFacts } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { canonicalAddress } from '../../store/topology/addresses.js';
+import { type Finding, finding, type NodeReport } from './findings.js';
+
+export function address({ nodeAddress, facts }: NodeReport): Finding {
+  const here = facts.addresses.map(canonicalAddress);
+  const [missing] = [nodeAddress.address, ...nodeAddress.listenClientURLs.map(hostIn)].filter(
+    (each) => !here.includes(canonicalAddress(each)) && !isOnEvery(each, facts),
+  );
+  return missing === undefined
+    ? finding(nodeAddress, 'address', 'ok', nodeAddress.address)
+    : finding(
+        nodeAddress,
+        'address',
+        'fail',
+        `${missing} is not on this host, which has ${facts.addresses.join(', ')}`,
+        refusals.addressNotThere(),
+      );
+}
+
+// All of 127.0.0.0/8 is on every host, though interfaces show only 127.0.0.1.
+function isOnEvery(address: string, { addresses }: PreflightFacts): boolean {
+  return (
+    ['0.0.0.0', '::'].includes(address) || (address.startsWith('127.') && addresses.includes('127.0.0.1'))
+  );
+}
+
+function hostIn(url: string): string {
+  return new URL(url).hostname.replace(/^\[|\]$/g, '');
+}
+
+export function port({ nodeAddress, facts }: NodeReport, door: 'client' | 'peer'): Finding {
+  const state = facts.ports[door];
+  const number = door === 'client' ? nodeAddress.clientPort : nodeAddress.peerPort;
+  const at = `${nodeAddress.address} port ${number}`;
+  const check = `port-${door}` as const;
+  switch (state.kind) {
+    case 'listening':
+      return finding(nodeAddress, check, 'ok', `${at} is free`);
+    case 'ownEtcd':
+      return finding(nodeAddress, check, 'ok', `${at} is held by the etcd of this agent`);
+    case 'inUse':
+      return finding(
+        nodeAddress,
+        check,
+        'fail',
+        `${at} is taken by another program`,
+        refusals.portTaken({ node: nodeAddress.name, port: number }),
+      );
+    case 'notLocal':
+      return finding(
+        nodeAddress,
+        check,
+        'fail',
+        `${nodeAddress.address} is not on this host`,
+        refusals.addressNotThere(),
+      );
+    case 'failed':
+      return finding(nodeAddress, check, 'fail', `${at}: ${state.why}`, refusals.portUnusable());
+  }
+}
+
+export function reach({ nodeAddress, probes }: NodeReport): Finding[] {
+  return (['agent', 'client', 'peer'] as const).map((door) => {
+    const failed = probes.flatMap(({ target, outcome }) =>
+      target.door === door && outcome.kind === 'failed'
+        ? [`${target.node} (${target.endpoint.host} port ${target.endpoint.port}): ${outcome.why}`]
+        : [],
+    );
+    const count = probes.filter(({ target }) => target.door === door).length;
+    return failed.length === 0
+      ? finding(
+          nodeAddress,
+          `reach-${door}`,
+          'ok',
+          count === 0 ? 'no other node' : `reaches ${count} node${count === 1 ? '' : 's'}`,
+        )
+      : finding(
+          nodeAddress,
+          `reach-${door}`,
+          'fail',
+          `does not reach ${failed.join('; ')}`,
+          refusals.notReachable(),
+        );
+  });
+}
+
+// etcd compares the address that a peer's connection comes from with the addresses in its certificate.
+export function sourceAddress({ nodeAddress, probes }: NodeReport): Finding {
+  const certified = [nodeAddress.address, ...nodeAddress.ips].map(canonicalAddress);
+  const seen = probes.flatMap(({ target, outcome }) =>
+    outcome.kind === 'reached' && !certified.includes(canonicalAddress(outcome.sourceAddress))
+      ? [`${target.node} sees it come from ${outcome.sourceAddress}`]
+      : [],
+  );
+  return seen.length === 0
+    ? finding(nodeAddress, 'source-address', 'ok', 'others see it come from its own address')
+    : finding(
+        nodeAddress,
+        'source-address',
+        'fail',
+        `${[...new Set(seen)].join('; ')}, but its certificate names ${[nodeAddress.address, ...nodeAddress.ips].join(', ')}`,
+        refusals.otherSourceAddress(),
+      );
+}

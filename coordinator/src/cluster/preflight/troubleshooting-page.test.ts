@@ -1,0 +1,15 @@
+/** docs/troubleshooting.md explains every finding of `coordinator check`, and none that there is not. */
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { expect, it } from 'vitest';
+import { checks } from './findings.js';
+
+it('has every finding', () => {
+  const text = readFileSync(resolve(import.meta.dirname, '../../../../docs/troubleshooting.md'), 'utf8');
+  const table = text.slice(text.indexOf('## Findings'), text.indexOf('## Reporting'));
+  const rows = table.split('\n').filter((line) => line.startsWith('| `'));
+  const names = rows.flatMap((row) =>
+    [...row.split('|')[1]!.matchAll(/`([a-z-]+)`/g)].map(([, name]) => name),
+  );
+  expect(names.sort()).toEqual([...checks].sort());
+});

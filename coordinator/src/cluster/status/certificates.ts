@@ -1,0 +1,90 @@
+/** Certificates of a cluster: when they end, and who sees to it. Pure. */
+import { type Standing, standingOf } from '@etcd-agent/pki';
+import type { ExitName } from '../../base/failure.js';
+import { type CertificateRow, clientNode } from '../../store/ca/certificate-row.js';
+
+const dayMs = 24 * 3_600_000;
+
+export interface CertificateView extends CertificateRow {
+  readonly ca: string;
+  readonly daysLeft: number;
+  readonly standing: Standing;
+  /** The command that makes it anew. */
+  readonly renewedBy: string;
+}
+
+/** Whose CA has signed it, by the name of the certificate; a CA has signed itself. */
+const authorities: Readonly<Record<string, string>> = {
+  etcd: 'etcd',
+  operator: 'etcd',
+  'etcd client': 'etcd',
+  peer: 'peer',
+  agent: 'agent',
+  coordinator: 'agent',
+};
+
+function renewedBy({ node, name }: CertificateRow, own: readonly string[]): string {
+  if (own.includes(name)) return 'apply -f FILE';
+  if (node === clientNode) return `certs client ${name}`;
+  if (name.endsWith(' in use')) return 'restart --pending';
+  return name.startsWith('former ') ? 'certs rotate-ca' : 'certs renew';
+}
+
+/** The first to end comes first. */
+export function certificateRows(certificates: readonly CertificateRow[], now: Date): CertificateView[] {
+  const own = certificates.filter(({ isOwn }) => isOwn === true).map(({ name }) => name);
+  const rows = certificates.map((row): CertificateView => {
+    const notAfter = new Date(row.notAfter);
+    const notBefore = row.notBefore === undefined ? undefined : new Date(row.notBefore);
+    return {
+      ...row,
+      ca: row.node === clientNode ? 'etcd' : (authorities[row.name] ?? 'itself'),
+      daysLeft: Math.floor((notAfter.getTime() - now.getTime()) / dayMs),
+      standing: standingOf({ notBefore, notAfter }, now),
+      renewedBy: renewedBy(row, own),
+    };
+  });
+  return rows.sort((a, b) => Date.parse(a.notAfter) - Date.parse(b.notAfter));
+}
+
+export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>[]): ExitName {
+  if (rows.some(({ standing }) => standing === 'expired')) return 'identity';
+  return rows.some(({ standing }) => standing === 'urgent') ? 'degraded' : 'ok';
+}
+
+/** The commands that those need which end soon. An etcd whose CA has ended is restarted by the renewal. */
+export function renewals(rows: readonly CertificateView[]): string[] {
+  const ending = rows.filter(({ standing }) => standing !== 'good');
+  const commands = ending.map(({ standing, renewedBy }) =>
+    standing === 'expired' && renewedBy === 'restart --pending' ? 'certs renew' : renewedBy,
+  );
+  return [...new Set(commands)];
+}
+
+/** Those that end soon, a line for each standing; empty where there are none. */
+export function certificateWarnings(rows: readonly CertificateView[]): string[] {
+  return (['expired', 'urgent', 'soon'] as const).flatMap((standing) => {
+    const of = rows.filter((row) => row.standing === standing);
+    if (of.length === 0) return [];
+    const names = of.map(({ node, name }) => `${name} of ${node}`).join(', ');
+    const last = Math.max(...of.map(({ daysLeft }) => daysLeft));
+    return [
+      standing === 'expired'
+        ? `certificates that have expired: ${names}`
+        : `certificates that expire within ${last + 1} ${last === 0 ? 'day' : 'days'}: ${names}`,
+    ];
+  });
+}
+
+/** In one line: when the first of them ends. */
+export function certificateLine(certificates: readonly CertificateRow[]): string {
+  const [first, ...others] = [...certificates].sort(
+    (a, b) => Date.parse(a.notAfter) - Date.parse(b.notAfter),
+  );
+  if (first === undefined) return 'no certificates';
+  const date = first.notAfter.slice(0, 10);
+  const all = others.every(({ notAfter }) => notAfter.slice(0, 10) === date);
+  return all
+    ? `certificates: all ${certificates.length} expire on ${date}`
+    : `certificates: the first of ${certificates.length} expires on ${date}: ${first.name} of ${first.node}`;
+}

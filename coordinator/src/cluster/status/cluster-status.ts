@@ -1,0 +1,90 @@
+/** How a cluster stands, as data: for a table, a document, a page or a metric. Pure. */
+import type { Member } from '@etcd-agent/etcd';
+import type { HealStatus } from '@etcd-agent/protocol';
+import type { ExitName } from '../../base/failure.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { entryOf } from '../core/entry-of.js';
+import { adviceOnNodes } from '../core/node-advice.js';
+import { type AlarmRow, alarmRows } from './alarms.js';
+import { type CertificateView, certificateExit, certificateRows } from './certificates.js';
+import type { AgentRow, StatusFacts } from './gather.js';
+import { leaderOf, type MemberRow, memberRows } from './members.js';
+import { reachabilityRows } from './reachability.js';
+import { scheduledSnapshots } from './scheduled-snapshots.js';
+import { countVoters, type VoterCounts, verdictOf } from './verdict.js';
+
+export interface ClusterStatus {
+  readonly name: string;
+  readonly record: ClusterRecord | undefined;
+  /** In one word, which is also the exit code. */
+  readonly verdict: ExitName;
+  readonly quorum: VoterCounts;
+  readonly leader: string | undefined;
+  readonly alarms: readonly AlarmRow[];
+  readonly members: readonly MemberRow[];
+  readonly agents: readonly AgentRow[];
+  /** Nodes that should have a voter and have none. */
+  readonly withoutVoter: readonly string[];
+  /** The first node that something is wrong with. */
+  readonly unwell: string | undefined;
+  readonly healing: readonly HealStatus[];
+  readonly advice: ReturnType<typeof adviceOnNodes>;
+  readonly reachability: ReturnType<typeof reachabilityRows>;
+  readonly snapshots: ReturnType<typeof scheduledSnapshots>;
+  readonly certificates: readonly CertificateView[];
+  readonly rotation: StatusFacts['rotation'];
+}
+
+export function clusterStatus(facts: StatusFacts): ClusterStatus {
+  const { cluster, record, wanted, observed, agents } = facts;
+  const { topology, nodeAddresses } = cluster;
+  const members = observed === undefined ? [] : memberRows(nodeAddresses, observed);
+  const quorum = countVoters(nodeAddresses.length, members);
+  const alarms = observed === undefined ? [] : alarmRows(observed.endpoints, agents.waiting, members);
+  const isWanted = (name: string) => wanted.some((each) => each.name === name);
+  const missing = wanted.filter(
+    (each) => observed?.members !== undefined && !isVoter(each, observed.members),
+  );
+  const wantedAgents = agents.rows.filter(({ name }) => isWanted(name));
+  const healing = agents.healing.filter(({ node }) => isWanted(node));
+  const certificates = certificateRows([...agents.certificates, ...facts.certificates], facts.at);
+  const unwell = [
+    ...missing,
+    ...members.filter(({ health }) => health !== 'healthy'),
+    ...wantedAgents.filter(({ connected }) => !connected),
+  ].find(({ name }) => nodeAddresses.some((each) => each.name === name));
+  return {
+    name: topology.name,
+    record,
+    verdict: verdictOf({
+      bootstrapped: record !== undefined,
+      counts: quorum,
+      anyAnswers:
+        observed?.endpoints.some((view) => view.status !== undefined) === true ||
+        wantedAgents.some(({ connected }) => connected),
+      allAgents: wantedAgents.every(({ connected }) => connected),
+      missing: missing.length,
+      alarms,
+      // As bad: somebody else may have the key of a CA that is trusted still.
+      certificateEnds: certificateExit(certificates) !== 'ok' || facts.rotation?.stolen === true,
+    }),
+    quorum,
+    leader: observed === undefined ? undefined : leaderOf(observed),
+    alarms,
+    members,
+    agents: agents.rows,
+    withoutVoter: missing.map(({ name }) => name),
+    unwell: unwell?.name,
+    healing,
+    advice: record === undefined ? [] : adviceOnNodes(healing, nodeAddresses),
+    reachability: reachabilityRows(agents.views),
+    snapshots: scheduledSnapshots(topology.snapshots, agents.views),
+    certificates,
+    rotation: facts.rotation,
+  };
+}
+
+function isVoter(nodeAddress: NodeAddress, members: readonly Member[]): boolean {
+  return entryOf(nodeAddress, members)?.role === 'voter';
+}

@@ -1,0 +1,178 @@
+/** What a cluster shows from here: members as etcd tells them, every agent, and the certificates. Nothing is concluded. */
+import type { HealStatus, NodeObservation, PeerView, PendingRestart, Waiting } from '@etcd-agent/protocol';
+import { adviceOnWait } from '../../base/advice/advice.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import { type CertificateRow, clientNode, rowOf } from '../../store/ca/certificate-row.js';
+import { inUse, readIssued } from '../../store/ca/issued.js';
+import { isOwnCa } from '../../store/ca/own-ca.js';
+import { readRotation } from '../../store/ca/rotation-record.js';
+import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { entryOf } from '../core/entry-of.js';
+import { wantedNodes } from '../core/finished-record.js';
+import { type Cluster, credentialsOf, readClusterRecord } from '../core/open-cluster.js';
+import { type ClusterView, viewCluster } from '../core/probe-members.js';
+import { reachAll } from '../link/connect.js';
+
+export interface AgentRow {
+  readonly name: string;
+  readonly address: string;
+  readonly connected: boolean;
+  /** What its agent says of etcd, or why it was not reached. */
+  readonly state: string;
+  /** What its etcd lacks of what its next start takes; null where that is not known. */
+  readonly pendingRestart: PendingRestart | null;
+}
+
+/** Everything that the status of a cluster is made of. */
+export interface StatusFacts {
+  readonly cluster: Pick<Cluster, 'topology' | 'nodeAddresses'>;
+  /** Undefined before the bootstrap. */
+  readonly record: ClusterRecord | undefined;
+  /** Of the nodes whose member was not removed on purpose. */
+  readonly wanted: readonly NodeAddress[];
+  /** Undefined before the bootstrap. */
+  readonly observed: ClusterView | undefined;
+  readonly agents: AgentsView;
+  readonly at: Date;
+  /** Undefined where no CAs are being exchanged. */
+  readonly rotation: RotationRecord | undefined;
+  /** Of the coordinator itself. */
+  readonly certificates: readonly CertificateRow[];
+}
+
+export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
+  const record = await readClusterRecord(cluster.state);
+  const wanted = wantedNodes(cluster.nodeAddresses, record);
+  const [agents, observed, certificates, rotation] = await Promise.all([
+    viewAgents(cluster),
+    record === undefined ? undefined : viewMembers(cluster, wanted),
+    ownCertificates(cluster),
+    readRotation(cluster.state),
+  ]);
+  return { cluster, record, wanted, observed, agents, at: new Date(), rotation, certificates };
+}
+
+/** As etcd tells it; of nodes that are not wanted only those are asked that are members still. */
+async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Promise<ClusterView> {
+  const credentials = await readAdminCredentials(cluster.state);
+  const seen = await viewCluster(wanted, credentials);
+  const left = cluster.nodeAddresses.filter(
+    (nodeAddress) => !wanted.includes(nodeAddress) && entryOf(nodeAddress, seen.members ?? []) !== undefined,
+  );
+  if (left.length === 0) return seen;
+  const { endpoints } = await viewCluster(left, credentials);
+  return { ...seen, endpoints: [...seen.endpoints, ...endpoints] };
+}
+
+interface AgentsView {
+  readonly rows: AgentRow[];
+  /** What those that answer see of each other. */
+  readonly views: PeerView[];
+  readonly certificates: CertificateRow[];
+  /** What those that answer wait for. */
+  readonly waiting: Waiting[];
+  /** What they do by themselves, and what holds them back. */
+  readonly healing: readonly HealStatus[];
+  readonly notes: string[];
+}
+
+async function viewAgents(cluster: Cluster): Promise<AgentsView> {
+  const { state, topology, nodeAddresses } = cluster;
+  const credentials = await credentialsOf(cluster);
+  const { links, failures } = await reachAll(nodeAddresses, {
+    state,
+    cluster: topology.name,
+    credentials,
+    mayEnrol: false,
+    mayBeExpired: true,
+  });
+  const snapshots = new Map<string, NodeObservation | string>();
+  const views = new Map<string, PeerView>();
+  const healing = new Map<string, HealStatus>();
+  for (const { nodeAddress, failure } of failures) snapshots.set(nodeAddress.name, failure.parts.what);
+  await Promise.all(
+    links.map(async (link) => {
+      const { name } = link.nodeAddress;
+      try {
+        const [snapshot, view, status] = await Promise.all([
+          link.call('node.observe', {}),
+          // An agent that cannot tell what it sees can still be looked at.
+          link.call('peer.view', {}).catch(() => undefined),
+          link.call('heal.status', {}).catch(() => undefined),
+        ]);
+        snapshots.set(name, snapshot);
+        if (view !== undefined) views.set(name, view);
+        if (status !== undefined) healing.set(name, status);
+      } catch (error) {
+        snapshots.set(name, (error as Error).message);
+      } finally {
+        link.close();
+      }
+    }),
+  );
+  const rows = nodeAddresses.map(({ name, address, agentPort }): AgentRow => {
+    const seen = snapshots.get(name)!;
+    const at = `${address.includes(':') ? `[${address}]` : address}:${agentPort}`;
+    return typeof seen === 'string'
+      ? { name, address: at, connected: false, state: seen, pendingRestart: null }
+      : {
+          name,
+          address: at,
+          connected: true,
+          state: describeService(seen),
+          pendingRestart: seen.pendingRestart ?? null,
+        };
+  });
+  const certificates = nodeAddresses.flatMap(({ name }) => {
+    const seen = snapshots.get(name)!;
+    return typeof seen === 'string'
+      ? []
+      : seen.certificates.map(({ sha256: _, ...each }) => ({ node: name, ...each }));
+  });
+  const waiting = [...snapshots.values()].flatMap((seen) => (typeof seen === 'string' ? [] : seen.waiting));
+  const notes = failures.flatMap(({ failure }) =>
+    failure.parts.next === undefined ? [] : [`next: ${failure.parts.next}`],
+  );
+  return {
+    rows,
+    views: nodeAddresses.flatMap(({ name }) => views.get(name) ?? []),
+    certificates,
+    waiting,
+    healing: nodeAddresses.flatMap(({ name }) => healing.get(name) ?? []),
+    notes: [...new Set(notes)],
+  };
+}
+
+function describeService({ service, waiting }: NodeObservation): string {
+  const detail = service.detail === undefined || service.detail === '' ? '' : ` (${service.detail})`;
+  // What healing waits for is told above, by its cause; `explain` has all of it.
+  const others = waiting.filter((wait) => adviceOnWait(wait, { node: '' }) === undefined);
+  const waits = others.map(({ reason }) => `; waiting: ${reason}`).join('');
+  return `${service.kind}${detail}${waits}`;
+}
+
+/** Those of the coordinator, its operator, the CAs and applications. */
+export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promise<CertificateRow[]> {
+  const own = [
+    ['etcd CA', 'ca', 'etcd-root-ca.pem'],
+    ['peer CA', 'ca', 'peer-ca.pem'],
+    ['agent CA', 'ca', 'agent-ca.pem'],
+    ['operator', 'admin', 'etcd-client.pem'],
+    ['coordinator', 'link', 'coordinator.pem'],
+  ] as const;
+  const [issued, ...texts] = await Promise.all([
+    readIssued(state),
+    ...own.map(async ([name, ...path]) => {
+      const text = await state.text(...path);
+      const isOwn = text !== undefined && path[0] === 'ca' && (await isOwnCa(state, text));
+      return { name, text, isOwn };
+    }),
+  ]);
+  return [
+    ...texts.flatMap(({ name, text, isOwn }) =>
+      text === undefined ? [] : [{ ...rowOf('coordinator', name, text), ...(isOwn ? { isOwn } : {}) }],
+    ),
+    ...inUse(issued).map(({ name, certificate }) => rowOf(clientNode, name, certificate)),
+  ];
+}

@@ -1,0 +1,188 @@
+/**
+ * Carries out the steps of a bootstrap. Each is idempotent, and what must be remembered is on disk before any node hears of it: the run
+ * can be killed anywhere and begun again.
+ */
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { PhaseReport, Progress } from '../../base/progress.js';
+import { keepRecord, newRecord } from '../../cluster/core/cluster-record.js';
+import { wantedNodes } from '../../cluster/core/finished-record.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { ClusterView } from '../../cluster/core/probe-members.js';
+import { failureOf } from '../../cluster/link/connect.js';
+import type { Finding } from '../../cluster/preflight/findings.js';
+import { judge } from '../../cluster/preflight/judge.js';
+import { runPreflight } from '../../cluster/preflight/run.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { type IssuedNode, install, issue } from '../certificates/certify-nodes.js';
+import { makeRevocationLists, sendRevocationLists } from '../certificates/revocation.js';
+import { decideInstalls, installOn, refusalOf } from '../etcd-install/install-on.js';
+import type { BootstrapLinks } from './links.js';
+import type { BootstrapStep } from './plan/plan.js';
+import { startMembers } from './start.js';
+import { verify } from './verify.js';
+
+export interface ExecutionParts {
+  readonly cluster: Cluster;
+  readonly progress: Progress;
+  readonly links: BootstrapLinks;
+  /** How long the members may take to become healthy after their start. */
+  readonly timeoutMs: number;
+}
+
+export class BootstrapExecution {
+  findings: readonly Finding[] = [];
+  /** The cluster as the last check saw it. */
+  seen: ClusterView | undefined;
+  private issued: Promise<readonly IssuedNode[]> | undefined;
+  private etcdVersion = '';
+
+  constructor(
+    private readonly parts: ExecutionParts,
+    public record: ClusterRecord | undefined,
+    private reset: boolean,
+  ) {}
+
+  /**
+   * Certificates are made while the checks wait for disks and the network; they are installed when the checks have passed.
+   * Not with RSA: its keys keep every CPU of a small host busy, and the latency of its disk would be measured under that.
+   */
+  issueEarly(steps: readonly BootstrapStep[]): void {
+    const { cluster, links } = this.parts;
+    const step = steps.find(({ kind }) => kind === 'certify');
+    if (step?.kind !== 'certify' || cluster.topology.pkiSettings.leaf.key.algo !== 'ecdsa') return;
+    this.issued = issue(cluster, links.named(step.nodes), { note: () => {} });
+    // Awaited by the certify step; after a failed check nobody asks any more.
+    this.issued.catch(() => {});
+  }
+
+  execute(step: BootstrapStep): Promise<void> {
+    const { progress, cluster, links } = this.parts;
+    switch (step.kind) {
+      case 'enrol':
+        return Promise.resolve();
+      case 'quarantine':
+        return progress.phase('Move the data of the former bootstrap aside', async () => {
+          this.record = { ...this.record!, resetting: true };
+          await keepRecord(cluster.state, this.record, 'next');
+          await links.onNodes(step.nodes, (link) =>
+            link.call('etcd.quarantine', { bootstrapId: step.bootstrapId }),
+          );
+        });
+      case 'install':
+        return progress.phase(`Install etcd on ${list(step.nodes)}`, (report) =>
+          this.install(step.nodes, report),
+        );
+      case 'preflight':
+        return progress.phase(`Check ${list(step.nodes)}`, () => this.preflight(step.nodes));
+      case 'certify':
+        return progress.phase(`Certify ${list(step.nodes)}`, async (report) => {
+          const certified = links.named(step.nodes);
+          const [lists] = await Promise.all([
+            makeRevocationLists(cluster.state),
+            (async () => install(await (this.issued ?? issue(cluster, certified, report))))(),
+          ]);
+          await sendRevocationLists(lists, certified);
+        });
+      case 'record':
+        return this.keepNextRecord(step.what);
+      case 'configure':
+        return progress.phase(`Configure ${list(step.nodes)}`, () => this.configure(step.nodes));
+      case 'start':
+        return progress.phase(`Start etcd on ${list(step.nodes)}`, () =>
+          startMembers(links.named(step.nodes), this.record!.bootstrapId),
+        );
+      case 'verify':
+        return progress.phase('Wait until all members are healthy', (report) => this.verify(report));
+    }
+  }
+
+  private async install(nodes: readonly string[], report: PhaseReport): Promise<void> {
+    const { state, topology } = this.parts.cluster;
+    const links = this.parts.links.named(nodes);
+    const source = topology.etcd.install!;
+    const decisions = await decideInstalls(links, source);
+    const refusal = refusalOf(decisions);
+    if (refusal !== undefined) throw refusal;
+    const outcomes = await installOn(state, links, source, decisions, report);
+    const failures = outcomes.flatMap((outcome) =>
+      outcome.kind === 'failed'
+        ? [
+            {
+              nodeAddress: links.find(({ nodeAddress }) => nodeAddress.name === outcome.node)!.nodeAddress,
+              failure: outcome.failure,
+            },
+          ]
+        : [],
+    );
+    if (failures.length > 0) throw failureOf(failures);
+  }
+
+  private async preflight(nodes: readonly string[]): Promise<void> {
+    const reports = await runPreflight(this.parts.links.named(nodes), this.parts.cluster.topology);
+    this.findings = judge(reports, this.reset ? undefined : this.record);
+    const failed = this.findings.filter(({ result }) => result === 'fail');
+    if (failed.length > 0) {
+      const nexts = [...new Set(failed.flatMap(({ next }) => next ?? []))];
+      throw new Failure({
+        exit: 'refused',
+        what: `${failed.length} check${failed.length === 1 ? '' : 's'} failed; nothing was started`,
+        where: failed.map(({ node, check, message }) => `${node} ${check}: ${message}`),
+        next: [...nexts, refusals.checksFailed().next].join('\n'),
+      });
+    }
+    const [first] = reports;
+    if (first!.facts.etcd.kind === 'found') this.etcdVersion = first!.facts.etcd.version;
+  }
+
+  /** Written before any node hears of it: every later resume starts from here. */
+  private async keepNextRecord(what: 'new' | 'next'): Promise<void> {
+    const { cluster, links } = this.parts;
+    const base = what === 'new' ? newRecord(cluster, this.etcdVersion) : this.record!;
+    const generation =
+      Math.max(this.record?.generation ?? 0, ...links.all.map(({ hello }) => hello.generation)) + 1;
+    this.record = { ...base, generation, ...links.digests(base) };
+    await keepRecord(cluster.state, this.record, what);
+    this.reset = false;
+  }
+
+  private async configure(nodes: readonly string[]): Promise<void> {
+    const record = this.record!;
+    const specs = this.parts.links.specs(record);
+    await this.parts.links.onNodes(nodes, (link) =>
+      link.call('spec.apply', { spec: specs.find(({ node }) => node === link.nodeAddress.name)! }),
+    );
+  }
+
+  private async verify(report: PhaseReport): Promise<void> {
+    const { cluster, links, timeoutMs } = this.parts;
+    const record = this.record!;
+    const credentials = await readAdminCredentials(cluster.state);
+    const nodeAddresses = wantedNodes(cluster.nodeAddresses, record);
+    this.seen = await verify({
+      nodeAddresses,
+      links: links.named(nodeAddresses.map(({ name }) => name)),
+      record,
+      credentials,
+      timeoutMs,
+      report,
+    });
+    if (record.replaces.length > 0) await this.endReplacements(record);
+    if (record.completedAt === undefined) {
+      this.record = { ...record, completedAt: new Date().toISOString() };
+      await keepRecord(cluster.state, this.record, 'next');
+    }
+  }
+
+  /** The reinstalled hosts are members of their own now: were one reinstalled again, it must not take that old place. */
+  private async endReplacements(record: ClusterRecord): Promise<void> {
+    this.record = { ...record, replaces: [] };
+    await this.keepNextRecord('next');
+    await this.configure(this.parts.links.all.map(({ nodeAddress }) => nodeAddress.name));
+  }
+}
+
+export function list(nodes: readonly string[]): string {
+  return nodes.join(', ');
+}

@@ -1,0 +1,69 @@
+/** The nodes of a bootstrap as it reaches them: all at once, enrolled on the way where that was agreed to. */
+import { type Cluster, credentialsOf } from '../../cluster/core/open-cluster.js';
+import { memberSpecs, type SpecInputs, specDigests } from '../../cluster/core/specs.js';
+import { failureOf, onEvery, reachAll } from '../../cluster/link/connect.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { readToken } from '../../cluster/link/join-tokens.js';
+import { enrolledNodes } from '../../cluster/link/node-records.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+
+export class BootstrapLinks {
+  all: readonly NodeLink[] = [];
+  /** Nodes with a join token that is out. */
+  toEnrol: ReadonlySet<string> = new Set();
+  /** Of absent nodes too: the others must go on knowing them. */
+  private certificates: SpecInputs['certificates'] = new Map();
+
+  constructor(private readonly cluster: Cluster) {}
+
+  /** Reaches every enrolled node, and with `mayEnrol` the others too. Throws Failure where one is missing that the cluster wants. */
+  async connect(record: ClusterRecord | undefined, mayEnrol: boolean): Promise<void> {
+    const { state, topology, nodeAddresses } = this.cluster;
+    this.close();
+    this.toEnrol = mayEnrol ? new Set() : new Set(await namesWithTokens(this.cluster));
+    const { links, failures } = await reachAll(
+      nodeAddresses.filter(({ name }) => !this.toEnrol.has(name)),
+      { state, cluster: topology.name, credentials: await credentialsOf(this.cluster), mayEnrol },
+    );
+    this.all = links;
+    // A host whose member was removed on purpose may be gone for good.
+    const missing = failures.filter(
+      ({ nodeAddress }) => record?.unwanted.includes(nodeAddress.name) !== true,
+    );
+    if (missing.length > 0) throw failureOf(missing);
+    this.certificates = await enrolledNodes(
+      state,
+      nodeAddresses.map(({ name }) => name),
+    );
+  }
+
+  named(nodes: readonly string[]): readonly NodeLink[] {
+    return this.all.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+  }
+
+  async onNodes(nodes: readonly string[], act: (link: NodeLink) => Promise<unknown>): Promise<void> {
+    await onEvery(this.named(nodes), act);
+  }
+
+  specs(record: ClusterRecord) {
+    return memberSpecs(this.inputs(record), record.generation);
+  }
+
+  digests(record: SpecInputs['record']) {
+    return specDigests(this.inputs(record));
+  }
+
+  close(): void {
+    for (const link of this.all) link.close();
+  }
+
+  private inputs(record: SpecInputs['record']): SpecInputs {
+    const { topology, nodeAddresses } = this.cluster;
+    return { topology, nodeAddresses, record, certificates: this.certificates };
+  }
+}
+
+async function namesWithTokens({ state, nodeAddresses }: Cluster): Promise<string[]> {
+  const tokens = await Promise.all(nodeAddresses.map(({ name }) => readToken(state, name)));
+  return nodeAddresses.filter((_place, index) => tokens[index] !== undefined).map(({ name }) => name);
+}

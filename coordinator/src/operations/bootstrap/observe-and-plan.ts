@@ -1,0 +1,78 @@
+/** What is true on the nodes now, and the steps that follow from it. Nothing is changed. */
+import { Failure } from '../../base/failure.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { decideInstalls, refusalOf } from '../etcd-install/install-on.js';
+import { isToInstall } from '../etcd-install/plan/plan-install.js';
+import { everStarted, quorumAnswers } from './ever-started.js';
+import type { BootstrapLinks } from './links.js';
+import { type BootstrapStep, planBootstrap } from './plan/plan.js';
+import type { NodeSituation } from './plan/situation.js';
+
+export interface Observed {
+  readonly cluster: Cluster;
+  readonly links: BootstrapLinks;
+  readonly record: ClusterRecord | undefined;
+  readonly reset: boolean;
+}
+
+/** Throws Failure with every reason against this bootstrap. */
+export async function observeAndPlan(observed: Observed): Promise<readonly BootstrapStep[]> {
+  const { cluster, links, record, reset } = observed;
+  const before = await situations(observed);
+  const started = record === undefined || reset ? [] : await everStarted(cluster, before);
+  // A start that was under way shows in the members' word sooner than in a look from before it.
+  const nodes = started.length === 0 ? before : await situations(observed);
+  // Digests need every node's certificate: before everybody is enrolled nothing can have been sent to everybody.
+  const digests = record === undefined || links.toEnrol.size > 0 ? undefined : links.digests(record);
+  const plan = planBootstrap({
+    nodes,
+    record,
+    reset,
+    specsDiffer: digests !== undefined && digests.specsSha256 !== record?.specsSha256,
+    settingsDiffer:
+      digests !== undefined &&
+      record?.settingsSha256 !== undefined &&
+      digests.settingsSha256 !== record.settingsSha256,
+    quorumAnswers: reset && (await quorumAnswers(cluster)),
+    everStarted: started,
+    toInstall: await nodesToInstall(observed),
+  });
+  if (plan.kind === 'steps') return plan.steps;
+  throw new Failure({
+    exit: 'refused',
+    what: 'this bootstrap must not go on',
+    where: plan.refusals.map(({ node, what }) => (node === undefined ? what : `${node} ${what}`)),
+    next: [...new Set(plan.refusals.map(({ next }) => next))].join('\n'),
+  });
+}
+
+async function situations({ cluster, links, record }: Observed): Promise<NodeSituation[]> {
+  return Promise.all(
+    cluster.nodeAddresses.map(async (nodeAddress): Promise<NodeSituation> => {
+      const { name } = nodeAddress;
+      const [link] = links.named([name]);
+      if (link === undefined)
+        return { nodeAddress, kind: record?.unwanted.includes(name) === true ? 'absent' : 'toEnrol' };
+      try {
+        const snapshot = await link.call('node.observe', {});
+        return { nodeAddress, kind: 'linked', snapshot, generation: link.hello.generation };
+      } catch (error) {
+        throw nodeFailure(nodeAddress, error);
+      }
+    }),
+  );
+}
+
+/** A reset ends what holds a node now, so there they count as well: each is looked at again before anything is done. */
+async function nodesToInstall({ cluster, links, reset }: Observed): Promise<readonly string[] | undefined> {
+  const source = cluster.topology.etcd.install;
+  if (source === undefined) return undefined;
+  const decisions = await decideInstalls(links.all, source);
+  const refusal = refusalOf(decisions);
+  if (refusal !== undefined) throw refusal;
+  return decisions
+    .filter((decision) => isToInstall(decision) || (reset && decision.kind === 'held'))
+    .map(({ node }) => node);
+}

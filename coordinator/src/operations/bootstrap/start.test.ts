@@ -1,0 +1,45 @@
+import { loadEtcdClient } from '@etcd-agent/etcd';
+import { Fault } from '@etcd-agent/protocol';
+import { beforeAll, expect, it } from 'vitest';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { startMembers } from './start.js';
+
+// On a busy machine that takes longer than anybody waits for a log.
+beforeAll(loadEtcdClient);
+
+/** Agents whose etcd has a log at the second look; `calls` is what they were asked, in order. */
+function agents(names: readonly string[], refusing?: string) {
+  const calls: string[] = [];
+  const links = names.map((name) => {
+    let looks = 0;
+    const call = async (method: string) => {
+      calls.push(`${name} ${method}`);
+      if (method === 'etcd.start' && name === refusing) throw new Fault('refused', 'its data is gone');
+      if (method === 'etcd.start' && name === 'hangs') return new Promise<never>(() => {});
+      looks += method === 'node.observe' ? 1 : 0;
+      return { dataDir: { kind: 'ours', wal: { kind: looks > 1 ? 'present' : 'none' } } };
+    };
+    return { nodeAddress: { name, peerURL: `https://${name}:2380` }, call } as unknown as NodeLink;
+  });
+  return { links, calls };
+}
+
+it('starts the first by peer URL alone, and the others when its log is there', async () => {
+  const { links, calls } = agents(['c', 'a', 'b']);
+  await startMembers(links, 'id');
+  expect(calls).toEqual(['a etcd.start', 'a node.observe', 'a node.observe', 'c etcd.start', 'b etcd.start']);
+});
+
+it('starts the others where the first refuses, and says so', async () => {
+  const { links, calls } = agents(['a', 'b', 'c'], 'a');
+  await expect(startMembers(links, 'id')).rejects.toThrow(/its data is gone/);
+  expect(calls).toEqual(['a etcd.start', 'b etcd.start', 'c etcd.start']);
+});
+
+it('does not hold the others up where the agent of the first hangs', async () => {
+  const { links, calls } = agents(['hangs', 'x', 'y']);
+  void startMembers(links, 'id');
+  await expect
+    .poll(() => calls, { timeout: 10_000 })
+    .toEqual(['hangs etcd.start', 'x etcd.start', 'y etcd.start']);
+});

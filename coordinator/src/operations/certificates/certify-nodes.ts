@@ -1,0 +1,115 @@
+/**
+ * Keys made on the nodes, all at once; certificates issued here; installed there. The CA keys stay in this process. Issuing
+ * and installing are two, because nothing may be put in place for etcd before the checks have passed.
+ */
+import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
+import type { AgentMethods, Params, ResultOf } from '@etcd-agent/protocol';
+import type { PhaseReport } from '../../base/progress.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { issueMember, issueOperator, namesOf } from '../../store/ca/issue.js';
+import { UnsignedRequests } from '../../store/ca/sign-elsewhere.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { keptAddresses } from './plan/kept-addresses.js';
+import { renewOwn } from './renew-own.js';
+
+/** RSA 4096 takes seconds of CPU a key, and a small host makes two. */
+const keysMsMax = 180_000;
+
+/** Certificates for the keys of one node, not installed yet. */
+export interface IssuedNode {
+  readonly link: NodeLink;
+  readonly certificates: Params<AgentMethods, 'pki.install'>;
+}
+
+/** Rejects with the Failure of the first node that could not make its keys. */
+export async function issue(
+  { state, topology, nodeAddresses }: Cluster,
+  links: readonly NodeLink[],
+  report: PhaseReport,
+): Promise<readonly IssuedNode[]> {
+  const now = new Date();
+  const [etcdCa, peerCa] = await Promise.all([
+    readAuthority(state, 'etcd', now),
+    readAuthority(state, 'peer', now),
+  ]);
+  const { pkiSettings } = topology;
+  // False while the operator has a placeholder (authority.ts).
+  const isKnown = isIssuedBy((await state.text('admin', 'etcd-client.pem'))!, etcdCa.known);
+  const { algo, size } = pkiSettings.leaf.key;
+  const pending = new Set(links.map(({ nodeAddress }) => nodeAddress.name));
+  report.note(`${algo} ${size} keys on ${[...pending].join(', ')}`);
+  const nodes = links.map(async (link): Promise<IssuedNode> => {
+    const { nodeAddress } = link;
+    try {
+      const { key } = pkiSettings.leaf;
+      const first = await link.call('pki.request', { key }, keysMsMax);
+      const node = withKept(nodeAddress, nodeAddresses, first.present, peerCa.known);
+      // Another CA takes names from the request.
+      const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
+      const { etcd, peer, client } = isElsewhere
+        ? await link.call('pki.request', { key, names: namesOf(pkiSettings, node) }, keysMsMax)
+        : first;
+      const now = new Date();
+      const [forEtcd, forPeer, forAgent] = await allOf([
+        issueMember(etcdCa, pkiSettings, { node, purpose: 'etcd', request: etcd }, now),
+        issueMember(peerCa, pkiSettings, { node, purpose: 'peer', request: peer }, now),
+        client === undefined
+          ? undefined
+          : issueOperator(etcdCa, pkiSettings, { name: `${node.name}-agent`, request: client }, now),
+      ]);
+      pending.delete(nodeAddress.name);
+      if (pending.size > 0) report.note(`${algo} ${size} keys on ${[...pending].join(', ')}`);
+      return {
+        link,
+        certificates: {
+          ...{ etcdCa: etcdCa.trusted, etcd: forEtcd!, peerCa: peerCa.trusted, peer: forPeer! },
+          ...(forAgent === undefined ? {} : { client: forAgent }),
+        },
+      };
+    } catch (error) {
+      throw error instanceof UnsignedRequests ? error : nodeFailure(nodeAddress, error);
+    }
+  });
+  const own = { authorities: [], operator: !isKnown, coordinator: false };
+  await allOf<unknown>([renewOwn({ state, topology }, own, now), ...nodes]);
+  return Promise.all(nodes);
+}
+
+/** Waits for all of them. People who sign are told of all requests at once. */
+async function allOf<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
+  const outcomes = await Promise.allSettled(issuing);
+  const failures = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason as unknown] : []));
+  const unsigned = failures.filter((error) => error instanceof UnsignedRequests);
+  const other = failures.find((error) => !(error instanceof UnsignedRequests));
+  if (other !== undefined) throw other;
+  if (unsigned.length > 0) throw new UnsignedRequests(unsigned.flatMap(({ files }) => files));
+  return outcomes.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+}
+
+function withKept(
+  nodeAddress: NodeAddress,
+  all: readonly NodeAddress[],
+  present: ResultOf<AgentMethods, 'pki.request'>['present'],
+  trusted: string,
+): NodeAddress {
+  // What an agent claims counts only where this cluster's CA has said so before.
+  if (present === undefined || !isIssuedBy(present.peer, trusted)) return nodeAddress;
+  const kept = keptAddresses(nodeAddress, all, readCertificate(present.peer), present.addresses);
+  return { ...nodeAddress, ips: [...new Set([...nodeAddress.ips, ...kept])] };
+}
+
+/** Idempotent. Rejects with the Failure of the first node that refused. */
+export async function install(issued: readonly IssuedNode[]): Promise<void> {
+  await Promise.all(
+    issued.map(async ({ link, certificates }) => {
+      try {
+        await link.call('pki.install', certificates);
+      } catch (error) {
+        throw nodeFailure(link.nodeAddress, error);
+      }
+    }),
+  );
+}

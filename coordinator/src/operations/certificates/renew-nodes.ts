@@ -1,0 +1,86 @@
+/** Other certificates for the keys on the nodes, beside everything that runs. A node that fails keeps the others waiting for nothing. */
+import type { NodeObservation } from '@etcd-agent/protocol';
+import type { PhaseReport } from '../../base/progress.js';
+import { type Answers, askAgents } from '../../cluster/core/ask-agents.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { publishToAll } from '../../cluster/core/publish-specs.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { readNode } from '../../cluster/link/node-records.js';
+import { type CertificateRow, rowOf } from '../../store/ca/certificate-row.js';
+import { issueIdentity } from '../../store/ca/issue.js';
+import type { NodeFacts } from '../../store/ca/plan/renewal.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { install, issue } from './certify-nodes.js';
+import { publicKeyIn } from './renew-own.js';
+
+type Views = NodeObservation['certificates'];
+
+export function factsOf(node: string, certificates: Views): NodeFacts {
+  const lifeOf = (name: string) => {
+    const found = certificates.find((each) => each.name === name);
+    if (found === undefined) return undefined;
+    const notBefore = found.notBefore === undefined ? undefined : new Date(found.notBefore);
+    const { sha256, follower } = found;
+    return { notBefore, notAfter: new Date(found.notAfter), sha256, follower };
+  };
+  const authorities = (['etcd', 'peer', 'agent'] as const).flatMap((name) => {
+    const life = lifeOf(`${name} CA`);
+    return life === undefined ? [] : [[name, life] as const];
+  });
+  return {
+    ...{ node, agent: lifeOf('agent'), etcd: lifeOf('etcd'), peer: lifeOf('peer') },
+    client: lifeOf('etcd client'),
+    authorities: Object.fromEntries(authorities),
+    inUse: ['etcd CA in use', 'peer CA in use'].flatMap((name) => lifeOf(name) ?? []),
+  };
+}
+
+/** Whether an agent can take another certificate, and knows others by their keys. */
+export function knowsKeys(certificates: Views): boolean {
+  return certificates.some(({ notBefore }) => notBefore !== undefined);
+}
+
+type Renewing = Promise<Answers<readonly CertificateRow[]>>;
+
+/**
+ * Agents know each other by their certificates: all have to know the keys first, or one that misses the renewal would turn the others away.
+ * `reached`: the agents of all wanted nodes. Throws Failure where one does not hear of it.
+ */
+export async function renewAgents(
+  cluster: Cluster,
+  record: ClusterRecord,
+  reached: Reached,
+  nodes: readonly string[],
+): Renewing {
+  const { state, topology } = cluster;
+  await publishToAll(cluster, { ...record, pinsKeys: true }, reached);
+  const now = new Date();
+  const authority = await readAuthority(state, 'agent', now);
+  return askAgents(only(reached, nodes), async (link) => {
+    const { nodeAddress } = link;
+    const key = publicKeyIn((await readNode(state, nodeAddress.name))!.certificate);
+    const certificate = await issueIdentity(authority, topology.name, nodeAddress, key, now);
+    await link.call('link.renew', { certificate, agentCa: authority.trusted });
+    return [rowOf(nodeAddress.name, 'agent', certificate)];
+  });
+}
+
+export function renewMembers(
+  cluster: Cluster,
+  reached: Reached,
+  nodes: readonly string[],
+  report: PhaseReport,
+): Renewing {
+  return askAgents(only(reached, nodes), async (link) => {
+    const issued = await issue(cluster, [link], report);
+    await install(issued);
+    return issued.flatMap(({ certificates }) =>
+      (['etcd', 'peer'] as const).map((name) => rowOf(link.nodeAddress.name, name, certificates[name])),
+    );
+  });
+}
+
+function only({ links }: Reached, nodes: readonly string[]): Reached {
+  return { links: links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name)), failures: [] };
+}

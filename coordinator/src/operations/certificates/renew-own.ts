@@ -1,0 +1,100 @@
+/** Makes CAs, the operator's certificate and the coordinator's own anew in the state. The keys stay. */
+import { X509Certificate } from 'node:crypto';
+import {
+  certificateSha256,
+  parseExpiry,
+  readCertificate,
+  renewAuthority,
+  splitCertificates,
+} from '@etcd-agent/pki';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { operatorRequest } from '../../store/ca/authority.js';
+import { type CertificateRow, rowOf } from '../../store/ca/certificate-row.js';
+import { agentCaExpiry, issueCoordinator, issueOperator, linkExpiry } from '../../store/ca/issue.js';
+import { isOwnCa } from '../../store/ca/own-ca.js';
+import type {
+  AuthorityFacts,
+  AuthorityName,
+  Renewal,
+  RenewalFacts,
+  Shown,
+} from '../../store/ca/plan/renewal.js';
+import { keepKnown, readAuthority } from '../../store/ca/signing-authority.js';
+
+type Parts = Pick<Cluster, 'state' | 'topology'>;
+
+const operatorFile = ['admin', 'etcd-client.pem'] as const;
+const coordinatorFile = ['link', 'coordinator.pem'] as const;
+
+export async function ownFacts({ state, topology }: Parts, now: Date): Promise<Omit<RenewalFacts, 'nodes'>> {
+  const { leaf } = topology.pkiSettings;
+  const factsOf = async (name: AuthorityName): Promise<AuthorityFacts> => {
+    const { certificate, known, trusted, chain } = await readAuthority(state, name, now, true);
+    const isOwn = await isOwnCa(state, certificate);
+    const signsForMs = parseExpiry(name === 'agent' ? linkExpiry : leaf.expiry);
+    const [first, ...others] = [trusted, known].flatMap(splitCertificates).map(certificateSha256);
+    return {
+      life: readCertificate(trusted),
+      known: [first!, ...others],
+      follower: chain === '' ? undefined : certificateSha256(chain),
+      // Users renew their own CAs.
+      signsForMs: isOwn ? -Infinity : signsForMs,
+    };
+  };
+  const [etcd, peer, agent] = await Promise.all([factsOf('etcd'), factsOf('peer'), factsOf('agent')]);
+  return {
+    authorities: { etcd, peer, agent },
+    operator: shownIn((await state.text(...operatorFile))!),
+    coordinator: readCertificate((await state.text(...coordinatorFile))!),
+  };
+}
+
+/** Returns what was made. The CAs come first: they sign the others. */
+export async function renewOwn(
+  { state, topology }: Parts,
+  plan: Pick<Renewal, 'authorities' | 'operator' | 'coordinator'>,
+  now: Date,
+): Promise<CertificateRow[]> {
+  const { name: cluster, pkiSettings } = topology;
+  const rows: CertificateRow[] = [];
+  const row = (name: string, pem: string) => rows.push(rowOf('coordinator', name, pem));
+  for (const name of plan.authorities) {
+    const former = await readAuthority(state, name, now, true);
+    const renewed = await renewAuthority(
+      former,
+      name === 'agent' ? agentCaExpiry : pkiSettings.ca.expiry,
+      now,
+    );
+    // Former CAs stay beside it.
+    const others = splitCertificates(former.known).slice(1);
+    await keepKnown(state, name, [renewed.certificate, ...others].join(''));
+    row(`${name} CA`, renewed.certificate);
+  }
+  if (plan.operator) {
+    const authority = await readAuthority(state, 'etcd', now);
+    const request = await operatorRequest((await state.text('admin', 'etcd-client-key.pem'))!, pkiSettings);
+    const certificate = await issueOperator(authority, pkiSettings, { name: 'operator', request }, now);
+    await state.write(certificate, ...operatorFile);
+    row('operator', certificate);
+  }
+  if (plan.coordinator) {
+    const authority = await readAuthority(state, 'agent', now);
+    const key = publicKeyIn((await state.text(...coordinatorFile))!);
+    const certificate = await issueCoordinator(authority, cluster, key, now);
+    await state.write(certificate, ...coordinatorFile);
+    row('coordinator', certificate);
+  }
+  return rows;
+}
+
+function shownIn(text: string): Shown {
+  const [leaf, follower] = splitCertificates(text);
+  return {
+    ...readCertificate(leaf!),
+    follower: follower === undefined ? undefined : certificateSha256(follower),
+  };
+}
+
+export function publicKeyIn(certificate: string): string {
+  return new X509Certificate(certificate).publicKey.export({ type: 'spki', format: 'pem' }).toString();
+}

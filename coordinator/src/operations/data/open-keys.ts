@@ -1,0 +1,21 @@
+/** From a state directory to the keys of its cluster. */
+import { systemClock } from '@etcd-agent/platform';
+import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
+import { viewCluster } from '../../cluster/core/probe-members.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import { KeyReach } from './key-reach.js';
+
+/** Throws Failure where there is no cluster yet. Dials nobody until it is asked for something. */
+export async function openKeys(stateDir: string, answerBytesMax: number): Promise<KeyReach> {
+  const cluster = await openCluster(stateDir);
+  const nodeAddresses = wantedNodes(cluster.nodeAddresses, await finishedRecord(cluster));
+  const credentials = await readAdminCredentials(cluster.state);
+  return new KeyReach({
+    look: () => viewCluster(nodeAddresses, credentials),
+    credentials,
+    answerBytesMax,
+    clock: systemClock,
+    note: (text) => process.stderr.write(`${text}\n`),
+  });
+}

@@ -1,0 +1,37 @@
+/** An agent that does not answer: why, and what to run where. */
+import { expect, it } from 'vitest';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { parseTopology } from '../../store/topology/read.js';
+import { threeNodes } from '../../testing/topologies.js';
+import { diagnose } from './diagnosis.js';
+
+const nodeAddress = nodeAddressesOf(parseTopology(threeNodes, 'c.yaml', () => '').topology)[0]!;
+
+it('a unit that does not run, with the last of its log', () => {
+  const { parts } = diagnose(nodeAddress, 'unit failed\nlog the configuration has problems\n', true);
+  expect(parts).toMatchObject({ exit: 'unreachable', what: expect.stringContaining('its unit is failed') });
+  expect(parts.where).toContain('its log: the configuration has problems');
+});
+
+it('a firewall on the host, with its own command for the three ports', () => {
+  const { parts } = diagnose(nodeAddress, 'unit active\nfirewall firewalld\n', false);
+  expect(parts.cause).toContain('firewalld');
+  expect(parts.next).toContain(
+    'firewall-cmd --permanent --add-port={2379,2380,2400}/tcp && firewall-cmd --reload',
+  );
+  expect(diagnose(nodeAddress, 'unit active\nfirewall ufw\n', false).parts.next).toContain(
+    'ufw allow 2379,2380,2400/tcp',
+  );
+});
+
+it('a firewall somewhere on the way', () => {
+  expect(diagnose(nodeAddress, 'unit active\n', false).parts).toMatchObject({
+    cause: expect.stringContaining('between'),
+    next: expect.stringContaining('2379, 2380, 2400'),
+  });
+});
+
+it('a port of the topology that the agent does not have', () => {
+  const { parts } = diagnose({ ...nodeAddress, agentPort: 2500 }, 'unit active\n', true);
+  expect(parts.next).toContain('listen: "[::]:2500"');
+});

@@ -1,0 +1,27 @@
+/** Applications among the clients of a member, and what is said of them. */
+import { expect, it } from 'vitest';
+import { nodeAddresses } from '../../testing/situations.js';
+import { applicationsIn, clientNotes } from './clients.js';
+
+const nodes = nodeAddresses(3);
+const [first, second] = nodes.map(({ address }) => address);
+
+it('agents, and an etcd that speaks to itself, are no applications; one on the same host is', () => {
+  const clients = [
+    { address: '10.9.0.1', connections: 2 },
+    { address: first!, connections: 2 },
+    { address: second!, connections: 1 },
+  ];
+  expect(applicationsIn(clients, 'n0', nodes)).toEqual([{ address: '10.9.0.1', connections: 2 }]);
+  expect(applicationsIn([{ address: second!, connections: 5 }], 'n0', nodes)).toEqual([
+    { address: second, connections: 4 },
+  ]);
+});
+
+it('the lines for applications name the members that there will be', () => {
+  expect(clientNotes([{ node: 'n0', address: '10.9.0.1', connections: 1 }], nodes.slice(1))).toEqual([
+    '10.9.0.1 is connected to n0 (1 connection)',
+    'endpoints for kube-apiserver: --etcd-servers=https://10.0.0.11:2379,https://10.0.0.12:2379',
+    'endpoints for Patroni: hosts: 10.0.0.11:2379,10.0.0.12:2379',
+  ]);
+});

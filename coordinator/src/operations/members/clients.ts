@@ -1,0 +1,53 @@
+/** Applications that will have to be told: who is connected to a member that goes or moves, and the endpoints that clients need then. */
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+
+export interface MemberClient {
+  readonly node: string;
+  readonly address: string;
+  readonly connections: number;
+}
+
+/** Of the members whose agents these are. One that does not answer tells of none. */
+export async function clientsOf(
+  links: Reached['links'],
+  nodeAddresses: readonly NodeAddress[],
+): Promise<MemberClient[]> {
+  const { answered } = await askAgents({ links, failures: [] }, (link) => link.call('etcd.clients', {}));
+  return answered.flatMap(({ nodeAddress: { name: node }, value: { clients } }) =>
+    applicationsIn(clients, node, nodeAddresses).map((each) => ({ node, ...each })),
+  );
+}
+
+type Connected = Omit<MemberClient, 'node'>;
+
+/**
+ * Without what belongs to the cluster itself: each agent has one connection to every member, and an etcd has one to itself for its JSON
+ * gateway. Pure.
+ */
+export function applicationsIn(
+  clients: readonly Connected[],
+  node: string,
+  nodeAddresses: readonly NodeAddress[],
+): Connected[] {
+  return clients.flatMap(({ address, connections }) => {
+    const ours = nodeAddresses.filter((each) => each.address === address);
+    const own = ours.some(({ name }) => name === node) ? 1 : 0;
+    const left = connections - ours.length - own;
+    return left > 0 ? [{ address, connections: left }] : [];
+  });
+}
+
+/** Lines for a person. `after`: the members that there will be. */
+export function clientNotes(clients: readonly MemberClient[], after: readonly NodeAddress[]): string[] {
+  const hosts = after.map(({ clientURL }) => new URL(clientURL).host);
+  return [
+    ...clients.map(
+      ({ node, address, connections }) =>
+        `${address} is connected to ${node} (${connections} ${connections === 1 ? 'connection' : 'connections'})`,
+    ),
+    `endpoints for kube-apiserver: --etcd-servers=${after.map(({ clientURL }) => clientURL).join(',')}`,
+    `endpoints for Patroni: hosts: ${hosts.join(',')}`,
+  ];
+}

@@ -1,0 +1,39 @@
+/** What a recovery is decided from, as it is now: every agent's report, and whether any etcd still serves. */
+import type { DiskReport } from '@etcd-agent/protocol';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { viewCluster } from '../../cluster/core/probe-members.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
+
+/** Reading through two segments of a log and a listing of directories, on a slow disk. */
+const reportMsMax = 30_000;
+/** A member that serves a read does so at once, but in an election. */
+const answerMsMax = 3_000;
+
+export async function observeForRecovery(
+  cluster: Cluster,
+  record: ClusterRecord,
+  nodeAddresses: readonly NodeAddress[],
+  reached: Reached,
+): Promise<Omit<RecoveryInputs, 'givenUp' | 'from'>> {
+  const [{ answered, silent }, { endpoints }] = await Promise.all([
+    askAgents(reached, (link): Promise<DiskReport> => link.call('disk.report', {}, reportMsMax)),
+    viewCluster(nodeAddresses, await readAdminCredentials(cluster.state), answerMsMax),
+  ]);
+  const nodes = nodeAddresses.map(({ name }): ObservedNode => {
+    const report = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
+    if (report !== undefined) return { name, kind: 'reported', report };
+    const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
+    const etcdAnswers = endpoints.some((each) => each.name === name && each.status !== undefined);
+    return { name, kind: 'silent', why: failure?.parts.what ?? 'it was not asked', etcdAnswers };
+  });
+  return {
+    cluster: { name: cluster.topology.name, clusterId: record.clusterId },
+    nodes,
+    reads: endpoints.filter(({ health }) => health.kind === 'healthy').map(({ name }) => name),
+  };
+}

@@ -1,0 +1,131 @@
+/**
+ * The proof that an operation has worked: a write of its own through every member, members and ids as they are on record, and
+ * the same keys on all of them.
+ */
+import { connectEtcd, type EtcdAdmin, EtcdError, hashAt } from '@etcd-agent/etcd';
+import { systemClock } from '@etcd-agent/platform';
+import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { PhaseReport } from '../../base/progress.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { AdminCredentials, ClusterView } from '../../cluster/core/probe-members.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { type VerifyOptions, verify } from '../bootstrap/verify.js';
+import { disarmFormerAlarms } from './former-alarms.js';
+
+/** A member that has not applied the newest revision yet is asked again. */
+const hashTries = 40;
+const hashAgainMs = 250;
+/** Hashing reads all keys. */
+const hashMsMax = 120_000;
+
+export interface MemberCheck {
+  readonly cluster: Cluster;
+  readonly links: readonly NodeLink[];
+  readonly record: ClusterRecord;
+  readonly timeoutMs: number;
+  readonly report: PhaseReport;
+}
+
+export async function checkMembers({
+  cluster,
+  links,
+  record,
+  timeoutMs,
+  report,
+}: MemberCheck): Promise<ClusterView> {
+  const credentials = await readAdminCredentials(cluster.state);
+  const nodeAddresses = links.map(({ nodeAddress }) => nodeAddress);
+  const { underWay } = record;
+  const again =
+    underWay === undefined ? `${coordinator()} restore --resume` : storedCommand(underWay.command);
+  const options: Omit<VerifyOptions, 'record'> = {
+    nodeAddresses,
+    links,
+    credentials,
+    timeoutMs,
+    report,
+    again,
+    underAlarm: true,
+  };
+  // What was put back is what it was: a member that was being repaired then, or was damaged, goes on from there when the hold ends.
+  if (underWay?.kind !== 'restore') return verify({ ...options, record, anyMembers: true });
+  const members = expected(record, underWay.nodes);
+  const alarms = await disarmFormerAlarms(
+    nodeAddresses.map(({ clientURL }) => clientURL),
+    credentials,
+    members.members.map(({ memberId }) => memberId),
+  );
+  for (const { type } of alarms) report.note(`disarmed ${type} of a member that was before`);
+  const seen = await verify({ ...options, record: members });
+  report.note('comparing the keys of all members');
+  await compareKeys(
+    nodeAddresses.map(({ name, clientURL }) => ({ name, clientURL })),
+    credentials,
+  );
+  return seen;
+}
+
+/** A restored cluster has exactly the members that take part, under exactly the ids that follow from its token. */
+function expected(record: ClusterRecord, nodes: readonly string[]): ClusterRecord {
+  const { completedAt: _, ...first } = record;
+  return { ...first, unwanted: [], members: record.members.filter(({ name }) => nodes.includes(name)) };
+}
+
+async function compareKeys(
+  endpoints: readonly { readonly name: string; readonly clientURL: string }[],
+  credentials: AdminCredentials,
+): Promise<void> {
+  const clients = await Promise.all(
+    endpoints.map(({ clientURL }) =>
+      connectEtcd({ endpoint: clientURL, ...credentials, deadlineMs: hashMsMax }),
+    ),
+  );
+  try {
+    for (let tries = 1; ; tries += 1) {
+      const hashes = await hashesOf(clients);
+      if (hashes !== undefined && areEqual(hashes)) return;
+      if (tries >= hashTries)
+        throw new Failure({
+          exit: 'failed',
+          what: 'the members do not have the same keys',
+          where: endpoints.map(({ name }, at) => `${name}: ${hashes?.[at]?.keys ?? 'not known'}`),
+          ...refusals.restoredKeysDiffer(),
+        });
+      await systemClock.sleep(hashAgainMs);
+    }
+  } finally {
+    for (const client of clients) client.close();
+  }
+}
+
+interface Hashed {
+  readonly minor: string;
+  /** Hash and compact revision. */
+  readonly keys: string;
+}
+
+/** In the middle of an upgrade of etcd: two minors may hash the same keys differently. */
+function areEqual(hashes: readonly Hashed[]): boolean {
+  const minors = new Set(hashes.map(({ minor }) => minor));
+  return new Set(hashes.map(({ minor, keys }) => `${minor} ${keys}`)).size === minors.size;
+}
+
+/** Of each at the newest revision that all have; undefined: ask again. */
+async function hashesOf(clients: readonly EtcdAdmin[]): Promise<readonly Hashed[] | undefined> {
+  try {
+    const statuses = await Promise.all(clients.map((client) => client.status()));
+    const [revision] = statuses.map(({ revision: each }) => BigInt(each)).sort((a, b) => (a < b ? -1 : 1));
+    const hashes = await Promise.all(clients.map((client) => hashAt(client, String(revision))));
+    return hashes.map(({ hash, compactRevision }, at) => ({
+      minor: statuses[at]!.version.split('.', 2).join('.'),
+      keys: `${hash} (compacted at ${compactRevision})`,
+    }));
+  } catch (error) {
+    if (error instanceof EtcdError && error.retryable) return undefined;
+    throw error;
+  }
+}

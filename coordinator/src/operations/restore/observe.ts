@@ -1,0 +1,188 @@
+/** What a restore and its undoing are planned from: every agent's word on its data dir, and every member's on its revision. */
+import { randomUUID } from 'node:crypto';
+import { connectEtcd, type EtcdAdmin, EtcdError, hashAt } from '@etcd-agent/etcd';
+import type { SnapshotContent } from '@etcd-agent/protocol';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { viewCluster } from '../../cluster/core/probe-members.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import type { NodeFacts } from './plan/plan-restore.js';
+import type { UndoNode } from './plan/plan-undo.js';
+import { type Revisions, revisionsNow } from './plan/revisions.js';
+
+/** A member that answers does so at once; one that hangs must not hold this up. */
+const answerMsMax = 3_000;
+/** Reading through two segments of a log and a listing of directories, on a slow disk. */
+const reportMsMax = 30_000;
+/** Hashing reads all keys. */
+const hashMsMax = 60_000;
+
+export async function observeForRestore(
+  cluster: Cluster,
+  record: ClusterRecord,
+  reached: Reached,
+): Promise<NodeFacts[]> {
+  const revisions = await revisionsOf(cluster);
+  const known = [record.clusterId, ...record.previous.map(({ clusterId }) => clusterId)];
+  return Promise.all(
+    cluster.nodeAddresses.map(async (nodeAddress): Promise<NodeFacts> => {
+      const { name } = nodeAddress;
+      const found = await ask(reached, nodeAddress, randomUUID());
+      if (found.kind === 'silent') return { name, ...found };
+      const { dataDir, fileSystem, freeBytes } = found.view;
+      const isKnown = dataDir.kind === 'foreign' && known.includes(dataDir.clusterId ?? '');
+      const data =
+        dataDir.kind === 'missing' || dataDir.kind === 'empty'
+          ? ({ kind: 'none' } as const)
+          : dataDir.kind === 'ours' || isKnown
+            ? ({ kind: 'ours' } as const)
+            : ({ kind: dataDir.kind, why: dataDir.why } as const);
+      return {
+        name,
+        kind: 'linked',
+        generation: found.generation,
+        dataDir: nodeAddress.dataDir,
+        data,
+        fileSystem,
+        freeBytes,
+        revision: revisions.get(name),
+      };
+    }),
+  );
+}
+
+/** `of`: the restore that is to be taken back; `former`: the cluster there was before it. */
+export async function observeForUndo(
+  cluster: Cluster,
+  of: string,
+  former: Pick<ClusterRecord, 'bootstrapId'>,
+  reached: Reached,
+): Promise<UndoNode[]> {
+  const revisions = await revisionsOf(cluster);
+  return Promise.all(
+    cluster.nodeAddresses.map(async (nodeAddress): Promise<UndoNode> => {
+      const { name } = nodeAddress;
+      const found = await ask(reached, nodeAddress, of);
+      if (found.kind === 'silent') return { name, ...found };
+      const { dataDir, quarantine, repairOf, fileSystem } = found.view;
+      return {
+        name,
+        kind: 'linked',
+        quarantined: quarantine?.clusterId ?? null,
+        log: quarantine?.log,
+        data:
+          dataDir.kind === 'ours' && dataDir.wal.kind === 'present'
+            ? dataDir.wal.clusterId
+            : dataDir.kind === 'foreign'
+              ? (dataDir.clusterId ?? null)
+              : null,
+        repairing: repairOf === former.bootstrapId,
+        fileSystem,
+        revision: revisions.get(name),
+      };
+    }),
+  );
+}
+
+/**
+ * Whether a member of the cluster had the very keys of the snapshot at its revision; undefined: nobody can tell, because none
+ * answers, or because of compactions since.
+ */
+export async function isOfThisCluster(
+  cluster: Cluster,
+  content: Pick<SnapshotContent, 'revision' | 'hash' | 'compactRevision' | 'etcdMinor'>,
+): Promise<{ readonly node: string; readonly equal: boolean } | undefined> {
+  const credentials = await readAdminCredentials(cluster.state);
+  for (const { name, clientURL } of cluster.nodeAddresses) {
+    const admin = await connectEtcd({ endpoint: clientURL, ...credentials, deadlineMs: hashMsMax });
+    try {
+      const { hash, compactRevision } = await hashIfItAnswers(admin, content);
+      if (compactRevision === content.compactRevision) return { node: name, equal: hash === content.hash };
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+    } finally {
+      admin.close();
+    }
+  }
+  return undefined;
+}
+
+/** One that does not answer its status is not waited for, and one of another minor hashes differently: EtcdError. */
+async function hashIfItAnswers(
+  admin: EtcdAdmin,
+  { revision, etcdMinor }: Pick<SnapshotContent, 'revision' | 'etcdMinor'>,
+) {
+  const { version } = await Promise.race([
+    admin.status(),
+    new Promise<never>((_, reject) =>
+      setTimeout(() => reject(new EtcdError('deadline', admin.endpoint, 'no answer')), answerMsMax).unref(),
+    ),
+  ]);
+  if (!version.startsWith(`${etcdMinor}.`))
+    throw new EtcdError('other', admin.endpoint, `${version} hashes in another way than ${etcdMinor}`);
+  return hashAt(admin, revision);
+}
+
+/**
+ * Revisions that members have had: what those that answer tell, and of the others what their disks hold, with all of the log that is not
+ * in the database yet.
+ */
+export async function observeRevisions(
+  cluster: Cluster,
+  record: ClusterRecord,
+  reached: Reached,
+): Promise<Revisions> {
+  const told = await revisionsOf(cluster);
+  const links = reached.links.filter(({ nodeAddress }) => !told.has(nodeAddress.name));
+  const { answered } = await askAgents({ links, failures: [] }, (link) =>
+    link.call('disk.report', {}, reportMsMax),
+  );
+  const onDisk = answered.flatMap(({ value: { data } }) => {
+    if (data.kind !== 'wal' || data.database.kind !== 'read') return [];
+    const { revision, consistentIndex } = data.database;
+    const ahead = data.end.kind === 'read' ? BigInt(data.end.lastIndex) - BigInt(consistentIndex) : 0n;
+    return [String(BigInt(revision) + (ahead > 0n ? ahead : 0n))];
+  });
+  return revisionsNow([...told.values(), ...onDisk], record.revisions, record.previous.length);
+}
+
+async function revisionsOf(cluster: Cluster): Promise<ReadonlyMap<string, string>> {
+  const credentials = await readAdminCredentials(cluster.state);
+  const { endpoints } = await viewCluster(cluster.nodeAddresses, credentials, answerMsMax);
+  return new Map(
+    endpoints.flatMap(({ name, status }) => (status === undefined ? [] : [[name, status.revision]])),
+  );
+}
+
+async function ask(
+  { links, failures }: Reached,
+  nodeAddress: Cluster['nodeAddresses'][number],
+  operation: string,
+) {
+  const link = links.find((each) => each.nodeAddress.name === nodeAddress.name);
+  const silent = (why: string) => ({ kind: 'silent', why }) as const;
+  if (link === undefined)
+    return silent(
+      failures.find((each) => each.nodeAddress.name === nodeAddress.name)?.failure.parts.what ??
+        `${nodeAddress.name} was not asked`,
+    );
+  const { generation } = link.hello;
+  // Nothing was ever told to it, so it knows of no data dir.
+  if (generation === 0) return { kind: 'linked', generation, view: unconfigured } as const;
+  try {
+    return { kind: 'linked', generation, view: await link.call('operation.look', { operation }) } as const;
+  } catch (error) {
+    return silent(nodeFailure(nodeAddress, error).parts.what);
+  }
+}
+
+const unconfigured = {
+  dataDir: { kind: 'missing' },
+  quarantine: null,
+  repairOf: null,
+  fileSystem: 'neverSeen',
+  freeBytes: Number.MAX_SAFE_INTEGER,
+} as const;

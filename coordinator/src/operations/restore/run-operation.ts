@@ -1,0 +1,182 @@
+/**
+ * Carries an operation over the whole cluster out, from wherever it is: every step can be repeated, and an agent that has done
+ * its part says so and does nothing. What is to be done is in the record; nothing else is remembered between two runs.
+ */
+import { quorum } from '@etcd-agent/etcd';
+import { type ClusterOperation, Fault } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { Progress } from '../../base/progress.js';
+import type { Silent } from '../../cluster/core/ask-agents.js';
+import { keepRecord } from '../../cluster/core/cluster-record.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { ClusterView } from '../../cluster/core/probe-members.js';
+import { publish } from '../../cluster/core/publish-specs.js';
+import { specDigests } from '../../cluster/core/specs.js';
+import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { enrolledNodes } from '../../cluster/link/node-records.js';
+import type { Operation } from '../../store/audit/operation.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { checkMembers } from './check-members.js';
+import { endedRecord } from './record.js';
+
+/** What goes on with an operation that was cut short; it is in the record, so that every refusal can name it. */
+export const restoreCommand = 'coordinator restore --resume';
+export const recoverCommand = 'coordinator recover --resume';
+
+/** An etcd on a dead disk has 10 s to end, and its agent may be at a look of its own. */
+const stepMsMax = 60_000;
+/** Restoring takes a minute for some gigabytes, on a slow disk many. */
+const placeMsMax = 60 * 60_000;
+
+export interface OperationContext {
+  readonly cluster: Cluster;
+  /** Of every node that answers; those that take part must be among them. */
+  readonly reached: Reached;
+  readonly progress: Progress;
+  readonly audited: Pick<Operation, 'step'>;
+  /** How long the members may take to become healthy after their start. */
+  readonly timeoutMs: number;
+}
+
+export interface OperationResult {
+  /** What was done. */
+  readonly operation: ClusterOperation;
+  readonly record: ClusterRecord;
+  readonly seen: ClusterView;
+  /** Nodes that still act by what they were told before. */
+  readonly missed: readonly Silent[];
+}
+
+/** Writes a record down that begins an operation, with the one before it beside it. No agent has heard of it yet. */
+export async function beginRecord(
+  { state, topology, nodeAddresses }: Cluster,
+  before: ClusterRecord,
+  next: Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSha256'>,
+  { links }: Pick<Reached, 'links'>,
+): Promise<ClusterRecord> {
+  const names = nodeAddresses.map(({ name }) => name);
+  const digests = specDigests({
+    topology,
+    nodeAddresses,
+    record: next,
+    certificates: await enrolledNodes(state, names),
+  });
+  const generation = Math.max(before.generation, ...links.map(({ hello }) => hello.generation)) + 1;
+  const record: ClusterRecord = { ...next, ...digests, generation };
+  await keepRecord(state, record, 'new');
+  return record;
+}
+
+/** Throws Failure with the command that goes on. The record must name an operation that is under way. */
+export async function runOperation(
+  context: OperationContext,
+  record: ClusterRecord,
+): Promise<OperationResult> {
+  const operation = record.underWay!;
+  const { cluster, reached, progress, audited, timeoutMs } = context;
+  const links = linksTo(reached, operation.nodes, record);
+  const phase = <T>(title: string, run: Parameters<typeof progress.phase<T>>[1]) =>
+    audited.step(title, () => progress.phase(title, run));
+  const all = (title: string, act: (link: NodeLink) => Promise<unknown>, on: readonly NodeLink[] = links) =>
+    phase(title, () => goingOn(onEvery(on, act)));
+  const id = { operation: operation.id };
+  const goingOn = <T>(step: Promise<T>) =>
+    step.catch((error: unknown) => {
+      throw withCommand(error, record);
+    });
+
+  await phase('Pause the agents', async () => {
+    const { missed } = await publish(cluster, record, { links, failures: [] });
+    if (missed.length > 0) throw withCommand(failureOf(missed), record);
+  });
+  const dataNodes: NodeLink[] = [];
+  switch (operation.kind) {
+    case 'restore':
+      await all('Stop etcd and move its data aside', (link) =>
+        link.call('operation.quarantine', id, stepMsMax),
+      );
+      await all('Restore the snapshot on every node', (link) => link.call('operation.place', id, placeMsMax));
+      dataNodes.push(...links);
+      break;
+    case 'undo':
+      await all('Put the former data back', async (link) => {
+        await link.call('operation.putBack', id, stepMsMax);
+        const { dataDir } = await link.call('operation.look', { operation: operation.of });
+        // A node that came later has none of that cluster's data: it rejoins when this has ended.
+        if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present') dataNodes.push(link);
+      });
+      break;
+  }
+  const start = (link: NodeLink) => link.call('operation.start', id, stepMsMax);
+  if (operation.kind === 'restore') await all('Start etcd', start, dataNodes);
+  else await phase('Start etcd', () => goingOn(startQuorum(dataNodes, start, record.members.length)));
+  const seen = await phase('Wait until all members are healthy, and compare them', (report) =>
+    goingOn(checkMembers({ cluster, links: dataNodes, record, timeoutMs, report })),
+  );
+  return phase('Resume the agents', async () => {
+    const { record: next, missed } = await publish(cluster, endedRecord(record), reached);
+    return { operation, record: next, seen, missed };
+  });
+}
+
+/**
+ * What is put back is what it was: a member whose agent does not start it on its data, which may be damaged by now, is left to its
+ * repair. Throws Failure where the others are no quorum of all members.
+ */
+async function startQuorum(
+  links: readonly NodeLink[],
+  start: (link: NodeLink) => Promise<unknown>,
+  members: number,
+): Promise<void> {
+  const refusals: { nodeAddress: NodeLink['nodeAddress']; failure: Failure }[] = [];
+  await onEvery(links, async (link) => {
+    try {
+      await start(link);
+    } catch (error) {
+      if (!(error instanceof Fault) || error.kind !== 'refused') throw error;
+      refusals.push({ nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) });
+    }
+  });
+  if (refusals.length > 0 && links.length - refusals.length < quorum(members)) throw failureOf(refusals);
+}
+
+/** The links to the nodes that take part. Throws Failure where one is missing. */
+function linksTo(
+  { links, failures }: Reached,
+  nodes: readonly string[],
+  record: ClusterRecord,
+): readonly NodeLink[] {
+  const missing = failures.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+  if (missing.length > 0) throw withCommand(failureOf(missing), record);
+  return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+}
+
+/** There was a cluster with a quorum before it, which can be put back; before a recovery there was none. */
+export function canTakeBack(
+  { kind, command }: ClusterOperation,
+  { undoes }: Pick<ClusterRecord, 'undoes'>,
+): boolean {
+  return kind === 'restore' && command !== recoverCommand && undoes === undefined;
+}
+
+/** A restore is being taken back, in either way. */
+export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' | 'undoes'>): boolean {
+  return underWay?.kind === 'undo' || (underWay !== undefined && undoes !== undefined);
+}
+
+/** What failed, and that the operation has not ended: it goes on, or is taken back. */
+function withCommand(error: unknown, { underWay, undoes }: ClusterRecord): unknown {
+  if (!(error instanceof Failure) || underWay === undefined) return error;
+  const { next, ...parts } = error.parts;
+  const goOn = refusals.restoreStopped({
+    command: underWay.command,
+    canTakeBack: canTakeBack(underWay, { undoes }),
+  });
+  return new Failure(
+    { ...parts, next: [...(next === undefined ? [] : [next]), goOn.next].join('\n') },
+    { cause: error },
+  );
+}

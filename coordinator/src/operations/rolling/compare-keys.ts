@@ -1,0 +1,46 @@
+/** Whether members hold the same keys: asked after each that was restarted, before the next one is. */
+import { EtcdError } from '@etcd-agent/etcd';
+import type { Clock } from '@etcd-agent/platform';
+import { comparedBytesMax } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { ClusterState } from '../../cluster/core/plan/member-states.js';
+import type { AdminCredentials } from '../../cluster/core/probe-members.js';
+import { hashMembers } from './hash-members.js';
+import { newestRevision } from './newest-revision.js';
+import { corruptReasons } from './plan/disarm-rules.js';
+
+/** A compaction reaches every member, and may have reached some of them only. */
+const comparisonsMax = 5;
+const againMs = 1_000;
+
+/** Throws Failure where they differ. Databases above 1 GiB are left to the agents: hashing them delays every request of etcd. */
+export async function refuseDifferentKeys(
+  { members }: ClusterState,
+  credentials: AdminCredentials,
+  clock: Clock,
+): Promise<void> {
+  const healthy = members.filter((member) => member.healthy);
+  if (healthy.length < 2 || healthy.some(({ fileBytes = 0 }) => fileBytes > comparedBytesMax)) return;
+  let where: readonly string[] = [];
+  for (let round = 0; round < comparisonsMax; round++) {
+    if (round > 0) await clock.sleep(againMs);
+    const revision = await newestRevision(healthy[0]!.endpoint, credentials).catch(undefinedIfFailed);
+    if (revision === undefined) return;
+    const hashes = await hashMembers(healthy, revision.toString(), credentials);
+    where = corruptReasons(hashes.filter(({ hash }) => hash !== undefined));
+    if (where.length === 0) return;
+  }
+  throw new Failure({
+    exit: 'refused',
+    what: 'members hold different keys: no further member is restarted',
+    where,
+    ...refusals.clusterUnhealthy(),
+  });
+}
+
+/** A member that fails meanwhile is seen at the next look at the cluster. */
+function undefinedIfFailed(error: unknown): undefined {
+  if (!(error instanceof EtcdError) || !error.retryable) throw error;
+  return undefined;
+}

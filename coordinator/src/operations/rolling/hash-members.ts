@@ -1,0 +1,31 @@
+/** What all members' keys hash to at one revision. */
+import { connectEtcd, EtcdError, hashAt } from '@etcd-agent/etcd';
+import type { MemberState } from '../../cluster/core/plan/member-states.js';
+import type { AdminCredentials } from '../../cluster/core/probe-members.js';
+import type { MemberHash } from './plan/disarm-rules.js';
+
+/** It reads all keys of a member. */
+const hashMsMax = 60_000;
+
+export async function hashMembers(
+  members: readonly MemberState[],
+  revision: string,
+  credentials: AdminCredentials,
+): Promise<MemberHash[]> {
+  return Promise.all(
+    members.map(async ({ node, endpoint, version }) => {
+      const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: hashMsMax });
+      try {
+        // Newer than the revision asked for: it has applied that far.
+        await admin.linearizableRead();
+        const { hash, compactRevision } = await hashAt(admin, revision);
+        return { node, version, hash, compactRevision, why: '' };
+      } catch (error) {
+        if (!(error instanceof EtcdError)) throw error;
+        return { node, version, hash: undefined, compactRevision: undefined, why: error.message };
+      } finally {
+        admin.close();
+      }
+    }),
+  );
+}

@@ -1,0 +1,64 @@
+import type { Clock } from '@etcd-agent/platform';
+import { expect, test } from 'vitest';
+import type { MemberState } from '../../cluster/core/plan/member-states.js';
+import { untilBack } from './reboot-host.js';
+
+const member = { node: 'n1', endpoint: '', healthy: false, answers: false, why: 'refused' } as MemberState;
+
+/** What a host does after its agent has taken the order: `starts` by when, in seconds; undefined: its agent is silent. */
+async function boot(starts: readonly [number, string | undefined][], healthyAfterS = Infinity) {
+  let ms = 0;
+  const sleep = async (each: number) => {
+    ms += each;
+  };
+  const clock = { monotonicMs: () => ms, sleep } as Clock;
+  const observe = async () => ({
+    members: [{ ...member, healthy: ms / 1_000 >= healthyAfterS }],
+    ...{ listed: [], alarms: [] },
+  });
+  const agentStart = async () => starts.findLast(([afterS]) => ms / 1_000 >= afterS)?.[1];
+  const failure = await untilBack({ member, observe, clock, agentStart, before: 'first' }).then(
+    () => undefined,
+    (error: Error) => error,
+  );
+  return { seconds: ms / 1_000, failure };
+}
+
+test('a host is back when its agent has started anew and its member is healthy', async () => {
+  const { seconds, failure } = await boot(
+    [
+      [0, 'first'],
+      [20, undefined],
+      [90, 'second'],
+    ],
+    100,
+  );
+  expect(failure).toBeUndefined();
+  expect(seconds).toBe(100);
+});
+
+test.each([
+  ['never goes down', [[0, 'first']], /has not gone down/, 182],
+  [
+    'never comes back',
+    [
+      [0, 'first'],
+      [20, undefined],
+    ],
+    /its agent does not answer/,
+    1_200,
+  ],
+  [
+    'comes back without a healthy member',
+    [
+      [0, undefined],
+      [60, 'second'],
+    ],
+    /refused/,
+    1_200,
+  ],
+] as const)('a host that %s ends the restart of others', async (_, starts, why, seconds) => {
+  const seen = await boot(starts as unknown as [number, string | undefined][]);
+  expect(seen.failure).toMatchObject({ parts: { exit: 'degraded', where: [expect.stringMatching(why)] } });
+  expect(seen.seconds).toBe(seconds);
+});

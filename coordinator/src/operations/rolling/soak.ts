@@ -1,0 +1,35 @@
+/** Watches a cluster after its first member was changed: what goes wrong then goes wrong for one member only. */
+import { type Clock, observeUntil } from '@etcd-agent/platform';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { ClusterState } from '../../cluster/core/plan/member-states.js';
+import { blockers } from './plan/next-member.js';
+
+const everyMs = 2_000;
+/** One look may fall into a second in which a member is slow. */
+const troubleMsMax = 10_000;
+
+/** Throws Failure as soon as something stays wrong. */
+export async function soak(
+  ms: number,
+  observe: () => Promise<ClusterState>,
+  clock: Clock,
+  resume: string,
+): Promise<void> {
+  const endMs = clock.monotonicMs() + ms;
+  for (let leftMs = ms; leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
+    const reasons = await observeUntil(
+      async () => blockers(await observe()),
+      (found) => found.length === 0,
+      { clock, everyMs, untilMs: clock.monotonicMs() + troubleMsMax },
+    );
+    if (reasons.length > 0)
+      throw new Failure({
+        exit: 'degraded',
+        what: 'the cluster has not stayed healthy after its first member was changed; the others were not touched',
+        where: reasons,
+        ...refusals.onlyWhenHealthy({ command: resume }),
+      });
+    await clock.sleep(Math.min(everyMs, leftMs));
+  }
+}

@@ -1,0 +1,66 @@
+/** Has the leader hand its leadership to another member, and waits until that is seen. */
+import { connectEtcd, type EtcdAdmin, EtcdError, memberId } from '@etcd-agent/etcd';
+import { type Clock, observeUntil } from '@etcd-agent/platform';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+import type { AdminCredentials } from '../../cluster/core/probe-members.js';
+
+const callMsMax = 10_000;
+const seenMsMax = 10_000;
+const againMs = 200;
+
+/** Opens a client of the member at this endpoint. */
+export type Connect = (endpoint: string) => Promise<Pick<EtcdAdmin, 'moveLeader' | 'close'>>;
+
+export function connectWith(credentials: AdminCredentials): Connect {
+  return (endpoint) => connectEtcd({ endpoint, ...credentials, deadlineMs: callMsMax });
+}
+
+export interface LeadershipTransfer {
+  readonly from: MemberState;
+  readonly to: MemberState;
+  readonly connect: Connect;
+  readonly observe: () => Promise<ClusterState>;
+  readonly clock: Clock;
+}
+
+/** Resolves with what was seen then. Throws Failure where nobody else comes to lead. */
+export async function transferLeadership({
+  from,
+  to,
+  connect,
+  observe,
+  clock,
+}: LeadershipTransfer): Promise<ClusterState> {
+  const admin = await connect(from.endpoint);
+  let why = '';
+  try {
+    await admin.moveLeader(memberId(to.memberId ?? ''));
+  } catch (error) {
+    // It may have been done all the same, or the leadership may have gone elsewhere meanwhile: what is seen counts.
+    if (!(error instanceof EtcdError)) throw error;
+    why = error.message;
+  } finally {
+    admin.close();
+  }
+  const isTransferred = ({ members }: ClusterState) =>
+    members.every(({ healthy }) => healthy) &&
+    members.some(({ isLeader, node }) => isLeader === true && node !== from.node);
+  const state = await observeUntil(observe, isTransferred, {
+    clock,
+    everyMs: againMs,
+    untilMs: clock.monotonicMs() + seenMsMax,
+  });
+  if (!isTransferred(state)) throw notTransferred(from, to, why);
+  return state;
+}
+
+function notTransferred(from: MemberState, to: MemberState, why: string): Failure {
+  return new Failure({
+    exit: 'failed',
+    what: `${from.node} has not handed its leadership over to ${to.node}`,
+    ...(why === '' ? {} : { where: [why] }),
+    ...refusals.onlyWhenHealthy(),
+  });
+}

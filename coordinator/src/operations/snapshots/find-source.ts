@@ -1,0 +1,58 @@
+/** Asks the members which of them a snapshot is to be taken from. */
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { wantedNodes } from '../../cluster/core/finished-record.js';
+import { type Cluster, nodeAddressOf, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { type EndpointView, viewCluster } from '../../cluster/core/probe-members.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import { pickSource, type Source } from './plan/pick-source.js';
+
+/** The member that it costs least, or that of the node `from`. Throws Failure where there is none. */
+export async function findSource(cluster: Cluster, from: string | undefined): Promise<Source> {
+  const credentials = await readAdminCredentials(cluster.state);
+  if (from !== undefined) {
+    const { endpoints } = await viewCluster(
+      [nodeAddressOf(cluster, from, 'snapshot save --from')],
+      credentials,
+    );
+    return named(endpoints[0]!);
+  }
+  const nodeAddresses = wantedNodes(cluster.nodeAddresses, await readClusterRecord(cluster.state));
+  const { endpoints } = await viewCluster(nodeAddresses, credentials);
+  const source = pickSource(endpoints);
+  if (source === undefined) throw nobody(endpoints);
+  return source;
+}
+
+/** A person's choice: also one that has lost touch with the others. It says so. */
+function named({ name, endpoint, health, status }: EndpointView): Source {
+  if (status === undefined)
+    throw new Failure({
+      exit: 'unreachable',
+      what: `the etcd of ${name} does not answer`,
+      where: [endpoint],
+      ...refusals.memberUnhealthy({ node: name }),
+    });
+  const role = status.leader === status.memberId ? 'leader' : 'follower';
+  return {
+    name,
+    endpoint,
+    role: health.kind === 'healthy' ? role : 'out of touch',
+    behind: 0,
+    version: status.version,
+  };
+}
+
+function nobody(endpoints: readonly EndpointView[]): Failure {
+  const answering = endpoints.filter(({ status }) => status !== undefined);
+  return new Failure({
+    exit: answering.length === 0 ? 'unreachable' : 'noQuorum',
+    what: 'no member serves a linearizable read: what they would send may be old',
+    where: endpoints.map(({ name, endpoint, health }) =>
+      health.kind === 'healthy' ? `${name} ${endpoint}` : `${name} ${endpoint}: ${health.why}`,
+    ),
+    ...(answering[0] === undefined
+      ? refusals.clusterUnhealthy()
+      : refusals.onlyOutOfTouch({ node: answering[0].name })),
+  });
+}

@@ -1,0 +1,108 @@
+/**
+ * A trial restore takes an etcd, which the coordinator's host need not have: an agent of the cluster does it. The file is sent
+ * there, tried, and removed again.
+ */
+import { Fault, type SnapshotContent, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { byPercent, type Progress } from '../../base/progress.js';
+import { withAgents } from '../../cluster/core/ask-agents.js';
+import { installedEtcds } from '../../cluster/core/etcd-versions.js';
+import { type Cluster, nodeAddressOf } from '../../cluster/core/open-cluster.js';
+import { newestOf } from '../../cluster/core/plan/versions.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { openLocalFile } from '../../cluster/link/local-file.js';
+import { sendFile } from '../../cluster/link/send-file.js';
+import { checkSnapshotFile, isTooOldFor, refuseNewer, type SnapshotFile } from './snapshot-file.js';
+
+/** Sending aside, for each GB of the file; restoring and starting an etcd on it takes seconds on a usual disk. */
+const testRestoreMsPerGb = 10 * 60_000;
+const testRestoreMsMin = 10 * 60_000;
+const percentStep = 10;
+
+export interface TestedFile extends SnapshotFile {
+  /** The node that did it. */
+  readonly on: string;
+  readonly content: SnapshotContent;
+}
+
+export interface TestRestoreTarget {
+  /** This node and no other. */
+  readonly on?: string | undefined;
+  /** This node before the others: its etcd does not lead. */
+  readonly rather?: string | undefined;
+}
+
+/** Checks the file here, then has it tried by the first agent that can. Throws Failure. */
+export async function testRestoreOfFile(
+  cluster: Cluster,
+  path: string,
+  { on, rather }: TestRestoreTarget,
+  progress: Progress,
+): Promise<TestedFile> {
+  const file = await checkSnapshotFile(path);
+  const nodeAddresses =
+    on === undefined ? [...cluster.nodeAddresses] : [nodeAddressOf(cluster, on, 'snapshot verify FILE --on')];
+  nodeAddresses.sort((a, b) => Number(b.name === rather) - Number(a.name === rather));
+  return withAgents(cluster, nodeAddresses, async ({ links, failures }) => {
+    const refused: Failure[] = failures.map(({ failure }) => failure);
+    // In the middle of an upgrade some hosts can try it already.
+    const etcds = await installedEtcds({ links });
+    const newest = newestOf([...etcds.values()]);
+    if (newest !== undefined) refuseNewer(file, newest);
+    for (const link of links) {
+      const etcd = etcds.get(link.nodeAddress.name);
+      if (etcd !== undefined && isTooOldFor(file.backend, etcd)) continue;
+      try {
+        return { ...file, on: link.nodeAddress.name, content: await tryOn(link, file, progress) };
+      } catch (error) {
+        const failure = nodeFailure(link.nodeAddress, error);
+        // What is wrong with the file is so everywhere; what is wrong with a host (no room, no program, busy) is not.
+        if (error instanceof Fault && error.kind === 'refused') throw failure;
+        refused.push(failure);
+      }
+    }
+    throw new Failure({
+      exit: refused.every(({ parts }) => parts.exit === 'unreachable') ? 'unreachable' : 'failed',
+      what: 'no agent could try a restore of it',
+      where: refused.map(({ parts }) => parts.what),
+      next: refused.at(-1)?.parts.next ?? refusals.clusterUnhealthy().next,
+    });
+  });
+}
+
+async function tryOn(link: NodeLink, file: SnapshotFile, progress: Progress): Promise<SnapshotContent> {
+  const { name } = link.nodeAddress;
+  const local = await openLocalFile(file.path, file);
+  try {
+    await progress.phase(`Sending ${sizeText(file.bytes)} to ${name}`, async (report) => {
+      const tell = byPercent(percentStep, (percent) => report.note(`${percent} %`));
+      await sendFile(link, 'snapshot', local, (received) => tell(received, file.bytes));
+    });
+  } finally {
+    await local.close();
+  }
+  try {
+    const { verified } = await verifyStored(link, file, progress);
+    return verified!.content;
+  } finally {
+    await link.call('snapshot.forget', { sha256: file.sha256 }).catch(() => {});
+  }
+}
+
+/** How long a trial of a file of that size may take. */
+export function testRestoreMsMax(bytes: number): number {
+  return testRestoreMsMin + (bytes / 1024 ** 3) * testRestoreMsPerGb;
+}
+
+/** A snapshot that is on that node. */
+export function verifyStored(
+  link: NodeLink,
+  { sha256, bytes }: Pick<StoredSnapshot, 'sha256' | 'bytes'>,
+  progress: Progress,
+): Promise<StoredSnapshot> {
+  return progress.phase(`Test restore on ${link.nodeAddress.name}`, () =>
+    link.call('snapshot.verify', { sha256, trial: true }, testRestoreMsMax(bytes)),
+  );
+}

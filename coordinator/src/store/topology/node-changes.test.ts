@@ -1,0 +1,37 @@
+/** Nodes of two topologies, compared by their names. */
+import { expect, it } from 'vitest';
+import { withNodes, withoutNodes } from '../../cluster/core/plan/record-nodes.js';
+import { nodeAddresses, recordOf } from '../../testing/situations.js';
+import { addedNodes, changesByName, droppedNodes } from './node-changes.js';
+import type { Topology } from './read.js';
+
+const topology = (nodes: Readonly<Record<string, string>>) =>
+  ({ nodes: Object.entries(nodes).map(([name, address]) => ({ name, address })) }) as unknown as Topology;
+
+it('a node in the middle of the list that goes, one that comes and one that moves are told apart', () => {
+  const before = topology({ a: '10.0.0.1', b: '10.0.0.2', c: '10.0.0.3' });
+  const after = topology({ d: '10.0.0.4', c: '10.0.0.9', a: '10.0.0.1' });
+  const changes = changesByName(before, after);
+  expect(changes.map(({ path }) => path)).toEqual(['nodes.d', 'nodes.b', 'nodes[1].address']);
+  expect(addedNodes(changes)).toEqual(['d']);
+  expect(droppedNodes(changes)).toEqual(['b']);
+});
+
+it('another order of the same nodes changes nothing', () => {
+  expect(
+    changesByName(topology({ a: '10.0.0.1', b: '10.0.0.2' }), topology({ b: '10.0.0.2', a: '10.0.0.1' })),
+  ).toEqual([]);
+});
+
+it('a new node takes a place of its own, once, and is not wanted any more when it goes', () => {
+  const [first, second, third] = nodeAddresses(3);
+  const record = recordOf([first!, second!], true);
+  const grown = withNodes(record, [first!, second!, third!], ['n2']);
+  expect(grown.members.map(({ name }) => name)).toEqual(['n0', 'n1', 'n2']);
+  expect(grown.replaces).toEqual([{ node: 'n2', memberId: grown.members[2]!.memberId }]);
+  expect(record.members.map(({ memberId }) => memberId)).not.toContain(grown.members[2]!.memberId);
+  expect(withNodes(grown, [first!, second!, third!], ['n2'])).toEqual(grown);
+  const shrunk = withoutNodes(grown, ['n2']);
+  expect(shrunk).toEqual({ ...record, unwanted: ['n2'] });
+  expect(withNodes(shrunk, [first!, second!, third!], ['n2'])).toEqual(grown);
+});

@@ -1,0 +1,334 @@
+/** What an operator may get wrong in a topology, and what they are told: file, line, key, what stands there. */
+import { describe, expect, it } from 'vitest';
+import { Failure } from '../../base/failure.js';
+import { showFailure } from '../../cli/output/show-failure.js';
+import { threeNodes } from '../../testing/topologies.js';
+import { parseTopology, readTopology } from './read.js';
+import { topologyTemplate } from './template.js';
+
+const noFiles = (name: string): string => {
+  throw new Failure({ exit: 'usage', what: `cannot read ${name}: there is no such file` });
+};
+
+function parse(text: string, files: Record<string, string> = {}) {
+  return parseTopology(text, 'c.yaml', (name) => files[name] ?? noFiles(name));
+}
+
+/** The Failure that a text gives: its exit code and its lines. */
+function problems(text: string, files: Record<string, string> = {}): readonly string[] {
+  try {
+    parse(text, files);
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    expect(error.exitCode).toBe(2);
+    expect(error.parts.what).toMatch(/^c\.yaml has (a problem|\d+ problems)$/);
+    expect(error.parts.next).toMatch(/coordinator template/);
+    return error.parts.where!;
+  }
+  throw new Error('the topology was accepted');
+}
+
+const nodes = (...lines: string[]) => `name: c1\nnodes:\n${lines.map((line) => `  - ${line}\n`).join('')}`;
+
+describe('a topology', () => {
+  it.each([
+    ['an unknown key at the top', `colour: red\n${threeNodes}`, 'c.yaml:1: colour is not a known key'],
+    [
+      'an unknown key of a node',
+      nodes('{ name: a, address: 10.0.0.1, adress: 10.0.0.2 }'),
+      'c.yaml:3: nodes[0].adress is not a known key',
+    ],
+    [
+      'text where a number belongs',
+      `${threeNodes}etcd: { heartbeatInterval: fast }\n`,
+      'c.yaml:7: etcd.heartbeatInterval must be a number, not "fast"',
+    ],
+    [
+      'a number where text belongs',
+      `${threeNodes.replace('name: c1', 'name: 5')}`,
+      'c.yaml:1: name must be a string, not 5',
+    ],
+    ['a list where a mapping belongs', `${threeNodes}etcd: [1]\n`, 'c.yaml:7: etcd must be a mapping'],
+    [
+      'a port out of range',
+      nodes('{ name: a, address: 10.0.0.1, clientPort: 70000 }'),
+      'c.yaml:3: nodes[0].clientPort must be at most 65535, not 70000',
+    ],
+    [
+      'an address with an octet of 999',
+      nodes('{ name: a, address: 999.1.1.1 }'),
+      'c.yaml:3: nodes[0].address "999.1.1.1" is not an IP address',
+    ],
+    [
+      'a host name for an address',
+      nodes('{ name: a, address: etcd0.example.org }'),
+      'c.yaml:3: nodes[0].address "etcd0.example.org" is not an IP address',
+    ],
+    [
+      'an address that is no host',
+      nodes('{ name: a, address: 0.0.0.0 }'),
+      'c.yaml:3: nodes[0].address "0.0.0.0" is no address of one host',
+    ],
+    [
+      'an unseen character in a subject',
+      `${threeNodes.split('pki:')[0]}pki: { names: [{ C: DE, O: Grö\u200bße }] }\n`,
+      'c.yaml:6: pki.names[0].O "Grö\\u200bße" has the character U+200B, which cannot be seen: delete it and type the text around it again',
+    ],
+    ['no nodes in the list', 'name: c1\nnodes: []\n', 'c.yaml:2: nodes names no node'],
+    ['nodes without a value', 'name: c1\nnodes:\n', 'c.yaml:2: nodes must be a list, not null'],
+    ['no nodes at all', 'name: c1\n', 'c.yaml:1: nodes is required'],
+    ['a key twice', 'name: c1\nname: c2\n', 'c.yaml:2: the key name is there twice'],
+    [
+      'a name twice',
+      nodes(
+        '{ name: a, address: 10.0.0.1 }',
+        '{ name: b, address: 10.0.0.2 }',
+        '{ name: a, address: 10.0.0.3 }',
+      ),
+      'c.yaml:5: nodes[2].name a is already the name of nodes[0]',
+    ],
+    [
+      'an address twice',
+      nodes(
+        '{ name: a, address: 10.0.0.1 }',
+        '{ name: b, address: 10.0.0.2 }',
+        '{ name: c, address: 10.0.0.1 }',
+      ),
+      'c.yaml:5: nodes[2].address 10.0.0.1 is already the address of a, with the same ports',
+    ],
+    [
+      'one port for two doors of a node',
+      nodes('{ name: a, address: 10.0.0.1, peerPort: 2379 }'),
+      "c.yaml:3: nodes[0].peerPort 10.0.0.1 port 2379 is already a's clientPort",
+    ],
+    [
+      'an election timeout that etcd would refuse',
+      `${threeNodes}etcd: { heartbeatInterval: 500, electionTimeout: 1000 }\n`,
+      'c.yaml:7: etcd.electionTimeout 1000 ms is less than five heartbeat intervals of 500 ms: etcd would not start',
+    ],
+  ])('with %s is refused with its line and what stands there', (_what, text, line) => {
+    expect(problems(text)).toEqual([line]);
+  });
+
+  it('with one port written twice for two nodes of one host names the other owner', () => {
+    const text = nodes(
+      '{ name: a, address: 10.0.0.1 }',
+      '{ name: b, address: 10.0.0.1, agentPort: 3400, clientPort: 2380, peerPort: 3380, dataDir: /b }',
+    );
+    expect(problems(text)).toContain(
+      "c.yaml:4: nodes[1].clientPort 10.0.0.1 port 2380 is already a's peerPort",
+    );
+  });
+
+  it('with two nodes on one host needs a data dir for each', () => {
+    const text = nodes(
+      '{ name: a, address: 10.0.0.1 }',
+      '{ name: b, address: 10.0.0.1, agentPort: 3400, clientPort: 3379, peerPort: 3380 }',
+    );
+    expect(problems(text)).toEqual([
+      'c.yaml:4: nodes[1] has the data dir of a on the same host: give it a dataDir',
+    ]);
+  });
+
+  it('with one IPv6 address in two spellings has it twice', () => {
+    const text = nodes('{ name: a, address: "fd00::1" }', '{ name: b, address: "fd00:0::0001" }');
+    expect(problems(text)).toEqual([
+      'c.yaml:4: nodes[1].address fd00:0::0001 is already the address of a, with the same ports',
+    ]);
+  });
+
+  it('with a loopback address beside real ones is refused: the others could not reach it', () => {
+    const text = nodes(
+      '{ name: a, address: 10.0.0.1 }',
+      '{ name: b, address: 127.0.0.1 }',
+      '{ name: c, address: 10.0.0.3 }',
+    );
+    expect(problems(text)).toEqual([
+      'c.yaml:4: nodes[1].address 127.0.0.1 is a loopback address: the other hosts cannot reach it',
+    ]);
+  });
+
+  it('has everything that is wrong told at once, in the order of its lines', () => {
+    const found = problems(
+      'name: c 1\ncolour: red\nnodes:\n  - { name: a, address: 1.2.3 }\n  - { name: b }\netcd: { clientPort: x }\n',
+    );
+    expect(found.map((line) => /^c\.yaml:(\d+)/.exec(line)![1])).toEqual(['1', '2', '4', '5', '6']);
+  });
+
+  it('with an even number of voters is a warning and is accepted', () => {
+    const text = nodes('{ name: a, address: 10.0.0.1 }', '{ name: b, address: 10.0.0.2 }');
+    const { warnings, topology } = parse(text);
+    expect(topology.nodes).toHaveLength(2);
+    expect(warnings).toEqual([
+      {
+        where: 'c.yaml:2',
+        path: 'nodes',
+        message: '2 voters tolerate 0 failures, as 1 would: use an odd number',
+      },
+    ]);
+  });
+
+  it('has a retention as etcd writes it, a number without a unit', () => {
+    const etcd = (retention: string) =>
+      parse(`${threeNodes}etcd: { autoCompactionMode: revision, autoCompactionRetention: ${retention} }\n`);
+    for (const retention of ['1000', '"1000"'])
+      expect(etcd(retention).topology.etcd.autoCompactionRetention).toBe('1000');
+    expect(() => etcd('fast')).toThrow();
+  });
+
+  it('of three has no warning', () => {
+    expect(parse(threeNodes).warnings).toEqual([]);
+  });
+
+  it('that cannot be read says how to get one, and exits 2', () => {
+    const { text, exitCode } = showFailure(caught(() => readTopology('/nowhere/c.yaml')));
+    expect(exitCode).toBe(2);
+    expect(text).toBe(
+      'error: cannot read /nowhere/c.yaml: there is no such file\n' +
+        '  next:  coordinator template > cluster.yaml, then edit it\n',
+    );
+  });
+
+  it("as the template prints it is valid, and has the runbook's certificates", () => {
+    const { topology, warnings } = parse(topologyTemplate);
+    expect(warnings).toEqual([]);
+    expect(topology.pkiSettings.ca).toEqual({
+      subject: {
+        CN: 'etcd-root-ca',
+        names: [{ C: 'CN', ST: 'Beijing', L: 'Beijing', O: 'etcd', OU: 'etcd Security' }],
+      },
+      key: { algo: 'rsa', size: 4096 },
+      // Twice what it signs.
+      expiry: '175200h',
+    });
+  });
+});
+
+describe('cfssl files that a topology names', () => {
+  const named = (pki: string) => `${threeNodes.split('pki:')[0]}pki: ${pki}\n`;
+  const csr = JSON.stringify({
+    CN: 'etcd',
+    hosts: ['10.0.0.10', 'elsewhere.example'],
+    key: { algo: 'ecdsa', size: 256 },
+    names: [{ C: 'DE', O: 'x' }],
+  });
+
+  it('that are missing are told with the line that names them', () => {
+    expect(problems(named('{ csr: gone.json }'))).toEqual([
+      'c.yaml:6: pki.csr cannot read gone.json: there is no such file',
+    ]);
+  });
+
+  it('that are no JSON are told likewise', () => {
+    expect(problems(named('{ csr: a.json }'), { 'a.json': '{ "CN": ' })[0]).toMatch(
+      /^c\.yaml:6: pki\.csr .*a\.json/,
+    );
+  });
+
+  it('are not silently joined with keys that say something else', () => {
+    expect(problems(named('{ csr: a.json, key: { algo: ecdsa, size: 256 } }'), { 'a.json': csr })).toEqual([
+      'c.yaml:6: pki.key is also in the cfssl files named here: keep one of the two',
+    ]);
+  });
+
+  it('with hosts that no node has are used, with a warning that names the hosts', () => {
+    const { warnings, topology } = parse(named('{ csr: a.json }'), { 'a.json': csr });
+    expect(topology.pkiSettings.leaf.names).toEqual([{ C: 'DE', O: 'x' }]);
+    expect(warnings.map(({ message }) => message)).toEqual([
+      'hosts of a.json that no node has are not certified: elsewhere.example (add names to the dns of a node, and addresses to its ips)',
+    ]);
+  });
+
+  const both = ['signing', 'key encipherment', 'server auth', 'client auth'];
+  const policy = (signing: object) => ({ 'p.json': JSON.stringify({ signing }) });
+  const profiled = (pki: string, signing: object) => {
+    const { topology, warnings } = parse(named(pki), policy(signing));
+    return [topology.pkiSettings.leaf.expiry, ...warnings.map(({ message }) => message)];
+  };
+
+  it('with an expiry in default and the usages in a profile, as most policies are, are used by that profile, which is said', () => {
+    const one = {
+      default: { expiry: '8760h' },
+      profiles: { kubernetes: { expiry: '87600h', usages: both } },
+    };
+    const said = 'certificates are made by its profile kubernetes';
+    expect(profiled('{ config: p.json }', one)).toEqual(['87600h', said]);
+    expect(profiled('{ config: p.json }', { profiles: one.profiles })).toEqual(['87600h', said]);
+  });
+
+  it('with profiles for servers, clients and members, as many tutorials have them, are used by the last one', () => {
+    const profiles = {
+      server: { expiry: '1h', usages: ['server auth'] },
+      client: { expiry: '2h', usages: ['client auth'] },
+      peer: { expiry: '3h', usages: both },
+    };
+    expect(profiled('{ config: p.json }', { default: { expiry: '168h' }, profiles })).toEqual([
+      '3h',
+      'certificates are made by its profile peer',
+    ]);
+  });
+
+  it('with several profiles name those that etcd could use, and take the one that is chosen', () => {
+    const usages = ['server auth'];
+    const profiles = {
+      server: { expiry: '1h', usages },
+      peer: { expiry: '2h', usages: both },
+      www: { expiry: '3h', usages: both },
+    };
+    const signing = { default: { expiry: '8760h' }, profiles };
+    const told = (pki: string) => problems(named(pki), policy(signing));
+    expect(told('{ config: p.json }')).toEqual([
+      'c.yaml:6: pki.config has 3 profiles: choose one for etcd with profile: peer or www',
+    ]);
+    expect(told('{ config: p.json, profile: server }')).toEqual([
+      'c.yaml:6: pki.profile server lacks "client auth": etcd needs both',
+    ]);
+    expect(told('{ config: p.json, profile: peeer }')).toEqual([
+      'c.yaml:6: pki.profile peeer is no profile of that file, which has default, server, peer, www',
+    ]);
+    expect(profiled('{ config: p.json, profile: peer }', signing)).toEqual(['2h']);
+    expect(problems(named('{ profile: peer }'))).toEqual([
+      'c.yaml:6: pki.profile names a profile of the file under config, and there is none',
+    ]);
+  });
+
+  it("without a default, and without one profile that fits, go by cfssl's own default, which is said", () => {
+    const server = { expiry: '1h', usages: ['server auth'] };
+    const peer = { expiry: '2h', usages: both };
+    for (const profiles of [{ server }, { server, peer }])
+      expect(profiled('{ config: p.json }', { profiles })).toEqual([
+        '8760h',
+        expect.stringContaining("by cfssl's own default"),
+      ]);
+    expect(profiled('{ config: p.json, profile: peer }', { profiles: { server, peer } })).toEqual(['2h']);
+  });
+
+  it('that say how long the CA lives are obeyed; one that ends before what it signs is a warning', () => {
+    const ca = (expiry: string) => ({ 'ca.json': JSON.stringify({ CN: 'ca', ca: { expiry } }) });
+    const text = named('{ caCsr: ca.json, expiry: 87600h }');
+    const long = parse(text, ca('876000h'));
+    expect([long.topology.pkiSettings.ca.expiry, long.warnings]).toEqual(['876000h', []]);
+    expect(parse(text, ca('')).topology.pkiSettings.ca.expiry).toBe('175200h');
+    expect(parse(text, ca('43800h')).warnings.map(({ message }) => message)).toEqual([
+      'ca.expiry of ca.json is 43800h, shorter than the 87600h of what the CA signs: certificates end with their CA',
+    ]);
+  });
+
+  it('with a policy that lacks a usage etcd needs are refused', () => {
+    const config = JSON.stringify({
+      signing: { default: { expiry: '8760h', usages: ['signing', 'server auth'] } },
+    });
+    expect(problems(named('{ config: p.json }'), { 'p.json': config })).toEqual([
+      'c.yaml:6: pki.config its default profile lacks "client auth": etcd needs both',
+    ]);
+  });
+});
+
+function caught(act: () => unknown): unknown {
+  try {
+    act();
+  } catch (error) {
+    return error;
+  }
+  throw new Error('nothing was thrown');
+}
