@@ -4,7 +4,7 @@
  */
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { offlineCommands, silentProgress } from '@etcd-agent/coordinator';
+import { offlineCommands, silentContext } from '@etcd-agent/coordinator';
 import type { TestContext } from 'vitest';
 import {
   type EtcdBinaries,
@@ -229,7 +229,7 @@ export class TestCluster {
   }
 
   private get context() {
-    return { stateDir: this.stateDir, progress: silentProgress };
+    return silentContext(this.stateDir);
   }
 
   /** All that a cluster writes, but for logs and configuration. */

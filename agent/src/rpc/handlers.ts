@@ -45,6 +45,8 @@ const answers: Handlers<AgentMethods, CallContext> = {
     };
   },
 
+  'agent.level': async () => ({ level: 3 }),
+
   async 'peer.whoami'(_params, { self, caller }) {
     return { node: self.node, sourceAddress: caller.channel.remoteAddress };
   },

@@ -1,8 +1,28 @@
-/** The ports through which an operation reaches its operator. */
+/** The ports through which an operation reaches its operator. Operations never use stdin, stdout or signals themselves. */
+import { Cancellation } from './cancellation.js';
 import type { Progress } from './progress.js';
 
 export interface CommandContext {
   /** The resolved state directory. */
   readonly stateDir: string;
   readonly progress: Progress;
+  readonly terminal: Terminal;
+  readonly cancellation: Cancellation;
+}
+
+export interface Terminal {
+  /** Prints a line on stderr. */
+  show(text: string): void;
+  /** Returns the typed answer, or throws Failure at Ctrl-C. Undefined if the command runs unattended. */
+  readonly ask: ((question: string) => Promise<string>) | undefined;
+}
+
+/** A context that prints nothing and cannot prompt. */
+export function silentContext(stateDir: string): CommandContext {
+  return {
+    stateDir,
+    progress: { phase: (_title, run) => run({ note: () => {} }) },
+    terminal: { show: () => {}, ask: undefined },
+    cancellation: new Cancellation(),
+  };
 }

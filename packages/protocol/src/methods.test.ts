@@ -14,6 +14,7 @@ describe('the methods of an agent', () => {
   it('are these, each for these roles', () => {
     expect(rolesOf(agentMethods)).toEqual({
       'agent.hello': 'coordinator',
+      'agent.level': 'coordinator',
       'peer.whoami': 'coordinator peer',
       'node.observe': 'coordinator',
       'preflight.begin': 'coordinator',

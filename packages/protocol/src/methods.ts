@@ -80,6 +80,13 @@ export const agentMethods = defineMethods({
       generation: z.int().min(0),
     }),
   },
+  /** Rises with every release that adds a capability on which the coordinator's plans depend. */
+  'agent.level': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ level: z.int().min(3) }),
+  },
+
   /** The source address the listener saw: what etcd will compare with a peer certificate's addresses. */
   'peer.whoami': {
     roles: ['coordinator', 'peer'],

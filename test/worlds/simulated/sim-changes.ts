@@ -127,6 +127,7 @@ async function restartPending(command: LiveCommand, links: readonly SimLink[]): 
     pendingRestart !== undefined && engine.isPending(pendingRestart) ? [link.node] : [],
   );
   await engine.oneMemberAtATime({
+    cancellation: { requested: false },
     ...{ nodes, clock, verb: 'restart', moreBlockers: () => [], resume: () => '' },
     operation: { step: (_name, act) => act() },
     observe: () => observe(command),

@@ -19,9 +19,9 @@ import { withNodes, withoutNodes } from '../../cluster/core/plan/record-nodes.js
 import { publish } from '../../cluster/core/publish-specs.js';
 import { moveNodes, withoutMoving } from '../../operations/apply/move-nodes.js';
 import { keepEtcdFile } from '../../operations/etcd-install/etcd-file.js';
+import { refuseOptions } from '../../operations/rehearsal/try-options.js';
 import { refuseRestarts } from '../../operations/rolling/refuse-restarts.js';
 import { type Canary, restartMembers } from '../../operations/rolling/restart-members.js';
-import { refuseOptions } from '../../operations/rolling/try-options.js';
 import { runAudited } from '../../store/audit/operation.js';
 import { changeLine, type Difference } from '../../store/topology/differences.js';
 import { needsRestart } from '../../store/topology/may-apply.js';
@@ -30,7 +30,7 @@ import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { addedNodes, droppedNodes } from '../../store/topology/node-changes.js';
 import { readTopology, type TopologyReading } from '../../store/topology/read.js';
 import { appliedView, keptView, plannedView, quorumNotes } from '../output/apply.js';
-import { agree, canAsk, refuseChanged } from './context.js';
+import { agree, canAsk, refuseChanged } from './ask.js';
 import { type Judged, judge, notesForClients, questionOf, votersOf } from './judge-topology.js';
 import { partWithNodes } from './leaving-nodes.js';
 

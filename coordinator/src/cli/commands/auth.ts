@@ -22,7 +22,7 @@ import { runLocked } from '../../store/audit/operation.js';
 import { readIssued, stillValid } from '../../store/ca/issued.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { table } from '../output/table.js';
-import { agree } from './context.js';
+import { agree } from './ask.js';
 
 const callMsMax = 10_000;
 

@@ -10,7 +10,7 @@ import { bootstrap } from '../../operations/bootstrap/run.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { healthLine } from '../output/health-line.js';
 import { memberTable } from '../output/members.js';
-import { ask } from './context.js';
+import { ask } from './ask.js';
 import { endParting } from './leaving-nodes.js';
 
 export interface BootstrapFlags {

@@ -17,7 +17,7 @@ import { directories, fileNames, settingsFor } from '../../operations/clients/pl
 import { audit } from '../../store/audit/audit.js';
 import { type Issued, inUse, keepIssued, needFormer, readIssued } from '../../store/ca/issued.js';
 import { table } from '../output/table.js';
-import { agree } from './context.js';
+import { agree } from './ask.js';
 
 export async function certsClient({ stateDir, progress }: CommandContext, order: ClientOrder): Promise<View> {
   const { name } = order;

@@ -11,7 +11,7 @@ import { healthyMember, openMaintenance } from '../../cluster/core/open-maintena
 import { newestRevision } from '../../operations/rolling/newest-revision.js';
 import { runLocked } from '../../store/audit/operation.js';
 import { memberSizes, memberSizeTable } from '../output/maintenance.js';
-import { agree } from './context.js';
+import { agree } from './ask.js';
 
 /** etcd goes through the whole history, some thousand revisions at a time, and lets others write between. */
 const compactMsMax = 10 * 60_000;

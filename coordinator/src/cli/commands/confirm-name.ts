@@ -6,7 +6,8 @@ import { createInterface, type Interface } from 'node:readline/promises';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { StateLock } from '../../store/state/state-dir.js';
-import { answerOn, canAsk } from './context.js';
+import { answerOn } from '../output/terminal.js';
+import { canAsk } from './ask.js';
 
 export interface NameToConfirm {
   /** What is about to happen, in a sentence. */

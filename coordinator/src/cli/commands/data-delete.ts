@@ -25,8 +25,8 @@ import {
   type UndoSnapshot,
   undoNotes,
 } from '../output/deletion.js';
+import { canAsk } from './ask.js';
 import { confirmName } from './confirm-name.js';
-import { canAsk } from './context.js';
 
 export interface DeleteFlags {
   readonly prefixes: readonly string[];

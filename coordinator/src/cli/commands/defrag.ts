@@ -89,6 +89,7 @@ export async function defrag(
             nodes: wanted,
             operation,
             observe: look,
+            cancellation: context.cancellation,
             connect: connectWith(credentials),
             clock: systemClock,
             verb: 'defragment',

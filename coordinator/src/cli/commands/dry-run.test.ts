@@ -1,6 +1,7 @@
 /** What only looks changes nothing: an operation that is under way does not go on by it. */
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
+import { silentContext } from '../../base/context.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { finishedCluster } from '../../testing/fake-agents.js';
 import { restore } from './restore.js';
@@ -20,7 +21,10 @@ async function whileUnderWay(underWay: Partial<ClusterRecord['underWay']>) {
   const { cluster, record } = await finishedCluster();
   const base = { id: randomUUID(), command: 'coordinator restore --resume', nodes: ['n0', 'n1', 'n2'] };
   await cluster.state.writeJson({ ...record, underWay: { ...base, ...underWay } }, 'bootstrap.json');
-  return { stateDir: cluster.state.path, progress: { phase: () => Promise.reject(new Error('it began')) } };
+  return {
+    ...silentContext(cluster.state.path),
+    progress: { phase: () => Promise.reject(new Error('it began')) },
+  };
 }
 
 it('restore FILE --dry-run', async () => {

@@ -2,7 +2,6 @@
 import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
-import { beginLastStep } from '../../base/last-step.js';
 import type { View } from '../../base/view.js';
 import { keepTopology } from '../../cluster/core/keep-topology.js';
 import { checkEtcdFile, keepEtcdFile } from '../../operations/etcd-install/etcd-file.js';
@@ -11,7 +10,10 @@ import { createAuthorities } from '../../store/ca/authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { readTopology } from '../../store/topology/read.js';
 
-export async function init({ stateDir, progress }: CommandContext, file: string): Promise<View> {
+export async function init(
+  { stateDir, progress, cancellation }: CommandContext,
+  file: string,
+): Promise<View> {
   const reading = readTopology(file);
   const { topology, warnings } = reading;
   const { install } = topology.etcd;
@@ -24,7 +26,7 @@ export async function init({ stateDir, progress }: CommandContext, file: string)
     );
     if (named !== undefined) await progress.phase(`Keep ${named.path}`, () => keepEtcdFile(state, named));
     await audit(state, { action: 'init', outcome: 'ok', detail: { cluster: topology.name } });
-    beginLastStep();
+    cancellation.beginLastStep();
     await keepTopology(state, reading);
   } finally {
     await lock.release();

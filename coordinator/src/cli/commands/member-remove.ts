@@ -22,7 +22,7 @@ import { beginOperation, type Operation } from '../../store/audit/operation.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { StateLock } from '../../store/state/state-dir.js';
 import { guardTable } from '../output/healing.js';
-import { ask } from './context.js';
+import { ask } from './ask.js';
 
 export interface MemberChangeFlags {
   readonly dryRun: boolean;

@@ -24,7 +24,7 @@ import {
 import { operatorName } from '../../store/audit/operator.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { guardTable } from '../output/healing.js';
-import { ask as askPerson } from './context.js';
+import { ask as askPerson } from './ask.js';
 import type { MemberChangeFlags } from './member-remove.js';
 
 export interface ReplaceFlags extends MemberChangeFlags {

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { canAsk } from './context.js';
+import { canAsk } from './ask.js';
 
 export async function readPassphrase(
   file: string | undefined,

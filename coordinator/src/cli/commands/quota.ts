@@ -13,7 +13,7 @@ import { outageText, restartMembers } from '../../operations/rolling/restart-mem
 import { runAudited } from '../../store/audit/operation.js';
 import { withQuota } from '../../store/topology/with-quota.js';
 import { memberSizes, memberSizeTable, size, sizeNotes } from '../output/maintenance.js';
-import { agree, refuseChanged } from './context.js';
+import { agree, refuseChanged } from './ask.js';
 
 /** etcd's own warning at its start says so. */
 const advisedBytesMax = 8 * 1024 ** 3;

@@ -18,7 +18,7 @@ import { refuseRestarts } from '../../operations/rolling/refuse-restarts.js';
 import { type Canary, outageText, restartMembers } from '../../operations/rolling/restart-members.js';
 import { runLocked } from '../../store/audit/operation.js';
 import { table } from '../output/table.js';
-import { agree, refuseChanged } from './context.js';
+import { agree, refuseChanged } from './ask.js';
 
 export interface RestartFlags {
   readonly nodes: readonly string[];

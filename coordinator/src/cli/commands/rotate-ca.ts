@@ -30,7 +30,7 @@ import { followOwnCas } from '../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../store/ca/plan/renewal.js';
 import { endRotation, keepRotation, readRotation } from '../../store/ca/rotation-record.js';
 import type { RotationRecord } from '../../store/state/records.js';
-import { agree } from './context.js';
+import { agree } from './ask.js';
 
 export interface RotateFlags {
   /** Empty: all of them. */

@@ -19,7 +19,7 @@ import {
   savedSnapshots,
 } from '../../store/state/saved-snapshots.js';
 import { pruneTable } from '../output/snapshots.js';
-import { ask, refuseChanged } from './context.js';
+import { ask, refuseChanged } from './ask.js';
 
 export interface PruneFlags {
   readonly keep: number;

@@ -17,9 +17,9 @@ import { oldestOf } from '../../cluster/core/plan/versions.js';
 import { publish, publishToAll } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { sendForLater } from '../../operations/etcd-install/install-on.js';
+import { refuseOptions } from '../../operations/rehearsal/try-options.js';
 import { blockers, leaderLast } from '../../operations/rolling/plan/next-member.js';
 import { outageText, restartMembers } from '../../operations/rolling/restart-members.js';
-import { refuseOptions } from '../../operations/rolling/try-options.js';
 import { takeSnapshot, verifyTaken } from '../../operations/snapshots/take-snapshot.js';
 import { prepareToGoBack, stayHere } from '../../operations/upgrade/go-back.js';
 import { isOlderMinor, needsShorterLogs, upgradeBlockers } from '../../operations/upgrade/plan/gates.js';
@@ -27,7 +27,7 @@ import { shortenLogs } from '../../operations/upgrade/shorten-logs.js';
 import { type MemberFacts, upgradeFacts } from '../../operations/upgrade/upgrade-facts.js';
 import { runLocked } from '../../store/audit/operation.js';
 import { table } from '../output/table.js';
-import { agree, refuseChanged } from './context.js';
+import { agree, refuseChanged } from './ask.js';
 
 export interface UpgradeFlags {
   readonly canary: string | undefined;

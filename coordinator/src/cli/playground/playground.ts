@@ -15,6 +15,7 @@ import {
   systemClock,
 } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
+import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
 import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
@@ -73,7 +74,7 @@ export async function up(options: UpOptions): Promise<Cluster> {
     );
   }
   if (!(await linuxFiles.exists(`${at.state}/cluster.yaml`)))
-    await init({ stateDir: at.state, progress }, at.topology);
+    await init({ ...silentContext(at.state), progress }, at.topology);
   const cluster = await openCluster(at.state);
   await progress.phase(`Start ${cluster.nodeAddresses.length} agents`, () => startAgents(at, mark, cluster));
   await awaitRepairs(cluster, progress);

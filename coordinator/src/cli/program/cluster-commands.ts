@@ -4,7 +4,7 @@ import {
   context,
   duration,
   program,
-  runChange,
+  runAndRenew,
   runCommand,
   soakMsDefault,
   wholeNumber,
@@ -47,7 +47,7 @@ export function clusterCommands(): void {
     .option('--reset', 'abandon an unfinished bootstrap, move its data directories aside and begin anew')
     .option('--timeout <duration>', 'time limit for the members to become healthy', duration, 120_000)
     .action((options: { dryRun?: boolean; yes?: boolean; reset?: boolean; timeout: number }) =>
-      runChange(
+      runAndRenew(
         async (given) =>
           (await import('../commands/bootstrap.js')).bootstrapCommand(given, {
             dryRun: options.dryRun === true,
@@ -75,7 +75,7 @@ export function clusterCommands(): void {
     .option('--remove <nodes...>', 'nodes that the file leaves out and that leave the cluster for good', [])
     .option('-y, --yes', 'do not ask before members are restarted or removed')
     .action((options: ApplyOptions) =>
-      runChange(
+      runAndRenew(
         async (given) =>
           (await import('../commands/apply.js')).apply(given, {
             file: options.file,

@@ -6,7 +6,7 @@ import {
   context,
   duration,
   program,
-  runChange,
+  runAndRenew,
   runCommand,
   soakMsDefault,
   wholeNumber,
@@ -66,7 +66,7 @@ export function maintenanceCommands(): void {
     .option('--dry-run', 'print the order, change nothing')
     .option('-y, --yes', 'do not ask')
     .action((nodes: string[], options: RestartOptions) =>
-      runChange(
+      runAndRenew(
         async (given) =>
           (await import('../commands/restart.js')).restart(given, {
             nodes,
@@ -92,7 +92,7 @@ export function maintenanceCommands(): void {
     .option('--exit-code', 'with --dry-run: exit with 8 when a member has another version')
     .option('-y, --yes', 'do not ask')
     .action((options: UpgradeOptions) =>
-      runChange(
+      runAndRenew(
         async (given) =>
           (await import('../commands/upgrade.js')).upgrade(given, {
             canary: options.canary,

@@ -6,11 +6,10 @@
 import { Command, Help, InvalidArgumentError, Option } from 'commander';
 import { runAgainToResume } from '../../base/advice/again.js';
 import { setStateFlag, setTypedWords } from '../../base/advice/coordinator.js';
-import { stepEndsFirst } from '../../base/between-steps.js';
+import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { durationText, parseDuration } from '../../base/durations.js';
 import { exitCodes } from '../../base/failure.js';
-import { lastStepBegan } from '../../base/last-step.js';
 import { type OutputFormat, outputFormats, type View } from '../../base/view.js';
 import { version } from '../../version.js';
 
@@ -68,12 +67,20 @@ export function commandGroup(name: string, description: string): Command {
   return program.command(name).description(description).showHelpAfterError('(--help shows what there is)');
 }
 
+const cancellation = new Cancellation();
+
 export async function context(): Promise<CommandContext> {
-  const [{ stateDirPath }, { chooseProgress }] = await Promise.all([
+  const [{ stateDirPath }, { chooseProgress }, { processTerminal }] = await Promise.all([
     import('../../store/state/state-dir.js'),
     import('../output/progress.js'),
+    import('../output/terminal.js'),
   ]);
-  return { stateDir: stateDirPath(program.opts<{ state?: string }>().state), progress: chooseProgress() };
+  return {
+    stateDir: stateDirPath(program.opts<{ state?: string }>().state),
+    progress: chooseProgress(),
+    terminal: processTerminal(),
+    cancellation,
+  };
 }
 
 /**
@@ -87,7 +94,12 @@ export async function runCommand(
   if (interrupts === 'exit') {
     for (const name of ['SIGINT', 'SIGTERM'] as const) {
       process.on(name, () => {
-        if (lastStepBegan() || stepEndsFirst()) return;
+        const answer = cancellation.request();
+        if (answer.kind === 'deferred')
+          process.stderr.write(
+            `\n${answer.step}; the command stops after that. Ctrl-C again stops it at once.\n`,
+          );
+        if (answer.kind !== 'now') return;
         process.stderr.write(`\ninterrupted; ${runAgainToResume}\n`);
         process.exit(exitCodes.interrupted);
       });
@@ -106,7 +118,7 @@ export async function runCommand(
 }
 
 /** A command that changes a cluster; certificates that are due are renewed after it. */
-export function runChange(
+export function runAndRenew(
   run: (context: CommandContext) => Promise<View>,
   dryRun: boolean | undefined,
   interrupts?: 'exit' | 'own',

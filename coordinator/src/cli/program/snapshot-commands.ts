@@ -1,5 +1,5 @@
 /** Snapshots of the cluster's data. */
-import { command, commandGroup, context, duration, runChange, runCommand, wholeNumber } from './program.js';
+import { command, commandGroup, context, duration, runAndRenew, runCommand, wholeNumber } from './program.js';
 
 const keepDefault = 8;
 const maxAgeMsDefault = 30 * 24 * 60 * 60 * 1000;
@@ -10,7 +10,7 @@ export function snapshotCommands(): void {
     .option('--from <node>', 'take it from this node, even if its member has lost the others')
     .option('--verify', 'also test-restore it, as snapshot verify does')
     .action((file: string | undefined, options: { from?: string; verify?: boolean }) =>
-      runChange(
+      runAndRenew(
         async (given) =>
           (await import('../commands/snapshot-save.js')).snapshotSave(given, {
             file,

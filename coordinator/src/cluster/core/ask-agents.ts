@@ -29,20 +29,29 @@ export async function withAgents<T>(
   act: (reached: Reached) => Promise<T>,
   mayBeExpired = false,
 ): Promise<T> {
+  const reached = await reachAgents(cluster, nodeAddresses, mayBeExpired);
+  try {
+    return await act(reached);
+  } finally {
+    for (const link of reached.links) link.close();
+  }
+}
+
+/** Like `withAgents`, but the caller closes the links. */
+export async function reachAgents(
+  cluster: Cluster,
+  nodeAddresses: readonly NodeAddress[],
+  mayBeExpired = false,
+): Promise<Reached> {
   const { state, topology } = cluster;
   const credentials = await credentialsOf(cluster);
-  const reached = await reachAll(nodeAddresses, {
+  return reachAll(nodeAddresses, {
     state,
     cluster: topology.name,
     credentials,
     mayEnrol: false,
     mayBeExpired,
   });
-  try {
-    return await act(reached);
-  } finally {
-    for (const link of reached.links) link.close();
-  }
 }
 
 /** Without the silent ones among nodes whose member was removed: their hosts may be gone for good. */

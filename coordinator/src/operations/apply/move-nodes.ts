@@ -6,7 +6,6 @@
 import { isAtLeast, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
-import { isInterrupted } from '../../base/between-steps.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { withAgents } from '../../cluster/core/ask-agents.js';
@@ -74,7 +73,7 @@ export function withoutMoving(state: ClusterState, moves: readonly Move[]): Clus
 
 /** Throws Failure at the first thing that is wrong: no further node moves then. */
 export async function moveNodes(
-  context: Pick<CommandContext, 'progress'>,
+  context: CommandContext,
   maintenance: Maintenance,
   all: readonly Move[],
   order: MoveNodes,
@@ -97,7 +96,7 @@ export async function moveNodes(
 }
 
 async function moveReached(
-  context: Pick<CommandContext, 'progress'>,
+  context: CommandContext,
   maintenance: Maintenance,
   moves: readonly Move[],
   { reached, topology, operation, canary, resume }: MoveNodes & { readonly reached: Reached },
@@ -123,7 +122,8 @@ async function moveReached(
   for (const { after } of moves.filter((move) => !moving.includes(move))) await keep(after);
   for (const { after } of inTurn(first, moving, canary?.node)) {
     const { name } = after;
-    if (isInterrupted()) throw interruptedBefore({ verb: 'move', resume: () => resume }, [name]);
+    if (context.cancellation.requested)
+      throw interruptedBefore({ verb: 'move', resume: () => resume }, [name]);
     const seen = await observe();
     const isDown = refuseBlocked(seen, name, resume);
     const formerClientURL = seen.members.find(({ node }) => node === name)!.endpoint;

@@ -7,7 +7,7 @@ import { Failure, type FailureParts } from '../../base/failure.js';
 const sshStatus = 255;
 
 /** A node and how a person reaches it by hand: `ssh -F FILE HOST`. */
-export interface Reached {
+export interface SshTarget {
   readonly node: string;
   readonly host: string;
   readonly byHand: string;
@@ -15,7 +15,7 @@ export interface Reached {
 
 /** The failure of a connection, or undefined where the program on the host ran and ended by itself. */
 export function sshFailure(
-  reached: Reached,
+  reached: SshTarget,
   program: 'ssh' | 'scp',
   result: ProgramResult,
 ): Failure | undefined {
@@ -43,7 +43,7 @@ const words = [
   ],
 ] as const;
 
-function partsOf(reached: Reached, program: string, result: ProgramResult): FailureParts {
+function partsOf(reached: SshTarget, program: string, result: ProgramResult): FailureParts {
   const { node, host } = reached;
   if (result.kind === 'notStarted') {
     const cause = result.code === 'ENOENT' ? `there is no ${program} in PATH` : result.message;

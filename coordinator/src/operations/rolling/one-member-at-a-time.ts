@@ -4,7 +4,7 @@
  */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
-import { isInterrupted } from '../../base/between-steps.js';
+import type { Cancellation } from '../../base/cancellation.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
 import type { Operation } from '../../store/audit/operation.js';
@@ -21,6 +21,7 @@ export interface RollingChange {
   readonly observe: () => Promise<ClusterState>;
   readonly connect: Connect;
   readonly clock: Clock;
+  readonly cancellation: Pick<Cancellation, 'requested'>;
   /** What is done, such as "defragment". */
   readonly verb: string;
   /** `state`: as it was just before. */
@@ -37,7 +38,7 @@ export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
   let remaining = [...parts.nodes];
   const done: string[] = [];
   while (remaining.length > 0) {
-    if (isInterrupted()) throw interruptedBefore(parts, remaining);
+    if (parts.cancellation.requested) throw interruptedBefore(parts, remaining);
     const state = await waitUntilUnblocked(parts, remaining, done.length > 0);
     const turn = nextMember(state, remaining, done);
     if (turn === undefined) return;
@@ -110,7 +111,7 @@ function stillBlocked(
     exit: 'refused',
     what: isOver
       ? 'all members were changed, and the cluster is unhealthy since'
-      : `${hasBegun ? 'stopped' : 'nothing was changed'}: no member can be stopped now; still to ${verb}: ${remaining.join(', ')}`,
+      : `${hasBegun ? 'stopped: ' : ''}no member can be stopped now; still to ${verb}: ${remaining.join(', ')}`,
     where,
     ...(isOver ? refusals.clusterUnhealthy() : refusals.onlyWhenHealthy({ command: resume(remaining) })),
   });

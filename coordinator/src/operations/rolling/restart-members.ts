@@ -4,7 +4,6 @@
  */
 import { systemClock } from '@etcd-agent/platform';
 import { timeText } from '@etcd-agent/protocol';
-import { untilStepEnds } from '../../base/between-steps.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';
@@ -41,13 +40,14 @@ export interface RestartMembers {
 
 /** Throws Failure at the first thing that is wrong: no further member is restarted then. */
 export async function restartMembers(
-  { progress }: Pick<CommandContext, 'progress'>,
+  { progress, cancellation }: CommandContext,
   { maintenance, reached, generation, nodes, canary, program, hosts, operation, resume }: RestartMembers,
 ): Promise<void> {
   const { cluster, observe, credentials, nodeAddresses } = maintenance;
   const restart = (members: readonly string[]) =>
     oneMemberAtATime({
       nodes: members,
+      cancellation,
       operation,
       observe,
       connect: connectWith(credentials),
@@ -57,7 +57,7 @@ export async function restartMembers(
       resume: (remaining) =>
         resume(nodes.filter((node) => remaining.includes(node) || !members.includes(node))),
       changeMember: (member, before) =>
-        untilStepEnds(`${member.node} is being restarted`, () =>
+        cancellation.protect(`${member.node} is being restarted`, () =>
           progress.phase(`Restart ${hosts === true ? 'the host of ' : ''}${member.node}`, async () => {
             const link = reached.links.find(({ nodeAddress }) => nodeAddress.name === member.node)!;
             const stopsService = cannotSpareOne(nodeAddresses);

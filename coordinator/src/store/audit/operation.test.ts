@@ -1,5 +1,6 @@
 /** An operation in the audit log: what is read back of one that ended, one that was refused, one that was cut short. */
 import { expect, it } from 'vitest';
+import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { auditList, auditShow } from '../../cli/commands/audit.js';
 import { finishedCluster } from '../../testing/fake-agents.js';
@@ -12,7 +13,7 @@ const noFlags = { action: undefined, node: undefined, sinceMs: undefined, limit:
 async function setUp() {
   const { cluster } = await finishedCluster();
   const { state } = cluster;
-  const context = { stateDir: state.path, progress: undefined as never };
+  const context = { ...silentContext(state.path), progress: undefined as never };
   const newest = async () => (await readAuditLog(state)).records.at(-1)!;
   return { state, context, newest };
 }

@@ -177,9 +177,7 @@ describe('a state directory', () => {
     it('and changed by another command: the answer counts no more', async () => {
       for (const parts of [['bootstrap.json'], ['cluster.yaml'], ['nodes', 'etcd3.json']]) {
         const { state, lock, answer } = await asked((shared) => shared.write('{}', ...parts));
-        expect((await failure(answer)).parts.what).toMatch(
-          /another command has changed .*nothing was changed/,
-        );
+        expect((await failure(answer)).parts.what).toMatch(/another command has changed/);
         await lock.release();
         await (await state.lock('coordinator token')).release();
       }

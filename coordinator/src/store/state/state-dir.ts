@@ -108,7 +108,7 @@ export class StateDir {
       if ((await this.decidedFrom()) === before) return answer;
       throw new Failure({
         exit: 'refused',
-        what: `another command has changed ${this.path} while this one was asking; nothing was changed`,
+        what: `another command has changed ${this.path} while this one was asking`,
         ...refusals.changedMeanwhile(),
       });
     };

@@ -5,6 +5,7 @@ import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
 import { shellWord } from '../../../base/advice/shell-word.js';
 import { ownCommand } from '../../../base/advice/user-shell.js';
+import { silentContext } from '../../../base/context.js';
 import { Failure } from '../../../base/failure.js';
 import type { Progress } from '../../../base/progress.js';
 import type { View } from '../../../base/view.js';
@@ -129,7 +130,7 @@ export async function playgroundStatus(progress: Progress, dirFlag: string | und
   const agents = await runningAgents(mark);
   const { state } = layout(dir);
   setStateFlag(state);
-  const view = await status({ stateDir: state, progress });
+  const view = await status({ ...silentContext(state), progress });
   const dead = mark.nodes.filter(({ name }) => !agents.has(name)).map(({ name }) => name);
   return {
     ...view,

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { StateLock } from '../../store/state/state-dir.js';
+import { answerOn } from '../output/terminal.js';
 
 /** True when a person can be asked: both ends of the conversation are a terminal. */
 export function canAsk(): boolean {
@@ -35,23 +36,6 @@ export async function agree(question: string, yes: boolean): Promise<void> {
 /** Asks on any terminal, which is closed afterwards. */
 export async function askOn(terminal: Interface, question: string): Promise<boolean> {
   return /^y(es)?$/i.test((await answerOn(terminal, `${question} [y/N] `)).trim());
-}
-
-/** What is typed there after the question. Throws Failure: interrupted. The terminal is closed afterwards. */
-export async function answerOn(terminal: Interface, question: string): Promise<string> {
-  const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted; nothing was changed' });
-  // A terminal that goes away only closes: the question would wait for ever.
-  const closed = new Promise<never>((_, reject) => terminal.once('close', () => reject(interrupted)));
-  closed.catch(() => {});
-  try {
-    return await Promise.race([terminal.question(question), closed]);
-  } catch (error) {
-    // Ctrl-C and Ctrl-D also reject the question; which of the two comes first is up to the version of Node.
-    if ((error as Error).name === 'AbortError') throw interrupted;
-    throw error;
-  } finally {
-    terminal.close();
-  }
 }
 
 /** What a person has agreed to is compared with what would be done now. Throws Failure where it is something else. */

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline/promises';
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { Failure } from '../../base/failure.js';
-import { askOn } from './context.js';
+import { askOn } from './ask.js';
 
 /** Stands for a terminal that goes away. */
 const hangUp = 'hang up';
@@ -38,6 +38,6 @@ describe('a confirmation', () => {
     const failure = await answerTo(keys);
     expect(failure).toBeInstanceOf(Failure);
     expect((failure as Failure).exitCode).toBe(130);
-    expect((failure as Failure).parts.what).toBe('interrupted; nothing was changed');
+    expect((failure as Failure).parts.what).toBe('interrupted');
   });
 });

@@ -18,7 +18,7 @@ export async function refuseOptions(reached: Reached, options: Options, program?
   if (where.length === 0) return;
   throw new Failure({
     exit: 'refused',
-    what: 'etcd does not take these options; nothing was changed',
+    what: 'etcd does not take these options',
     where,
     ...refusals.optionsWrong(),
   });

@@ -1,0 +1,30 @@
+/** Decides when a request to cancel (Ctrl-C) takes effect. */
+export class Cancellation {
+  /** Cancellation was requested during a protected step. The operation stops before its next step. */
+  requested = false;
+  private step: string | undefined;
+  private isLastStep = false;
+
+  /** Defers the first request until `run` finishes, because interrupting it would leave a member stopped. */
+  async protect<T>(step: string, run: () => Promise<T>): Promise<T> {
+    const outer = this.step;
+    this.step = step;
+    try {
+      return await run();
+    } finally {
+      this.step = outer;
+    }
+  }
+
+  /** Ignores all further requests, because a second run would refuse what this one has done. */
+  beginLastStep(): void {
+    this.isLastStep = true;
+  }
+
+  request(): { readonly kind: 'now' | 'ignored' } | { readonly kind: 'deferred'; readonly step: string } {
+    if (this.isLastStep) return { kind: 'ignored' };
+    if (this.step === undefined || this.requested) return { kind: 'now' };
+    this.requested = true;
+    return { kind: 'deferred', step: this.step };
+  }
+}

@@ -1,0 +1,30 @@
+/** What an agent supports. Releases before level 3 all report version 0.1.0, so their methods identify them. */
+import { Fault } from '@etcd-agent/protocol';
+import type { Reached } from '../link/connect.js';
+import type { NodeLink } from '../link/dial-node.js';
+import { askAgents } from './ask-agents.js';
+
+/**
+ * 1: bootstrap, healing, restore and `quota set`.
+ * 2: adds settings, address changes, upgrades and pending restarts.
+ * 3: adds rehearsal and rollback.
+ */
+export async function agentLevel(link: NodeLink): Promise<number> {
+  const reported = await unlessUnknown(link.call('agent.level', {}));
+  if (reported !== undefined) return reported.level;
+  return (await unlessUnknown(link.call('etcd.tryOptions', { options: {} }))) === undefined ? 1 : 2;
+}
+
+/** By node. Agents that do not answer are left out. */
+export async function agentLevels(reached: Reached): Promise<ReadonlyMap<string, number>> {
+  const { answered } = await askAgents(reached, agentLevel);
+  return new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
+}
+
+/** Undefined if the agent is too old to have the method. */
+export function unlessUnknown<T>(call: Promise<T>): Promise<T | undefined> {
+  return call.catch((error: unknown) => {
+    if (error instanceof Fault && error.kind === 'unknownMethod') return undefined;
+    throw error;
+  });
+}

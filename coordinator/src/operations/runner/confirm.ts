@@ -1,0 +1,41 @@
+/** Obtains the operator's consent, from the command line or from a prompt. */
+import { refusals } from '../../base/advice/refusals.js';
+import type { Terminal } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import type { Confirmation, RunOptions } from './change.js';
+
+type Consent = Pick<RunOptions, 'yes' | 'confirm'>;
+
+/** Whether the flags confirm the change. A typed confirmation needs `--yes --confirm NAME`, because `--yes` alone is typed from habit. */
+export function isConfirmed({ name }: Confirmation, { yes = false, confirm }: Consent): boolean {
+  if (name === undefined) return yes;
+  if (confirm !== undefined && confirm !== name) throw wrongName(`--confirm ${confirm}`, name);
+  if (!yes || confirm !== undefined) return yes;
+  throw new Failure({
+    exit: 'usage',
+    what: 'this needs the name of the cluster in addition to --yes',
+    ...refusals.needsName({ cluster: name }),
+  });
+}
+
+/** Returns false if the operator declines. Throws Failure without a terminal, and for a wrong name. */
+export async function promptFor({ question, name }: Confirmation, { ask }: Terminal): Promise<boolean> {
+  if (ask === undefined)
+    throw new Failure({
+      exit: 'usage',
+      what: 'this needs a confirmation, and there is no terminal to ask on',
+      ...(name === undefined ? refusals.needsYes() : refusals.needsName({ cluster: name })),
+    });
+  if (name === undefined) return /^y(es)?$/i.test((await ask(`${question} [y/N] `)).trim());
+  const typed = (await ask(`${question}\nType the name of the cluster (${name}) to continue: `)).trim();
+  if (typed !== name) throw wrongName(typed === '' ? 'nothing' : JSON.stringify(typed), name);
+  return true;
+}
+
+function wrongName(typed: string, name: string): Failure {
+  return new Failure({
+    exit: 'refused',
+    what: `${typed} is not the name of this cluster (${name})`,
+    ...refusals.otherName(),
+  });
+}

@@ -1,0 +1,187 @@
+/**
+ * The runner of every change to a cluster: observe, plan, rehearse, confirm, plan again, execute, verify, audit.
+ * A dry run stops before the confirmation. A real run holds the state lock throughout, except while it waits for an answer.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { reachAgents } from '../../cluster/core/ask-agents.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { auditFailure } from '../../store/audit/audit.js';
+import type { Operation } from '../../store/audit/operation.js';
+import { beginOperation } from '../../store/audit/operation.js';
+import type { StateLock } from '../../store/state/state-dir.js';
+import { StateDir } from '../../store/state/state-dir.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import type { Change, Outcome, Outline, RunOptions, Scope } from './change.js';
+import { isConfirmed, promptFor } from './confirm.js';
+
+const unchanged = 'nothing was changed';
+
+export async function runChange<O, P, R>(
+  context: CommandContext,
+  change: Change<O, P, R>,
+  options: RunOptions<NoInfer<O>, NoInfer<P>> = {},
+): Promise<Outcome<O, P, R>> {
+  const run = new Run(context, await StateDir.open(context.stateDir), change, options);
+  try {
+    return await run.toEnd();
+  } catch (error) {
+    throw await run.failed(error);
+  } finally {
+    await run.close();
+  }
+}
+
+/** The Failure for a declined prompt, for commands that print no document in that case. */
+export function declined(): Failure {
+  return new Failure({ exit: 'failed', what: unchanged, ...refusals.declined() });
+}
+
+export function numbered(steps: readonly string[]): string {
+  return steps.map((step, at) => `${String(at + 1).padStart(2)}. ${step}`).join('\n');
+}
+
+interface Planned<O, P> {
+  readonly observed: O;
+  readonly plan: P;
+  readonly outline: Outline;
+}
+
+class Run<O, P, R> implements Scope {
+  private readonly releases: (() => void)[] = [];
+  private lock: StateLock | undefined;
+  private operation: Operation | undefined;
+  private hasActed = false;
+
+  constructor(
+    private readonly context: CommandContext,
+    private readonly state: StateDir,
+    private readonly change: Change<O, P, R>,
+    private readonly options: RunOptions<O, P>,
+  ) {}
+
+  async toEnd(): Promise<Outcome<O, P, R>> {
+    const {
+      change,
+      options: { dryRun = false },
+    } = this;
+    if (!dryRun) await this.acquire();
+    const first = await this.plan();
+    const { steps, refusal } = first.outline;
+    const warnings = steps.length === 0 ? [] : ((await change.rehearse?.(first.plan, first.observed)) ?? []);
+    const stopped = { observed: first.observed, plan: first.plan, steps, notes: [...warnings, unchanged] };
+    if (dryRun) return { kind: 'planned', ...stopped };
+    if (refusal !== undefined) await this.auditRefusal(refusal, first.outline);
+    if (steps.length === 0) return { kind: 'nothingToDo', ...stopped };
+
+    for (const warning of warnings) this.context.terminal.show(warning);
+    const consent = await this.confirm(first);
+    if (consent === 'declined') {
+      await this.auditRefusal('declined', first.outline);
+      return { kind: 'declined', ...stopped, notes: [unchanged] };
+    }
+    const isFresh = consent === 'given' && change.rehearse === undefined;
+    const current = isFresh ? first : await this.planAgain(first.outline);
+    return {
+      kind: 'done',
+      observed: current.observed,
+      plan: current.plan,
+      steps,
+      notes: [],
+      result: await this.execute(current),
+    };
+  }
+
+  /** Audits the error and returns what to throw. */
+  async failed(error: unknown): Promise<unknown> {
+    if (this.operation !== undefined) await this.operation.fail(error);
+    else if (this.lock !== undefined) await auditFailure(this.state, { action: this.change.action }, error);
+    if (this.hasActed || !(error instanceof Failure)) return error;
+    return new Failure({ ...error.parts, what: `${error.parts.what}; ${unchanged}` }, { cause: error });
+  }
+
+  async close(): Promise<void> {
+    this.releaseObserved();
+    await this.lock?.release();
+  }
+
+  async agents(cluster: Cluster, nodeAddresses: readonly NodeAddress[]): Promise<Reached> {
+    const reached = await reachAgents(cluster, nodeAddresses);
+    for (const link of reached.links) this.defer(() => link.close());
+    return reached;
+  }
+
+  defer(release: () => void): void {
+    this.releases.push(release);
+  }
+
+  private releaseObserved(): void {
+    for (const release of this.releases.splice(0)) release();
+  }
+
+  private async acquire(): Promise<void> {
+    this.lock = await this.state.lock(`coordinator ${this.change.action}`);
+  }
+
+  private async plan(): Promise<Planned<O, P>> {
+    const observed = await this.change.observe(this);
+    const plan = this.change.plan(observed);
+    return { observed, plan, outline: this.change.outline(plan, observed) };
+  }
+
+  private async planAgain(agreed: Outline): Promise<Planned<O, P>> {
+    this.releaseObserved();
+    const current = await this.plan();
+    const { steps, confirmation, refusal } = current.outline;
+    if (isDeepStrictEqual([steps, confirmation], [agreed.steps, agreed.confirmation])) return current;
+    throw new Failure({
+      exit: 'refused',
+      what: 'the cluster has changed since the plan was made',
+      where: refusal === undefined ? steps.map((step) => `the plan is now: ${step}`) : [refusal],
+      ...refusals.changedMeanwhile(),
+    });
+  }
+
+  private async confirm({
+    plan,
+    observed,
+    outline: { steps, confirmation },
+  }: Planned<O, P>): Promise<'given' | 'answered' | 'declined'> {
+    const {
+      options,
+      context: { terminal },
+    } = this;
+    if (confirmation === undefined) return 'given';
+    // The plan of a destructive change belongs in a script's log too.
+    if (options.yes !== true || confirmation.name !== undefined)
+      terminal.show(options.preview?.(plan, observed) ?? numbered(steps));
+    if (isConfirmed(confirmation, options)) return 'given';
+    return (await this.lock!.whileAsking(() => promptFor(confirmation, terminal))) ? 'answered' : 'declined';
+  }
+
+  private async execute({ plan, observed, outline }: Planned<O, P>): Promise<R> {
+    const { change } = this;
+    const { steps, confirmation: _, refusal: __, ...facts } = outline;
+    const operation = await beginOperation(this.state, { action: change.action, plan: steps, ...facts });
+    this.operation = operation;
+    const result = await change.execute(plan, observed, {
+      id: operation.id,
+      step: (name, act) => {
+        this.hasActed = true;
+        return operation.step(name, act);
+      },
+    });
+    await change.verify?.(result, observed);
+    const closing = change.audit?.(result);
+    await operation.finish(closing?.outcome ?? 'ok', closing?.after ?? {});
+    return result;
+  }
+
+  private async auditRefusal(why: string, { nodes = [], before = {} }: Outline): Promise<void> {
+    const operation = await beginOperation(this.state, { action: this.change.action, nodes, before });
+    await operation.fail(new Failure({ exit: 'refused', what: why }));
+  }
+}
