@@ -76,7 +76,7 @@ export async function publishToAll(...order: Parameters<typeof publish>): Promis
 }
 
 /** An agent that knows a newer generation was told it by another copy of this state. */
-function refuseOlderState({ generation }: ClusterRecord, { links }: Reached): void {
+export function refuseOlderState({ generation }: ClusterRecord, { links }: Reached): void {
   const ahead = links.filter(({ hello }) => hello.generation > generation);
   if (ahead.length === 0) return;
   throw new Failure({
