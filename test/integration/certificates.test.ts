@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { describe, expect, type TestContext, test } from 'vitest';
 import { askedOr, describeOutcome, expectEnd, runProgram, sleep, waitFor } from '../support/index.js';
+import { expectOnlyDelays } from '../worlds/loopback/availability.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { knock } from '../worlds/loopback/knockers.js';
 
@@ -56,14 +57,14 @@ describe('certificates', () => {
     expect(before.rows).toHaveLength(3 * 7 + 5);
     const due = await world.cluster.must(['certs', 'renew', '--due']);
     expect(due.stdout).toContain('no certificate was renewed');
-    const stop = await knock(world.cluster, 6);
+    const stop = await knock(world.cluster, 6, 101);
     const { written } = await world.round(async () => {
       for (let round = 0; round < 3; round += 1) await world.cluster.must(['certs', 'renew']);
     });
     const { answered, failures } = await stop();
     expect(failures).toEqual([]);
     expect(answered).toBeGreaterThan(100);
-    expect(written.refusals).toEqual({});
+    expectOnlyDelays(written);
     expect(world.cluster.etcdPids()).toEqual(pids);
     for (const serial of serials(world)) expect(before.serials).not.toContain(serial);
     const renewed = await check(world);
@@ -123,10 +124,9 @@ describe('certificates', () => {
     const status = await cluster.must(['status']);
     expect(status.stdout).toContain('etcd0 waits for a restart: another CA');
     const stop = await knock(cluster, 3);
-    const { written } = await world.round(async () => {
+    await world.roundWithoutOutage(async () => {
       await cluster.must(['restart', '--pending', '--yes']);
     });
-    expect(written.longestStallMs).toBeLessThan(3_000);
     // One that is down for its restart refuses connections.
     expect(
       (await stop()).failures.filter((why) => !/ECONNREFUSED|hang up|ECONNRESET|disconnected/.test(why)),

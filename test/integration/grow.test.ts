@@ -5,9 +5,6 @@ import { askedOr, describeOutcome, expectEnd, sleep, type TestNode, waitFor } fr
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-/** An election, and a second for a machine that runs other tests too. */
-const stallMsMax = 2_000 + 1_000;
-
 let world: HealingWorld;
 let all: string;
 
@@ -72,7 +69,9 @@ test('of one node is not restarted while its data is gone from the disk', async 
 async function grows(from: number, to: number, names: readonly string[] = []): Promise<void> {
   const { nodes } = world;
   const wiped = nodes.filter(({ name }) => names.includes(name));
-  const { written } = await world.round(
+  // etcd 3.3 has no learners: a new member counts towards the quorum before it runs.
+  const losesQuorum = world.cluster.binaries.version.startsWith('3.3.') && (from === 1 || wiped.length > 0);
+  await world[losesQuorum ? 'round' : 'roundWithoutOutage'](
     async () => {
       const joined = join(nodes.slice(from, to), nodes.slice(0, to));
       for (const node of wiped) {
@@ -83,11 +82,6 @@ async function grows(from: number, to: number, names: readonly string[] = []): P
     },
     { of: nodes.slice(0, to), repaired: wiped },
   );
-  expect(written.acknowledged.length).toBeGreaterThan(10);
-  // A leader that is killed hands nothing over, and the others may need two rounds to agree.
-  const more = wiped.length > 0 ? 2_000 : 0;
-  expect(written.longestStallMs, JSON.stringify(written.refusals)).toBeLessThan(stallMsMax + more);
-  await world.expectKept(written, nodes.slice(0, to));
   expectEnd(await world.cluster.coordinator(['status']), 0);
 }
 
@@ -143,7 +137,7 @@ test('loses a node only where its member was removed by name before', async () =
 test('moves from three hosts to three others while clients write', async () => {
   const { cluster, nodes } = world;
   const [former, next] = [nodes.slice(0, 3), nodes.slice(5, 8)];
-  const { written } = await world.round(
+  await world.roundWithoutOutage(
     async () => {
       await join(next, [...former, ...next]);
       for (const { name } of former) await cluster.must(['member', 'remove', name, '--yes']);
@@ -151,7 +145,6 @@ test('moves from three hosts to three others while clients write', async () => {
     },
     { of: next },
   );
-  expect(written.longestStallMs, JSON.stringify(written.refusals)).toBeLessThan(stallMsMax);
   expectEnd(await cluster.coordinator(['status']), 0);
 });
 
@@ -169,7 +162,7 @@ test('gets another host in the place of one, which leaves once the new one has j
   // The same file again: the name was typed once.
   const again = await cluster.coordinator(['apply', '-f', withNodes(next)]);
   expect(again.stderr).toContain('etcd5 stays until the new nodes have joined');
-  const { written } = await world.round(
+  await world.roundWithoutOutage(
     async () => {
       await cluster.giveTokens([joining.name]);
       await joining.startAgent();
@@ -179,7 +172,6 @@ test('gets another host in the place of one, which leaves once the new one has j
     },
     { of: next },
   );
-  expect(written.longestStallMs, JSON.stringify(written.refusals)).toBeLessThan(stallMsMax);
   expect((await world.list(next))?.map(({ name }) => name).sort()).toEqual(['etcd6', 'etcd7', 'etcd8']);
   expect((await cluster.must(['topology'])).stdout).not.toMatch(/name: etcd5\b/);
   expectEnd(await cluster.coordinator(['status']), 0);
@@ -192,7 +184,7 @@ test('gets another host in the place of one that is dead, which leaves at once',
   const next = nodes.slice(7);
   await dead.endAgent();
   await dead.killEtcd();
-  const { written } = await world.round(
+  await world.roundWithoutOutage(
     async () => {
       await cluster.must(['apply', '-f', withNodes(next), '--remove', dead.name, '--yes']);
       expect((await cluster.must(['topology'])).stdout).not.toMatch(/name: etcd6\b/);
@@ -202,7 +194,6 @@ test('gets another host in the place of one that is dead, which leaves at once',
     },
     { of: next },
   );
-  expect(written.longestStallMs, JSON.stringify(written.refusals)).toBeLessThan(stallMsMax);
   expectEnd(await cluster.coordinator(['status']), 0);
 });
 

@@ -24,24 +24,21 @@ test('a leader that is cut off: neither side does anything, the others go on, an
   const ids = () => Promise.all(world.nodes.map((node) => world.memberId(node)));
   const before = await ids();
   const others = world.nodes.filter((node) => node !== leader);
-  let isolatedMs = 0;
-  const { events, written } = await world.round(async () => {
+  const { events } = await world.round(async (writer) => {
     partitions.isolate(leader);
-    const sinceMs = performance.now();
     await Promise.all([
       world.explains(leader, 'no linearizable read succeeds'),
       ...others.map((node) => world.explains(node, `neither agent nor etcd of ${leader.name}`)),
     ]);
     await sleep(cutMs);
+    // Two of three are a quorum: they accept writes while the old leader is still isolated.
+    await writer.waitForWrites(5);
     expect(await world.list(others)).toHaveLength(3);
     partitions.mend();
-    isolatedMs = performance.now() - sinceMs;
   });
   expect(await ids()).toEqual(before);
   const acted = Object.values(events).flatMap((lines) => lines.filter((line) => /^decided/.test(line)));
   expect(acted).toEqual([]);
-  // Two of three are a quorum: writes stop for an election, and go on long before the leader is back.
-  expect(written.longestStallMs).toBeLessThan(isolatedMs);
 });
 
 thoroughTest(

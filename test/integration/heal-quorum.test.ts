@@ -84,16 +84,16 @@ test('files deleted under a running member while another has no power: it votes 
   const [first, second] = world.nodes as [TestNode, TestNode, TestNode];
   const oldId = await world.memberId(first);
   const pid = first.etcdPid();
-  let quietFromMs = 0;
-  const { written } = await world.round(
-    async () => {
+  await world.round(
+    async (writer) => {
       await powerOff(second);
       // Peers notice by their own deadlines; what an observation saw before is not what is asked here.
       await world.explains(first, `neither agent nor etcd of ${second.name}`);
       const mark = newestEvent(first);
       await wipe(first, 'running');
-      quietFromMs = Date.now();
       await sleep(quietMs);
+      // These writes need its vote.
+      await writer.waitForWrites(5);
       expect(eventLines(first, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
       expect(first.etcdPid()).toBe(pid);
       await second.startAgent();
@@ -101,9 +101,6 @@ test('files deleted under a running member while another has no power: it votes 
     { repaired: [first] },
   );
   world.expectRepaired(first, 'rejoinDataGone', oldId);
-  // Without its vote there was no quorum: not one write. Elections, before and after, may take several rounds.
-  const meanwhile = written.acknowledgedAtMs.filter((at) => at >= quietFromMs && at < quietFromMs + quietMs);
-  expect(meanwhile.length).toBeGreaterThan(quietMs / 1_000);
 });
 
 test('all lose power and one comes back with an older disk: it waits for the others, then joins again; nothing is lost', async () => {

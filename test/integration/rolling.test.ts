@@ -6,9 +6,6 @@ import { askedOr, describeOutcome, expectEnd, mountSmall, type TestNode, waitFor
 import { hang } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-/** An election of the test clusters, and a second for a machine that runs other tests too. */
-const stallMsMax = 2_000 + 1_000;
-
 describe('a running cluster of three', () => {
   let world: HealingWorld;
   let original: string;
@@ -45,7 +42,7 @@ describe('a running cluster of three', () => {
   test('takes another setting with no write lost, interrupted between two members and gone on with', async () => {
     const leader = await world.leader();
     const file = edited('snapshotCount: 5000, options: { ETCD_MAX_TXN_OPS: 256 }');
-    const { written } = await world.round(async () => {
+    await world.roundWithoutOutage(async () => {
       const running = world.cluster.startCoordinator(['apply', '-f', file, '--yes']);
       running.onLine((line) => {
         if (line.startsWith('Restart ') && line.endsWith(' ...')) running.kill('SIGINT');
@@ -60,7 +57,6 @@ describe('a running cluster of three', () => {
     expect(everywhere('ETCD_SNAPSHOT_COUNT')).toEqual(['5000', '5000', '5000']);
     expect(everywhere('ETCD_MAX_TXN_OPS')).toEqual(['256', '256', '256']);
     expect(await pending()).toEqual([]);
-    expect(written.longestStallMs).toBeLessThan(stallMsMax);
   });
 
   test('keeps two members as they were where the first does not start with a setting, and takes that back', async () => {

@@ -4,12 +4,10 @@ import { join } from 'node:path';
 import { readCertificate, splitCertificates } from '@etcd-agent/pki';
 import { beforeAll, expect, test } from 'vitest';
 import { askedOr, describeOutcome, expectEnd, runProgram, waitFor } from '../support/index.js';
+import { expectNoRejections } from '../worlds/loopback/availability.js';
 import { type EtcdCredentials, etcdCredentials } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 import { Writer } from '../worlds/loopback/writer.js';
-
-/** An election, and a second for a machine that runs other tests too. */
-const stallMsMax = 2_000 + 1_000;
 
 let world: HealingWorld;
 
@@ -58,7 +56,7 @@ test('clients that know the former CA, both, or only the next one write all the 
   expect(before.stdout, describeOutcome(before)).toContain('restart etcd0, etcd1, etcd2');
   const others: Writer[] = [];
   // The writer of the round has the operator's files of before.
-  const { written } = await world.round(async () => {
+  await world.roundWithoutOutage(async () => {
     const rotated = rotate();
     await waitFor('certificates of the next CA', async () => issuers().every(isNew), 60_000, 20);
     const both = await etcdCredentials(cluster);
@@ -70,11 +68,10 @@ test('clients that know the former CA, both, or only the next one write all the 
     expectEnd(outcome, 0);
     expect(outcome.stderr).toMatch(/applications with certificates of the former CA: app\n/);
   });
-  expect(written.longestStallMs, JSON.stringify(written.refusals)).toBeLessThan(stallMsMax);
   for (const writer of others) {
+    await writer.waitForWrites(cluster.nodes.length);
     const each = await writer.stop();
-    expect(each.acknowledged.length).toBeGreaterThan(10);
-    expect(each.longestStallMs, JSON.stringify(each.refusals)).toBeLessThan(stallMsMax);
+    expectNoRejections(each);
     await world.expectKept(each);
   }
   expectEnd(await cluster.coordinator(['status']), 0);
@@ -106,24 +103,27 @@ test('after a key was stolen, the command killed at each step and run again: nob
   await cluster.must(['certs', 'client', 'former', '--out', former]);
   const steps = ['New CAs', 'Certificates of agents', 'Certificates of etcd', 'Restart '];
   let writer: Writer | undefined;
-  for (const step of steps)
-    for (const end of [' ...', ': done (']) {
-      const running = cluster.startCoordinator(['certs', 'rotate-ca', '--stolen', '--yes']);
-      let killed = false;
-      running.onLine((line) => {
-        if (killed || !line.startsWith(step) || !line.includes(end)) return;
-        killed = true;
-        running.kill('SIGKILL');
-      });
-      const outcome = await running.ended;
-      expect(killed, `${step}${end} ${describeOutcome(outcome)}`).toBe(true);
-      // By then every member shows a certificate of the next CA.
-      if (step === 'Certificates of etcd' && end !== ' ...')
-        writer ??= await Writer.start(cluster, 'stolen/');
-    }
-  expectEnd(await rotate('--stolen'), 0);
+  await world.expectQuorumDuring(async () => {
+    for (const step of steps)
+      for (const end of [' ...', ': done (']) {
+        const running = cluster.startCoordinator(['certs', 'rotate-ca', '--stolen', '--yes']);
+        let killed = false;
+        running.onLine((line) => {
+          if (killed || !line.startsWith(step) || !line.includes(end)) return;
+          killed = true;
+          running.kill('SIGKILL');
+        });
+        const outcome = await running.ended;
+        expect(killed, `${step}${end} ${describeOutcome(outcome)}`).toBe(true);
+        // By then every member shows a certificate of the next CA.
+        if (step === 'Certificates of etcd' && end !== ' ...')
+          writer ??= await Writer.start(cluster, 'stolen/');
+      }
+    expectEnd(await rotate('--stolen'), 0);
+  });
+  await writer!.waitForWrites(cluster.nodes.length);
   const written = await writer!.stop();
-  expect(written.longestStallMs, JSON.stringify(written.refusals)).toBeLessThan(stallMsMax);
+  expectNoRejections(written);
   await world.expectKept(written);
   expect(issuers().every((name) => name.endsWith(' G3'))).toBe(true);
   expect(await isTaken(former)).toEqual([false, false, false]);

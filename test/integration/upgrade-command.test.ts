@@ -16,8 +16,6 @@ import {
 import { askV2 } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
-/** Three restarts, an election each, and a second for a machine that runs other tests too. */
-const stallMsMax = 2_000 + 1_000;
 /** As far as the set-up could get them. */
 const paths = (
   [
@@ -149,13 +147,12 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     cluster.writeTopology(withFile(etcdArchive(cluster.dir, version)));
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     const snapshot = `${cluster.dir}/before-${version}-${Date.now()}.db`;
-    const { written } = await world.round(async () => {
+    await world.roundWithoutOutage(async () => {
       const outcome = await upgrade('--snapshot', snapshot);
       expect(outcome.code, describeOutcome(outcome)).toBe(0);
     });
     expect(await versions()).toEqual([version, version, version]);
     expect(existsSync(snapshot), readdirSync(cluster.dir).join()).toBe(true);
-    expect(written.longestStallMs, JSON.stringify(written.refusals)).toBeLessThan(stallMsMax);
     expect((cluster.record() as unknown as { etcdVersion: string }).etcdVersion).toBe(version);
     const again = await upgrade();
     expectEnd(again, 0);

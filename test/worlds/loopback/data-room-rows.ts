@@ -15,6 +15,7 @@ import {
   testCluster,
   waitFor,
 } from '../../support/index.js';
+import { expectOnlyDelays } from './availability.js';
 import { etcdCredentials, etcdctl } from './etcd-access.js';
 import { Writer } from './writer.js';
 
@@ -126,6 +127,7 @@ export function dataRoomRows(version: EtcdVersion): void {
         '--confirm',
         'test',
       ]);
+      await writer.waitForWrites(1);
       const written = await writer.stop();
       expect(done).toMatchObject({ outcome: 'deleted', deleted: 302, left: 0 });
       expect(existsSync(snapshot)).toBe(true);
@@ -134,9 +136,7 @@ export function dataRoomRows(version: EtcdVersion): void {
       expect(written.acknowledged.length).toBeGreaterThan(0);
       expect(total).toBeGreaterThanOrEqual(written.acknowledged.length);
       expect(total).toBeLessThanOrEqual(written.acknowledged.length + written.unknown);
-      expect(written.unknown, JSON.stringify(written.refusals)).toBeLessThan(
-        written.acknowledged.length / 4 + 2,
-      );
+      expectOnlyDelays(written);
       const left = await etcdOf(['get', '/', '--prefix', '--keys-only']);
       expect(left).toContain('/keep/c');
       expect(left).toContain('/etcd-agent/mine');

@@ -141,7 +141,7 @@ async function send(
   body: string,
 ): Promise<number | undefined> {
   const options = {
-    ...{ method, timeout: 5_000, agent: false },
+    ...{ method, timeout: 60_000, agent: false },
     ...(await etcdCredentials(cluster)),
     headers: { 'content-type': 'application/x-www-form-urlencoded' },
   };

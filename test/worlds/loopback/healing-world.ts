@@ -16,6 +16,7 @@ import {
   waitFor,
 } from '../../support/index.js';
 import { eventLines, journalOf, newestEvent, quarantinesOn, repairsOf } from './agent-record.js';
+import { expectNoRejections, quorumLossesDuring } from './availability.js';
 import { etcdCredentials, etcdctl } from './etcd-access.js';
 import { Writer, type Written } from './writer.js';
 
@@ -52,6 +53,7 @@ export interface WorldOptions {
 export interface RoundEnd {
   /** Nodes whose member is replaced by it; without one, being whole is waited for, which is at once where nothing shows yet. */
   readonly repaired?: readonly TestNode[];
+  /** Timeout that ends a stuck test; not a claim about speed. */
   readonly withinMs?: number;
   /** The nodes that the cluster has in the end, where it gets or loses some. */
   readonly of?: readonly TestNode[];
@@ -59,8 +61,6 @@ export interface RoundEnd {
 
 export interface Round {
   readonly written: Written;
-  /** From the fault until all was whole again. */
-  readonly healedMs: number;
   /** What each node's agent has recorded since the fault, by node. */
   readonly events: Readonly<Record<string, readonly string[]>>;
 }
@@ -245,17 +245,16 @@ export class HealingWorld {
    * one entry may be in flight and no node may have two; afterwards every acknowledged write is read back, from the
    * cluster and from each member's own store.
    */
-  async round(fault: () => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
+  async round(fault: (writer: Writer) => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
     const { repaired = [], withinMs = 60_000, of = this.nodes } = ends;
     this.rounds += 1;
     const writer = await Writer.start(this.cluster, `round-${this.rounds}/`);
-    await waitFor('the first writes', () => writer.count > this.nodes.length, 60_000);
+    await writer.waitForWrites(this.nodes.length + 1);
     const marks = new Map(this.nodes.map((node) => [node, newestEvent(node)]));
     const repairs = new Map(this.nodes.map((node) => [node, repairsOf(node).length]));
     const watch = watchMembers(this);
     try {
-      await fault();
-      const beganMs = performance.now();
+      await fault(writer);
       for (const node of repaired)
         await this.orTold(
           waitFor(
@@ -266,21 +265,33 @@ export class HealingWorld {
           ),
         );
       await this.whole(withinMs, of);
-      const healedMs = performance.now() - beganMs;
-      const before = writer.count;
-      const enough = before + 2 * this.nodes.length;
-      await waitFor('writes after the healing', () => writer.count > enough, 60_000);
+      await writer.waitForWrites(2 * this.nodes.length + 1);
       const written = await writer.stop();
       expect(watch.stop(), 'what was wrong with the member list meanwhile').toEqual([]);
       await this.expectKept(written, of);
       const events = Object.fromEntries(
         this.nodes.map((node) => [node.name, eventLines(node, marks.get(node))]),
       );
-      return { written, healedMs, events };
+      return { written, events };
     } finally {
       watch.stop();
       await writer.stop();
     }
+  }
+
+  /** A round in which a quorum stays in service and no member rejects the client. Elections are allowed. */
+  async roundWithoutOutage(change: (writer: Writer) => Promise<void>, ends: RoundEnd = {}): Promise<Round> {
+    const round = await this.round((writer) => this.expectQuorumDuring(() => change(writer)), ends);
+    expectNoRejections(round.written);
+    return round;
+  }
+
+  async expectQuorumDuring(change: () => Promise<void>): Promise<void> {
+    const losses = await quorumLossesDuring(change, this.nodes, async (nodes) => {
+      const lists = nodes.map((node) => orSilent(this.admin(node).memberList({ linearizable: false })));
+      return (await Promise.all(lists)).filter((list) => list !== undefined);
+    });
+    expect(losses, `the quorum was lost\n${this.told()}`).toEqual([]);
   }
 
   /** Every acknowledged write is there: by linearizable reads, and in each of these members' own store. */

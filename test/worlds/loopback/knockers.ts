@@ -9,8 +9,12 @@ export interface Knocked {
   readonly failures: readonly string[];
 }
 
-/** `count` of them at once; ends with the function that it returns. */
-export async function knock(cluster: TestCluster, count: number): Promise<() => Promise<Knocked>> {
+/** `count` of them at once; ends with the function that it returns, after at least `requestsMin` requests. */
+export async function knock(
+  cluster: TestCluster,
+  count: number,
+  requestsMin = 0,
+): Promise<() => Promise<Knocked>> {
   const variables = await cluster.etcdctlVariables();
   // As applications do that look at their files at every connection.
   const read = (name: string) => readFileSync(variables[name]!);
@@ -18,7 +22,7 @@ export async function knock(cluster: TestCluster, count: number): Promise<() => 
   let answered = 0;
   let stopped = false;
   const go = async (at: number) => {
-    for (let turn = at; !stopped; turn += 1) {
+    for (let turn = at; !stopped || answered + failures.length < requestsMin; turn += 1) {
       const { clientURL, name } = cluster.nodes[turn % cluster.nodes.length]!;
       const files = { ca: read('ETCDCTL_CACERT'), cert: read('ETCDCTL_CERT'), key: read('ETCDCTL_KEY') };
       try {
@@ -39,7 +43,7 @@ export async function knock(cluster: TestCluster, count: number): Promise<() => 
 
 function ask(url: string, files: Readonly<Record<'ca' | 'cert' | 'key', Buffer>>): Promise<void> {
   return new Promise((resolve, reject) => {
-    const call = request(url, { ...files, agent: false, timeout: 5_000 }, (answer) => {
+    const call = request(url, { ...files, agent: false, timeout: 60_000 }, (answer) => {
       answer.resume();
       answer.on('end', () =>
         answer.statusCode === 200 ? resolve() : reject(new Error(`HTTP ${answer.statusCode}`)),

@@ -86,7 +86,8 @@ export async function runScenario(world: HealingWorld, { faults, ends }: Scenari
         }),
       );
     },
-    { repaired: [...replaced], withinMs: ends.kind === 'healed' ? ends.withinMs : 0 },
+    // The simulation enforces the scenario's time limit. Here the timeout only ends a stuck test.
+    { repaired: [...replaced], withinMs: ends.kind === 'healed' ? ends.withinMs + 60_000 : 0 },
   );
   const after = await ids();
   for (const [at, node] of world.nodes.entries())

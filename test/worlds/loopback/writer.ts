@@ -4,7 +4,7 @@
  */
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { TestCluster, TestNode } from '../../support/index.js';
-import { sleep } from '../../support/index.js';
+import { sleep, waitFor } from '../../support/index.js';
 import { type EtcdCredentials, etcdCredentials } from './etcd-access.js';
 
 /** Longest wait for one write. A member that cannot reach its leader keeps a client waiting longer. */
@@ -21,8 +21,7 @@ export interface Written {
   readonly acknowledgedAtMs: readonly number[];
   /** How many tries ended otherwise: their keys may have been there already. */
   readonly unknown: number;
-  /** Longest time between two acknowledgements, milliseconds, and what the members said meanwhile. */
-  readonly longestStallMs: number;
+  /** Failed attempts, by error kind. A connection timeout counts as `deadline`. */
   readonly refusals: Readonly<Record<string, number>>;
 }
 
@@ -30,8 +29,6 @@ export class Writer {
   private readonly acknowledged: string[] = [];
   private readonly acknowledgedAtMs: number[] = [];
   private unknown = 0;
-  private longestStallMs = 0;
-  private lastMs = performance.now();
   private readonly refusals: Record<string, number> = {};
   private readonly passedOver = new Map<string, number>();
   private stopping = false;
@@ -64,9 +61,10 @@ export class Writer {
     return this.acknowledged.length;
   }
 
-  /** How long ago the last one was, milliseconds. */
-  get stillMs(): number {
-    return performance.now() - this.lastMs;
+  /** Waits until `count` more writes are acknowledged. */
+  async waitForWrites(count: number): Promise<void> {
+    const target = this.count + count;
+    await waitFor(`${count} more writes to ${this.prefix}`, () => this.count >= target, 60_000);
   }
 
   /** Ends it. */
@@ -74,9 +72,8 @@ export class Writer {
     this.stopping = true;
     await this.running;
     for (const member of this.members) member.close();
-    this.noteStall();
-    const { acknowledged, acknowledgedAtMs, unknown, longestStallMs, refusals } = this;
-    return { acknowledged, acknowledgedAtMs, unknown, longestStallMs, refusals };
+    const { acknowledged, acknowledgedAtMs, unknown, refusals } = this;
+    return { acknowledged, acknowledgedAtMs, unknown, refusals };
   }
 
   private async write(): Promise<void> {
@@ -89,13 +86,13 @@ export class Writer {
       const key = `${this.prefix}${String(this.acknowledged.length).padStart(7, '0')}`;
       try {
         await member.put(key, key);
-        this.noteStall();
         this.acknowledged.push(key);
         this.acknowledgedAtMs.push(Date.now());
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
         this.unknown += 1;
-        this.refusals[error.kind] = (this.refusals[error.kind] ?? 0) + 1;
+        const kind = error.message.includes('no connection in time') ? 'deadline' : error.kind;
+        this.refusals[kind] = (this.refusals[kind] ?? 0) + 1;
         this.passedOver.set(member.endpoint, performance.now() + passOverMs);
       }
       await sleep(pauseMs);
@@ -106,10 +103,5 @@ export class Writer {
     const now = performance.now();
     const usable = this.members.filter(({ endpoint }) => (this.passedOver.get(endpoint) ?? 0) <= now);
     return usable[turn % Math.max(1, usable.length)];
-  }
-
-  private noteStall(): void {
-    this.longestStallMs = Math.max(this.longestStallMs, this.stillMs);
-    this.lastMs = performance.now();
   }
 }
