@@ -4,6 +4,7 @@ export class Cancellation {
   requested = false;
   private step: string | undefined;
   private isLastStep = false;
+  private controller: AbortController | undefined;
 
   /** Defers the first request until `run` finishes, because interrupting it would leave a member stopped. */
   async protect<T>(step: string, run: () => Promise<T>): Promise<T> {
@@ -16,13 +17,30 @@ export class Cancellation {
     }
   }
 
+  /** The first request aborts `signal` instead of exiting, so that `run` can clean up and report. */
+  async abortable<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const outer = this.controller;
+    this.controller ??= new AbortController();
+    try {
+      return await run(this.controller.signal);
+    } finally {
+      this.controller = outer;
+    }
+  }
+
   /** Ignores all further requests, because a second run would refuse what this one has done. */
   beginLastStep(): void {
     this.isLastStep = true;
   }
 
-  request(): { readonly kind: 'now' | 'ignored' } | { readonly kind: 'deferred'; readonly step: string } {
+  request():
+    | { readonly kind: 'now' | 'ignored' | 'aborted' }
+    | { readonly kind: 'deferred'; readonly step: string } {
     if (this.isLastStep) return { kind: 'ignored' };
+    if (this.controller?.signal.aborted === false) {
+      this.controller.abort();
+      return { kind: 'aborted' };
+    }
     if (this.step === undefined || this.requested) return { kind: 'now' };
     this.requested = true;
     return { kind: 'deferred', step: this.step };

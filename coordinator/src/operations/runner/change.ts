@@ -8,6 +8,8 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 export interface Change<Observed, Plan, Result> {
   /** The command without its arguments, such as `member remove`. */
   readonly action: string;
+  /** An emergency request to agents: it takes no state lock, and proceeds even if the audit log cannot be written. */
+  readonly urgent?: boolean;
   observe(scope: Scope): Promise<Observed>;
   /** Pure. Validates the whole request. */
   plan(observed: Observed): Plan;

@@ -40,6 +40,12 @@ export function declined(): Failure {
   return new Failure({ exit: 'failed', what: unchanged, ...refusals.declined() });
 }
 
+/** The result of a change that always has steps and no dry run. Throws Failure if the operator declined. */
+export function resultOfChange<R>(outcome: Outcome<unknown, unknown, R>): R {
+  if (outcome.kind !== 'done') throw declined();
+  return outcome.result;
+}
+
 export function numbered(steps: readonly string[]): string {
   return steps.map((step, at) => `${String(at + 1).padStart(2)}. ${step}`).join('\n');
 }
@@ -68,7 +74,7 @@ class Run<O, P, R> implements Scope {
       change,
       options: { dryRun = false },
     } = this;
-    if (!dryRun) await this.acquire();
+    if (!dryRun && change.urgent !== true) await this.acquire();
     const first = await this.plan();
     const { steps, refusal } = first.outline;
     const warnings = steps.length === 0 ? [] : ((await change.rehearse?.(first.plan, first.observed)) ?? []);
@@ -98,7 +104,8 @@ class Run<O, P, R> implements Scope {
   /** Audits the error and returns what to throw. */
   async failed(error: unknown): Promise<unknown> {
     if (this.operation !== undefined) await this.operation.fail(error);
-    else if (this.lock !== undefined) await auditFailure(this.state, { action: this.change.action }, error);
+    else if (this.lock !== undefined || (this.change.urgent === true && this.options.dryRun !== true))
+      await auditFailure(this.state, { action: this.change.action }, error);
     if (this.hasActed || !(error instanceof Failure)) return error;
     return new Failure({ ...error.parts, what: `${error.parts.what}; ${unchanged}` }, { cause: error });
   }
@@ -159,13 +166,14 @@ class Run<O, P, R> implements Scope {
     if (options.yes !== true || confirmation.name !== undefined)
       terminal.show(options.preview?.(plan, observed) ?? numbered(steps));
     if (isConfirmed(confirmation, options)) return 'given';
-    return (await this.lock!.whileAsking(() => promptFor(confirmation, terminal))) ? 'answered' : 'declined';
+    const prompt = () => promptFor(confirmation, terminal);
+    return (await (this.lock?.whileAsking(prompt) ?? prompt())) ? 'answered' : 'declined';
   }
 
   private async execute({ plan, observed, outline }: Planned<O, P>): Promise<R> {
     const { change } = this;
     const { steps, confirmation: _, refusal: __, ...facts } = outline;
-    const operation = await beginOperation(this.state, { action: change.action, plan: steps, ...facts });
+    const operation = await beginOperation(this.auditLog, { action: change.action, plan: steps, ...facts });
     this.operation = operation;
     const result = await change.execute(plan, observed, {
       id: operation.id,
@@ -180,8 +188,16 @@ class Run<O, P, R> implements Scope {
     return result;
   }
 
+  private get auditLog(): Pick<StateDir, 'append'> {
+    const { state, change, context } = this;
+    if (change.urgent !== true) return state;
+    const warn = ({ message }: Error) =>
+      context.terminal.show(`warning: cannot write the audit log: ${message}`);
+    return { append: (...entry) => state.append(...entry).catch(warn) };
+  }
+
   private async auditRefusal(why: string, { nodes = [], before = {} }: Outline): Promise<void> {
-    const operation = await beginOperation(this.state, { action: this.change.action, nodes, before });
+    const operation = await beginOperation(this.auditLog, { action: this.change.action, nodes, before });
     await operation.fail(new Failure({ exit: 'refused', what: why }));
   }
 }

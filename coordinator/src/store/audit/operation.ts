@@ -34,7 +34,10 @@ export interface Operation {
   fail(error: unknown, after?: Readonly<Record<string, unknown>>): Promise<void>;
 }
 
-export async function beginOperation(state: StateDir, begin: OperationPlan): Promise<Operation> {
+export async function beginOperation(
+  state: Pick<StateDir, 'append'>,
+  begin: OperationPlan,
+): Promise<Operation> {
   const { id = randomUUID(), resume, ...plan } = begin;
   const facts = { ...plan, ...(resume === undefined ? {} : { resume: commandToStore(resume) }) };
   const line = (entry: Readonly<Record<string, unknown>>) =>

@@ -1,6 +1,6 @@
 /** Where the snapshots are that this coordinator has saved: `snapshots.json` in the state. The files lie where they were saved. */
 import { stat } from 'node:fs/promises';
-import { FileError } from '@etcd-agent/platform';
+import { FileError, lockHolder } from '@etcd-agent/platform';
 import {
   instantSchema,
   nameSchema,
@@ -34,16 +34,18 @@ export async function savedSnapshots(state: StateDir): Promise<readonly SavedSna
   return (await state.json(z.array(savedSnapshotSchema), fileName)) ?? [];
 }
 
-/** Changes the notes while nobody else changes the state. */
+/** Updates the list under the state lock, which the running command may already hold. */
 export async function changeSaved(
   state: StateDir,
   purpose: string,
   change: (notes: readonly SavedSnapshotNote[]) => readonly SavedSnapshotNote[],
 ): Promise<void> {
-  return state.whileLocked(purpose, async () => {
+  const write = async () => {
     const notes = change(await savedSnapshots(state));
     await state.writeJson(notes.slice(-notesMax), fileName);
-  });
+  };
+  const isLocked = (await lockHolder(state.file('lock')))?.pid === process.pid;
+  return isLocked ? write() : state.whileLocked(purpose, write);
 }
 
 /**
