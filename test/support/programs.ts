@@ -1,10 +1,9 @@
 /** The two programs under test, run as people run them: the real files, an environment of their own, an end in bounded time. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
-/** The checkout. */
-export const root = resolve(fileURLToPath(new URL('../..', import.meta.url)));
+/** The checkout, whether this module runs from its source or from test/dist. */
+export const root = import.meta.dirname.replace(/\/test(\/dist)?\/support$/, '');
 
 /** ETCD_AGENT_TEST_ROOT runs the programs of another checkout: a copy that was broken on purpose. */
 const programsRoot = process.env.ETCD_AGENT_TEST_ROOT ?? root;
@@ -23,6 +22,7 @@ export interface RunOptions {
   /** Added to an environment that holds PATH and HOME only. */
   readonly env?: Readonly<Record<string, string>>;
   readonly timeoutMs?: number;
+  readonly cwd?: string;
 }
 
 export interface Outcome {
@@ -50,7 +50,7 @@ export interface Running {
 export function startProgram(file: string, args: readonly string[], options: RunOptions = {}): Running {
   const began = performance.now();
   const [command, first] = file.endsWith('.js') ? [process.execPath, [file]] : [file, []];
-  const child = spawn(command, [...first, ...args], { env: environment(options.env) });
+  const child = spawn(command, [...first, ...args], { env: environment(options.env), cwd: options.cwd });
   const killer = setTimeout(() => child.kill('SIGKILL'), options.timeoutMs ?? runMsMax);
   const output = { stdout: '', stderr: '' };
   const listeners: ((line: string) => void)[] = [];

@@ -46,7 +46,7 @@ export class Writer {
   static async start(
     cluster: TestCluster,
     prefix: string,
-    nodes: readonly TestNode[] = cluster.nodes,
+    nodes: readonly Pick<TestNode, 'clientURL'>[] = cluster.nodes,
     credentials?: EtcdCredentials,
   ): Promise<Writer> {
     const shown = credentials ?? (await etcdCredentials(cluster));

@@ -1,0 +1,15 @@
+/** Fixed seeds of the careless operator test. `npm run test:careless` runs any others. */
+import { expect, test } from 'vitest';
+import { askedOr } from '../support/index.js';
+import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
+
+const seeds = [1, 2, 3, 4].map((seed) => ({ seed, commands: 8, version: askedOr(versionOfSeed(seed)) }));
+
+test.each(seeds)(
+  'etcd $version survives a careless operator, seed $seed',
+  { timeout: 900_000 },
+  async (options) => {
+    const { failure } = await runSeed(options);
+    if (failure !== undefined) expect.fail(failure);
+  },
+);

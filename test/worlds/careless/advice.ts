@@ -1,0 +1,48 @@
+/** Reads `next:` lines as an operator would. */
+
+export type Advice =
+  | { readonly kind: 'run'; readonly args: readonly string[] }
+  | { readonly kind: 'installAgents' | 'restoreFile' | 'useNewerState' };
+
+/** The commands that the operator pastes, with the flags that answer their prompts. Read-only commands are skipped. */
+const pasted: Readonly<Record<string, readonly string[]>> = {
+  apply: ['--yes'],
+  restart: ['--yes'],
+  upgrade: ['--yes'],
+  bootstrap: ['--yes'],
+  'quota set': ['--yes'],
+  'member remove': ['--yes'],
+  'member replace': ['--yes'],
+  compact: ['--yes'],
+  defrag: ['--yes'],
+  'alarm disarm': [],
+  'heal resume': [],
+};
+
+const editsFile =
+  /\b(edit|correct|fix|put|take|set|change|name|choose|raise|remove|restore|revert)\b.*(\.yaml|\bfile\b|topology|etcd\.\w+)|previous (file|topology)/;
+const commandPattern = /coordinator --state \S+ (.+?)(?=[;,:] | +#| again| to | with| and |$)/g;
+
+/** The first piece of advice in the output of `args` that changes something. */
+export function adviceIn(output: string, args: readonly string[]): Advice | undefined {
+  const lines = [...output.matchAll(/^ *(?:next|then): +(.*(?:\n {9}.*)*)/gm)].flatMap(([, text]) =>
+    text!.split('\n'),
+  );
+  return lines.map((line) => interpret(line, args)).find((advice) => advice !== undefined);
+}
+
+function interpret(line: string, args: readonly string[]): Advice | undefined {
+  const commands = [...line.matchAll(commandPattern)].map(([, command]) => command!);
+  const prose = line.replace(commandPattern, '');
+  if (/newer state/.test(prose)) return { kind: 'useNewerState' };
+  if (editsFile.test(prose) || /without the new nodes/.test(prose)) return { kind: 'restoreFile' };
+  if (commands.some((command) => /^(install|token) /.test(command))) return { kind: 'installAgents' };
+  if (/^run (this|the same command) again/.test(prose)) commands.push(args.join(' '));
+  // Capitals are placeholders. The hosts of this test are the machine that runs it, so nothing may reboot.
+  for (const command of commands.filter((each) => !/\b(NODE|FILE|SIZE|N)\b|--reboot|--dry-run/.test(each))) {
+    const flags = Object.entries(pasted).find(([name]) => `${command} `.startsWith(`${name} `))?.[1];
+    if (flags !== undefined)
+      return { kind: 'run', args: [...command.split(' ').filter((word) => !flags.includes(word)), ...flags] };
+  }
+  return undefined;
+}

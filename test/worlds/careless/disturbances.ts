@@ -1,0 +1,122 @@
+/** The table of things that happen to a command while it runs. */
+import {
+  kill,
+  type Outcome,
+  programs,
+  type Running,
+  runProgram,
+  sleep,
+  type TestNode,
+} from '../../support/index.js';
+import { wipe } from '../loopback/faults.js';
+import type { SimChance } from '../simulated/chance.js';
+import { readOnlyCommands } from './commands.js';
+import { commandMsMax, type Site } from './site.js';
+import type { StateCopies } from './state-copies.js';
+
+interface Attempt {
+  readonly site: Site;
+  readonly chance: SimChance;
+  readonly args: readonly string[];
+  readonly members: readonly TestNode[];
+  readonly states: StateCopies;
+}
+
+export interface Disturbed {
+  readonly outcome: Outcome;
+  /** Omitted if the disturbance did not take place, for example because the command had finished. */
+  readonly effect?:
+    | 'read'
+    | 'declined'
+    | 'unconfirmed'
+    | 'killed'
+    | 'interrupted'
+    | 'crash'
+    | 'wipe'
+    | 'stale';
+  readonly wiped?: TestNode;
+}
+
+interface Disturbance {
+  readonly weight: number;
+  run(attempt: Attempt): Promise<Disturbed>;
+}
+
+export const disturbances: Readonly<Record<string, Disturbance>> = {
+  undisturbed: {
+    weight: 6,
+    run: async ({ site, args }) => ({ outcome: await site.run([...args, '--yes']) }),
+  },
+  'without --yes': {
+    weight: 1,
+    run: async ({ site, args }) => ({ outcome: await site.run(args), effect: 'unconfirmed' }),
+  },
+  'read-only commands': { weight: 3, run: withReaders },
+  'declined prompt': { weight: 2, run: decline },
+  'killed coordinator': { weight: 4, run: killCoordinator },
+  'member fault': { weight: 3, run: breakMember },
+  'stale state': {
+    weight: 2,
+    async run({ site, chance, args, states }) {
+      const isStale = states.useOlder(chance);
+      return { outcome: await site.run([...args, '--yes']), ...(isStale && { effect: 'stale' }) };
+    },
+  },
+};
+
+async function withReaders({ site, chance, args }: Attempt): Promise<Disturbed> {
+  const running = site.start([...args, '--yes']);
+  do {
+    const command = chance.pick(readOnlyCommands);
+    site.log(`meanwhile ${command}: exit ${(await site.run(command.split(' '))).code}`);
+  } while (await randomMoment(running, chance, 2));
+  return { outcome: await running.ended, effect: 'read' };
+}
+
+/** script(1) provides the terminal. */
+async function decline({ site: { cluster }, args }: Attempt): Promise<Disturbed> {
+  const words = [process.execPath, programs.coordinator, '--state', cluster.stateDir, ...args];
+  const line = words.map((word) => `'${word.replaceAll("'", "'\\''")}'`).join(' ');
+  const ended = await runProgram('script', ['-qec', line, '/dev/null'], {
+    stdin: 'n\n',
+    env: { TERM: 'dumb' },
+    cwd: cluster.dir,
+    timeoutMs: commandMsMax,
+  });
+  const outcome = { ...ended, stdout: '', stderr: ended.stdout.replaceAll('\r', '') };
+  return { outcome, ...(/\[y\/N\]|Type the name/.test(outcome.stderr) && { effect: 'declined' }) };
+}
+
+async function killCoordinator({ site, chance, args }: Attempt): Promise<Disturbed> {
+  const running = site.start([...args, '--yes']);
+  if (!(await randomMoment(running, chance))) return { outcome: await running.ended };
+  const signal = chance.happens(0.75) ? 'SIGKILL' : 'SIGINT';
+  running.kill(signal);
+  return { outcome: await running.ended, effect: signal === 'SIGKILL' ? 'killed' : 'interrupted' };
+}
+
+async function breakMember({ site, chance, args, members }: Attempt): Promise<Disturbed> {
+  const victim = chance.pick(members);
+  // No cluster of fewer than three members can survive the loss of a disk.
+  const remaining = members.length - args.filter((word) => /^(--remove|remove|replace)$/.test(word)).length;
+  const effect = chance.happens(0.3) && remaining >= 3 ? 'wipe' : 'crash';
+  const running = site.start([...args, '--yes']);
+  if (chance.happens(0.8) && !(await randomMoment(running, chance))) return { outcome: await running.ended };
+  site.log(`meanwhile: ${effect} of ${victim.name}`);
+  if (effect === 'wipe') await wipe(victim, 'running');
+  for (const pid of victim.etcdPids()) kill(pid, 'SIGKILL');
+  return { outcome: await running.ended, effect, ...(effect === 'wipe' && { wiped: victim }) };
+}
+
+/** Counts progress lines, so that a replay hits the same step on a faster machine. False if the command finishes first. */
+function randomMoment(running: Running, chance: SimChance, linesMax = 8): Promise<boolean> {
+  let lines = chance.int(1, linesMax);
+  const delayMs = chance.pick([0, 20, 100, 400]);
+  const reached = new Promise<void>((resolve) =>
+    running.onLine((line) => {
+      if (line.startsWith('error:')) lines = -1;
+      if (--lines === 0) resolve();
+    }),
+  );
+  return Promise.race([running.ended.then(() => false), reached.then(() => sleep(delayMs)).then(() => true)]);
+}

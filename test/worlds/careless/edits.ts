@@ -1,0 +1,163 @@
+/** The table of edits to the topology file. Addresses stay in 127.0.0.0/8, and ports and paths belong to the test. */
+import { join } from 'node:path';
+import type { SimChance } from '../simulated/chance.js';
+import { freePort, type Site, type Topology } from './site.js';
+import { mistype, type Setting, settingsOf } from './values.js';
+
+export interface Draft {
+  readonly site: Site;
+  readonly chance: SimChance;
+  /** A copy of the topology in force, edited in place. */
+  readonly topology: Topology;
+}
+
+interface Edit {
+  readonly weight: number;
+  /** Returns a description for the transcript. */
+  edit(draft: Draft): string | Promise<string>;
+}
+
+const portKeys = ['clientPort', 'peerPort'] as const;
+
+export const edits: Readonly<Record<string, Edit>> = {
+  etcdSetting: { weight: 9, edit: (draft) => setOneOf(draft, settingsOf(draft.site.schema, 'etcd')) },
+  option: { weight: 10, edit: (draft) => setOneOf(draft, draft.site.options) },
+  // etcd's flag parser accepts any word for these, and only a start shows a mistake.
+  wordOption: {
+    weight: 4,
+    edit: (draft) =>
+      setOneOf(
+        draft,
+        draft.site.options.filter(({ careless }) => careless.includes('verbose')),
+      ),
+  },
+  policy: {
+    weight: 2,
+    edit(draft) {
+      const section = draft.chance.pick(['healing', 'snapshots']);
+      if (section === 'snapshots') draft.topology.snapshots ??= { every: '1h' };
+      return setOneOf(draft, settingsOf(draft.site.schema, section));
+    },
+  },
+  // All members share one machine, so this works on the first member at most.
+  metricsPort: {
+    weight: 1,
+    edit: async ({ topology }) =>
+      set(topology, ['etcd', 'options', 'ETCD_LISTEN_METRICS_URLS'], `http://127.0.0.1:${await freePort()}`),
+  },
+  removedKey: {
+    weight: 3,
+    edit({ topology, chance }) {
+      const { install: _, options = {}, ...settings } = topology.etcd;
+      const paths = [
+        ['options'],
+        ...Object.keys(settings).map((key) => [key]),
+        ...Object.keys(options).map((key) => ['options', key]),
+      ];
+      return set(topology, ['etcd', ...chance.pick(paths)], undefined);
+    },
+  },
+  oldSettings: {
+    weight: 2,
+    edit: ({ topology, chance, site }) =>
+      set(topology, ['etcd'], structuredClone(chance.pick(site.history).etcd)),
+  },
+  immutableKey: {
+    weight: 1,
+    edit: ({ topology, chance, site }) =>
+      chance.happens(0.5)
+        ? set(topology, ['name'], 'tset')
+        : set(topology, ['nodes', '0', 'dataDir'], join(site.cluster.dir, 'other-data')),
+  },
+  port: {
+    weight: 3,
+    async edit({ topology, chance }) {
+      const key = chance.pick(portKeys);
+      const nodes = chance.happens(0.3) ? topology.nodes : [chance.pick(topology.nodes)];
+      for (const node of nodes) node[key] = await freePort();
+      return nodes.map((node) => `${node.name}.${key} = ${node[key]}`).join(', ');
+    },
+  },
+  unusablePort: {
+    weight: 2,
+    async edit({ topology, chance, site }) {
+      const [node, key] = [chance.pick(topology.nodes), chance.pick([...portKeys, 'agentPort'])];
+      const port = chance.happens(0.6)
+        ? await site.occupy(node.address)
+        : chance.pick([70_000, chance.pick(topology.nodes).peerPort]);
+      return `${node.name}.${set(node, [key], port)} (in use or invalid)`;
+    },
+  },
+  address: {
+    weight: 3,
+    async edit({ topology, chance, site }) {
+      const nodes = chance.happens(0.3) ? topology.nodes : [chance.pick(topology.nodes)];
+      const isPrepared = chance.happens(0.75);
+      for (const node of nodes) {
+        node.address = `127.0.0.${chance.int(2, 199)}`;
+        if (isPrepared) await site.addAddress(node.name);
+      }
+      return nodes
+        .map(({ name, address }) => `${name}.address = ${address}${isPrepared ? '' : ' (host not prepared)'}`)
+        .join(', ');
+    },
+  },
+  extraAddress: {
+    weight: 2,
+    async edit({ topology, chance, site }) {
+      const [node, address] = [chance.pick(topology.nodes), `127.0.0.${chance.int(200, 250)}`];
+      if (chance.happens(0.5) || node.clientPort > 65_535)
+        return `${node.name}.${set(node, [chance.pick(['ips', 'listenClient'])], [address])}`;
+      await site.occupy(address, node.clientPort);
+      return `${node.name}.${set(node, ['listenClient'], [address])} (in use)`;
+    },
+  },
+  nodes: {
+    weight: 5,
+    edit({ topology, chance, site }) {
+      const size = topology.nodes.length;
+      const changes =
+        size < 3
+          ? [
+              [3 - size, 0],
+              [1, 0],
+            ]
+          : size > 3
+            ? [
+                [0, 1],
+                [0, 2],
+              ]
+            : [
+                [1, 0],
+                [2, 0],
+                [1, 1],
+                [0, 1],
+                [0, 2],
+              ];
+      const [added = 0, removed = 0] = chance.pick(changes);
+      const leaving = chance.shuffled(topology.nodes).slice(0, removed);
+      topology.nodes = [
+        ...topology.nodes.filter((node) => !leaving.includes(node)),
+        ...site.takeSpares(added),
+      ];
+      return `nodes = ${topology.nodes.map(({ name }) => name).join(' ')}`;
+    },
+  },
+};
+
+function setOneOf({ topology, chance }: Draft, settings: readonly Setting[]): string {
+  const { path, plausible, careless } = chance.pick(settings);
+  const typed = chance.happens(0.07) ? path.with(-1, mistype(chance, path.at(-1)!)) : path;
+  return set(topology, typed, chance.pick(chance.happens(0.4) ? plausible : careless));
+}
+
+/** An undefined value removes the key from the file. */
+function set(root: Record<string, unknown>, path: readonly string[], value: unknown): string {
+  let parent = root;
+  for (const key of path.slice(0, -1)) {
+    parent[key] ??= {};
+    parent = parent[key] as Record<string, unknown>;
+  }
+  parent[path.at(-1)!] = value;
+  return `${path.join('.')} ${value === undefined ? 'removed' : `= ${JSON.stringify(value)}`}`;
+}

@@ -1,0 +1,171 @@
+/** One careless operator on one cluster: draws a command, runs it under a disturbance, and checks the four invariants. */
+import { type Outcome, sleep } from '../../support/index.js';
+import type { SimChance } from '../simulated/chance.js';
+import { type Advice, adviceIn } from './advice.js';
+import { commands } from './commands.js';
+import { type Disturbed, disturbances } from './disturbances.js';
+import { Inspector } from './inspector.js';
+import type { Site } from './site.js';
+import { StateCopies } from './state-copies.js';
+import { drawRow } from './values.js';
+
+export interface CommandResult {
+  /** The etcd version that was running when the command started. */
+  readonly version: string;
+  readonly command: string;
+  readonly outcome: 'done' | 'dry run' | 'declined' | 'refused' | 'stopped' | 'killed';
+  readonly effect: Disturbed['effect'];
+}
+
+const adviceStepsMax = 3;
+
+export class Session {
+  readonly inspector: Inspector;
+  private readonly states: StateCopies;
+
+  constructor(private readonly site: Site) {
+    this.inspector = new Inspector(site);
+    this.states = new StateCopies(site.cluster);
+  }
+
+  /** Throws if an invariant is violated. */
+  async next(chance: SimChance): Promise<CommandResult> {
+    const { site, inspector, states } = this;
+    const { version } = inspector.members[0]!;
+    const members = inspector.members.map(({ node }) => node);
+    site.history.push(site.inForce());
+    const [command, row] = drawRow(chance, commands);
+    const [name, disturbance] = drawRow(chance, disturbances);
+    const isDryRun = chance.happens(0.12) && row.hasDryRun;
+    const args = await row.draw(
+      { site, chance: chance.stream('command'), topology: site.inForce() },
+      version,
+    );
+    if (isDryRun) args.push('--dry-run');
+    states.save();
+
+    site.log(`$ coordinator ${args.join(' ')}   # ${name}`);
+    const { outcome, effect, hasChanged } = await this.checked(args, () =>
+      disturbance.run({ site, chance: chance.stream('disturbance'), args, members, states }),
+    );
+    // A crash also activates pending settings, so half of the time the advice gets to do that.
+    if (chance.happens(0.5) || outcome.code !== 0)
+      await inspector.whileWriting(() => inspector.expectCrashTolerance());
+    const advice = isDryRun || effect === 'declined' ? undefined : adviceIn(outcome.stderr, args);
+    // If nothing has changed, the previous file is still in force.
+    await this.followAdvice(advice?.kind === 'restoreFile' && !hasChanged ? undefined : advice);
+    await inspector.whileWriting(() => inspector.expectCrashTolerance());
+    await inspector.expectNoLostWrite();
+    states.useNewest();
+    await site.retireHosts(inspector.members.map(({ node }) => node));
+
+    const ending = outcome.code === 0 ? 'done' : hasChanged ? 'stopped' : 'refused';
+    return {
+      version,
+      command,
+      effect,
+      outcome: isDryRun ? 'dry run' : effect === 'declined' || effect === 'killed' ? effect : ending,
+    };
+  }
+
+  /** Runs a command under a writing client, waits for the cluster to settle by itself, and checks invariant 2. */
+  private async checked(
+    args: readonly string[],
+    run: () => Promise<Disturbed>,
+  ): Promise<Disturbed & { hasChanged: boolean }> {
+    const { inspector } = this;
+    const before = inspector.configuration();
+    const runAndSettle = async () => {
+      const result = await run();
+      this.logOutcome(result.outcome);
+      await inspector.settle();
+      return result;
+    };
+    const disturbed = await inspector.whileWriting(() =>
+      inspector.expectQuorumDuring(runAndSettle, ({ effect }) => effect === 'crash' || effect === 'wipe'),
+    );
+    const { outcome, effect, wiped } = disturbed;
+    if (outcome.code === null && effect !== 'killed' && effect !== 'interrupted')
+      throw new Error('the command did not finish');
+    if (outcome.stderr.includes('COORDINATOR_DEBUG'))
+      throw new Error('the command failed with an unhandled error');
+
+    const after = inspector.configuration();
+    // The test itself has replaced the state directory or caused a repair.
+    const exempt = effect === 'stale' ? 'coordinator' : wiped?.name;
+    const only = (lines: string[], others: string[]) =>
+      lines.filter((line) => !others.includes(line) && line.split(' ')[0] !== exempt);
+    const changes = [
+      ...only(before, after).map((line) => `- ${line}`),
+      ...only(after, before).map((line) => `+ ${line}`),
+    ];
+    const claimsNoChange =
+      args.includes('--dry-run') ||
+      effect === 'declined' ||
+      /nothing was changed/i.test(outcome.stdout + outcome.stderr);
+    if (claimsNoChange && changes.length > 0)
+      throw new Error(`invariant 2: nothing should have changed, but:\n${changes.join('\n')}`);
+    return { ...disturbed, hasChanged: changes.length > 0 };
+  }
+
+  /** Invariant 4. Follows the command's own advice and then that of `status`, until there is none and the cluster is healthy. */
+  private async followAdvice(first: Advice | undefined): Promise<void> {
+    const followed: string[] = [];
+    let advice = first ?? (await this.adviceOfStatus());
+    while (advice !== undefined) {
+      const situation = JSON.stringify([advice, this.inspector.configuration()]);
+      if (followed.includes(situation))
+        throw new Error(`invariant 4: the advice loops at ${JSON.stringify(advice)}`);
+      if (followed.length === adviceStepsMax)
+        throw new Error(`invariant 4: ${adviceStepsMax} commands were not enough`);
+      followed.push(situation);
+      advice = (await this.follow(advice)) ?? (await this.adviceOfStatus());
+    }
+  }
+
+  private async follow(advice: Advice): Promise<Advice | undefined> {
+    const args = await this.prepare(advice);
+    this.site.log(`advice (${advice.kind})${args === undefined ? '' : `: $ coordinator ${args.join(' ')}`}`);
+    if (args === undefined) return undefined;
+    const { outcome } = await this.checked(args, async () => ({ outcome: await this.site.run(args) }));
+    return adviceIn(outcome.stderr, args);
+  }
+
+  /** Does the manual part of the advice, and returns the command that completes it. */
+  private async prepare(advice: Advice): Promise<readonly string[] | undefined> {
+    const { site } = this;
+    switch (advice.kind) {
+      case 'run':
+        return advice.args;
+      case 'installAgents':
+        await site.installAgents();
+        return ['bootstrap', '--yes'];
+      case 'restoreFile':
+        return [...site.write(site.history.at(-1)!), '--yes'];
+      case 'useNewerState':
+        this.states.useNewest();
+        return undefined;
+    }
+  }
+
+  /** Undefined if the cluster is healthy. Agents may need a few rounds to notice that it is. */
+  private async adviceOfStatus(): Promise<Advice | undefined> {
+    for (let attempts = 20; ; attempts--) {
+      const status = await this.site.run(['status']);
+      const advice = adviceIn(status.stderr, []);
+      if (advice === undefined && status.code === 0) return undefined;
+      if (advice !== undefined || attempts === 0) {
+        this.site.log('$ coordinator status');
+        this.logOutcome(status);
+        if (advice !== undefined) return advice;
+        throw new Error('invariant 4: the cluster is unhealthy, and status names no command that repairs it');
+      }
+      await sleep(1_000);
+    }
+  }
+
+  private logOutcome({ code, signal, stdout, stderr, tookMs }: Outcome): void {
+    this.site.log(`${stdout}${stderr}`.trimEnd().replace(/^/gm, '  | '));
+    this.site.log(`exit ${signal ?? code} after ${(tookMs / 1000).toFixed(1)} s`);
+  }
+}

@@ -1,0 +1,167 @@
+/** The operator's side of a test cluster: the topology file, the CLI and the hosts. */
+import { existsSync, readFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:net';
+import { join } from 'node:path';
+import { parse, stringify } from 'yaml';
+import {
+  type Archive,
+  type EtcdVersion,
+  etcdArchive,
+  freePorts,
+  type Outcome,
+  type Running,
+  runProgram,
+  type TestCluster,
+  type TestNode,
+  testCluster,
+  workspace,
+} from '../../support/index.js';
+import { powerOff } from '../loopback/faults.js';
+import { optionsOf, type Schema, type Setting } from './values.js';
+
+export interface Topology {
+  nodes: NodeEntry[];
+  etcd: { options?: Record<string, unknown>; [key: string]: unknown };
+  [key: string]: unknown;
+}
+
+export interface NodeEntry {
+  name: string;
+  address: string;
+  clientPort: number;
+  peerPort: number;
+  [key: string]: unknown;
+}
+
+/** A command that runs longer is considered hung. */
+export const commandMsMax = 400_000;
+/** A host joins at most once. Spare hosts run nothing. */
+const hostCount = 12;
+const healing =
+  '{ watch: 500ms, evidence: 500ms, hangUptime: 10s, stopped: 10s, removed: 3s, hold: 0s, repairsPerDayMax: 100 }';
+const archives = new Map<EtcdVersion, Archive>();
+
+export class Site {
+  /** The topologies that were in force before each command, oldest first. */
+  readonly history: Topology[] = [];
+  private readonly squatters: Server[] = [];
+  private readonly spares: NodeEntry[];
+
+  private constructor(
+    readonly cluster: TestCluster,
+    readonly schema: Schema,
+    readonly options: readonly Setting[],
+    readonly log: (line: string) => void,
+  ) {
+    this.spares = readTopology(cluster.topologyFile).nodes;
+  }
+
+  static async create(version: EtcdVersion, log: (line: string) => void): Promise<Site> {
+    const cluster = await testCluster({ version, nodes: hostCount, healing });
+    const schema = await cluster.must(['template', '--schema']);
+    const help = await runProgram(cluster.binaries.etcd, ['--help']);
+    return new Site(cluster, JSON.parse(schema.stdout) as Schema, optionsOf(help.stdout + help.stderr), log);
+  }
+
+  async bootstrap(version: EtcdVersion, size: number): Promise<void> {
+    const { cluster } = this;
+    const topology = readTopology(cluster.topologyFile);
+    for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
+    this.write({
+      ...topology,
+      nodes: this.takeSpares(size),
+      etcd: { ...topology.etcd, install: installOf(version) },
+    });
+    await cluster.prepare(size);
+    await cluster.must(['bootstrap', '--yes'], { timeoutMs: commandMsMax });
+  }
+
+  get hosts(): TestNode[] {
+    return this.cluster.nodes.filter(({ agentRuns }) => agentRuns);
+  }
+
+  /** The output of `coordinator topology`, without the cost of a process. */
+  inForce(): Topology {
+    return readTopology(join(this.cluster.stateDir, 'cluster.yaml'));
+  }
+
+  /** Saves the operator's file and returns the command that applies it. */
+  write(topology: Topology): string[] {
+    this.cluster.writeTopology(stringify(topology, { aliasDuplicateObjects: false }));
+    return ['apply', '-f', 'cluster.yaml'];
+  }
+
+  start(args: readonly string[]): Running {
+    return this.cluster.startCoordinator(args, { cwd: this.cluster.dir, timeoutMs: commandMsMax });
+  }
+
+  run(args: readonly string[]): Promise<Outcome> {
+    return this.start(args).ended;
+  }
+
+  takeSpares(count: number): NodeEntry[] {
+    return this.spares.splice(0, count);
+  }
+
+  /** Stands in for `coordinator install`, which needs ssh. */
+  async installAgents(): Promise<void> {
+    for (const { name, address } of this.inForce().nodes) {
+      const node = this.cluster.node(name);
+      if (node.agentRuns) continue;
+      node.address = address;
+      node.configure({ etcdBinary: 'auto' });
+      await this.cluster.giveTokens([name]);
+      await node.startAgent();
+    }
+  }
+
+  /** Makes the agent answer on every loopback address, like a host that has both its old and its new address. */
+  async addAddress(name: string): Promise<void> {
+    const node = this.cluster.node(name);
+    if (!node.agentRuns) return;
+    await node.endAgent('SIGTERM');
+    node.configure({ etcdBinary: 'auto', listen: `"0.0.0.0:${node.ports.agent}"` });
+    await node.startAgent();
+  }
+
+  /** Plays an unrelated program that listens on a port. */
+  async occupy(address: string, port?: number): Promise<number> {
+    const chosen = port ?? (await freePort());
+    const server = createServer((socket) => socket.destroy());
+    this.squatters.push(server);
+    // An error means that an earlier edit has occupied it.
+    await new Promise<unknown>((resolve) =>
+      server
+        .on('error', resolve)
+        .on('listening', () => resolve(chosen))
+        .listen(chosen, address),
+    );
+    return chosen;
+  }
+
+  /** Powers off the hosts that have left both the topology and the cluster. */
+  async retireHosts(members: readonly TestNode[]): Promise<void> {
+    const kept = [...this.inForce().nodes, ...members].map(({ name }) => name);
+    await Promise.all(this.hosts.filter(({ name }) => !kept.includes(name)).map(powerOff));
+  }
+
+  close(): Promise<void> {
+    for (const server of this.squatters) server.close();
+    return this.cluster.close();
+  }
+}
+
+/** The value of `etcd.install` for a version. */
+export function installOf(version: EtcdVersion): Archive & { from: 'file' } {
+  if (!existsSync(archives.get(version)?.file ?? ''))
+    archives.set(version, etcdArchive(workspace('archive'), version));
+  return { from: 'file', ...archives.get(version)! };
+}
+
+export async function freePort(): Promise<number> {
+  return (await freePorts(1))[0]!;
+}
+
+function readTopology(file: string): Topology {
+  return parse(readFileSync(file, 'utf8')) as Topology;
+}
