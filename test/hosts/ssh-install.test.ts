@@ -247,9 +247,11 @@ function tell(lab: Lab): void {
         .split('\n')
         .map((line) => JSON.parse(line) as Record<string, unknown>);
       const installs = entries
-        .filter(({ action, nodes }) => action === 'install' && String(nodes) === 'etcd1')
+        .filter(
+          ({ action, nodes }) => action === 'install' && (nodes as string[] | undefined)?.includes('etcd1'),
+        )
         .map(({ operation }) =>
-          entries.find((each) => each.operation === operation && each.event === 'ended'),
+          entries.find((each) => each.operation === operation && each.step === 'install on etcd1'),
         )
         .map((end) => end?.outcome ?? 'unfinished');
       // The two that were killed have no end.

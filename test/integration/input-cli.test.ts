@@ -277,10 +277,14 @@ describe('what a script reads', () => {
       expectFailure(
         await cluster.coordinator(['member', change, 'etcd0', '--yes']),
         1,
-        /is not bootstrapped yet$/m,
+        /is not bootstrapped yet; nothing was changed$/m,
         /coordinator --state \S+ bootstrap$/m,
       );
-    expectFailure(await cluster.coordinator(['token', 'etcd0', '--replace']), 1, /is not bootstrapped yet$/m);
+    expectFailure(
+      await cluster.coordinator(['token', 'etcd0', '--replace']),
+      1,
+      /is not bootstrapped yet; nothing was changed$/m,
+    );
   });
 
   it('of a failure is nothing at all', async () => {

@@ -4,7 +4,7 @@ import type { View } from '../../base/view.js';
 import { askAgents, withAgents } from '../../cluster/core/ask-agents.js';
 import { nodeAddressOf, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { reachabilityRows } from '../../cluster/status/reachability.js';
-import { type ExplainInputs, explanation } from '../output/explain.js';
+import { adviceLines, type ExplainInputs, explanation } from '../output/explain.js';
 
 export async function explain({ stateDir }: CommandContext, node: string): Promise<View> {
   const cluster = await openCluster(stateDir);
@@ -45,7 +45,7 @@ export async function explain({ stateDir }: CommandContext, node: string): Promi
       unwanted: inputs.isUnwanted,
       status: status ?? null,
       sights: reachabilityRows(views).filter((row) => row.node === node),
-      advice: paragraphs.find(({ head }) => head === 'What you can do')?.lines ?? [],
+      advice: adviceLines(inputs),
     },
     table: [
       `${node} (${nodeAddress.address})`,

@@ -7,12 +7,13 @@ import type { View } from '../../base/view.js';
 import { withAgents } from '../../cluster/core/ask-agents.js';
 import { healthyMember, type Maintenance, openMaintenance } from '../../cluster/core/open-maintenance.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
+import { memberSizes } from '../../cluster/core/plan/member-states.js';
 import { publishToAll } from '../../cluster/core/publish-specs.js';
 import { refuseRestarts } from '../../operations/rolling/refuse-restarts.js';
 import { outageText, restartMembers } from '../../operations/rolling/restart-members.js';
 import { runAudited } from '../../store/audit/operation.js';
 import { withQuota } from '../../store/topology/with-quota.js';
-import { memberSizes, memberSizeTable, size, sizeNotes } from '../output/maintenance.js';
+import { memberSizeTable, size, sizeNotes } from '../output/maintenance.js';
 import { agree, refuseChanged } from './ask.js';
 
 /** etcd's own warning at its start says so. */

@@ -1,33 +1,15 @@
 /** How a deletion of keys is shown: what it is about to do, how it goes, how it ended. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
-import { shellWord } from '../../base/advice/shell-word.js';
 import type { View } from '../../base/view.js';
 import type { DeletionResult } from '../../operations/data/delete-keys.js';
+import type { PrefixCount, UndoSnapshot } from '../../operations/data/delete-prefixes.js';
+import { undoNotes } from '../../operations/data/delete-prefixes.js';
 import { table } from './table.js';
-
-export interface PrefixCount {
-  readonly prefix: string;
-  readonly keys: number;
-}
-
-/** What brings it all back. */
-export interface UndoSnapshot {
-  readonly file: string;
-  readonly revision: string;
-}
 
 export function countTable(counts: readonly PrefixCount[]): string {
   const rows = counts.map(({ prefix, keys }) => [String(keys), prefix]);
   return table(['KEYS', 'BELOW'], rows);
-}
-
-export function plannedView(counts: readonly PrefixCount[], command: string): View {
-  return {
-    document: { kind: 'DataDelete', outcome: 'planned', counts },
-    table: countTable(counts),
-    notes: ['nothing was changed', `next: ${command}`],
-  };
 }
 
 export function deletedView(
@@ -65,10 +47,4 @@ export function deletedView(
         : []),
     ],
   };
-}
-
-export function undoNotes({ file, revision }: UndoSnapshot): string[] {
-  return [
-    `undo: ${coordinator()} restore ${shellWord(file)}   # all data as of revision ${revision}; what others wrote since is lost too`,
-  ];
 }

@@ -45,7 +45,7 @@ export function explanation(inputs: ExplainInputs): readonly { head: string; lin
     { head: 'Next', lines: nextWords(inputs, now, advice.length + troubles.length === 0) },
     { head: 'Waits for', lines: (status?.waiting ?? []).map(waitingText) },
     { head: 'Likely cause', lines: advice.map(({ cause }) => cause) },
-    { head: 'What you can do', lines: commands(inputs, advice) },
+    { head: 'What you can do', lines: adviceLines(inputs) },
   ].filter(({ lines }) => lines.length > 0);
 }
 
@@ -98,8 +98,9 @@ function known({ node, dataDir, own, isUnwanted }: ExplainInputs): readonly Advi
 }
 
 /** What a person does comes before what is only to be watched. */
-function commands({ node, own }: ExplainInputs, advice: readonly Advice[]): readonly string[] {
-  const lines = new Set(advice.flatMap(({ next }) => withoutCommand(next, `explain ${node}`)));
+export function adviceLines(inputs: ExplainInputs): readonly string[] {
+  const { node, own } = inputs;
+  const lines = new Set(known(inputs).flatMap(({ next }) => withoutCommand(next, `explain ${node}`)));
   const watch = watchCommand(node);
   const isMoving = own.kind === 'answers' && (own.status.repair !== null || lines.has(watch));
   lines.delete(watch);

@@ -1,18 +1,14 @@
 /** What `coordinator install` has done on each host, and what it would do. */
 import { runAgainToResume } from '../../base/advice/again.js';
-import { coordinator } from '../../base/advice/coordinator.js';
+import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
 import type { ExitName, Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
-import type { InstallContext, Target } from '../../operations/install/context.js';
+import type { InstallContext } from '../../operations/install/context.js';
+import type { HostPlan, InstallResult } from '../../operations/install/install-agents.js';
 import type { HostObservation, HostOutcome } from '../../operations/install/install-host.js';
 import type { InstallStep } from '../../operations/install/plan/plan.js';
 import { type Call, shownCall } from '../../operations/install/ssh.js';
 import { table } from './table.js';
-
-export interface InstallResult {
-  readonly target: Target;
-  readonly outcome: HostOutcome;
-}
 
 export function installView(
   results: readonly InstallResult[],
@@ -87,23 +83,26 @@ function nextNotes(exit: ExitName, bootstrapped: boolean, results: readonly Inst
   return [`next: ${coordinator()} ${newcomers ? 'bootstrap' : 'status'}`];
 }
 
-/** Nothing was changed: what would be run where, to the letter. */
+/** The exact commands that would run on each host. */
 export function installPlanView(
-  looks: readonly { readonly target: Target; readonly look: HostObservation | Failure }[],
+  plans: readonly HostPlan[],
   { tag }: Pick<InstallContext, 'tag'>,
+  notes: readonly string[],
 ): View {
-  const hosts = looks.map(({ target, look }) => ({
+  const hosts = plans.map(({ target, observation }) => ({
     node: target.nodeAddress.name,
     host: target.host,
-    ...('probe' in look ? planOf(look, tag) : { refused: look.parts.what, next: look.parts.next }),
+    ...('probe' in observation
+      ? planOf(observation, tag)
+      : { refused: observation.parts.what, next: observation.parts.next }),
   }));
-  const failures = looks.flatMap(({ look }) => ('probe' in look ? [] : [look]));
+  const failures = plans.flatMap(({ observation }) => ('probe' in observation ? [] : [observation]));
   const refused = hosts.some((host) => 'refused' in host);
   return {
     document: { kind: 'InstallPlan', nodes: hosts },
     table: hosts.map(hostText).join('\n\n'),
     exit: failures.length > 0 ? exitOf(failures) : refused ? 'refused' : 'ok',
-    notes: [...failures.flatMap(failureNotes), 'nothing was changed; next: the same without --dry-run'],
+    notes: [...failures.flatMap(failureNotes), ...notes, `next: ${sameCommand()}`],
   };
 }
 

@@ -1,9 +1,8 @@
 /** How room is shown: sizes against quotas, and alarms with what to do about them, in order. */
-import type { Alarm } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
-import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+import type { AlarmLine, ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
 import { fullRatio } from '../../operations/rolling/plan/disarm-rules.js';
 import { table } from './table.js';
 
@@ -12,17 +11,6 @@ const warnRatio = 0.8;
 /** Of the file; what is above it are gaps worth a defragmentation. */
 const gapRatio = 0.5;
 const gapBytesMin = 100 * 1024 * 1024;
-
-export function memberSizes(members: readonly MemberState[]) {
-  return members.map(({ node, fileBytes, usedBytes, quotaBytes, isLeader, why, answers }) => ({
-    node,
-    fileBytes: fileBytes ?? null,
-    usedBytes: usedBytes ?? null,
-    quotaBytes: quotaBytes ?? null,
-    leads: isLeader === true,
-    ...(answers ? {} : { why }),
-  }));
-}
 
 export function memberSizeTable(members: readonly MemberState[]): string {
   return table(
@@ -57,20 +45,6 @@ export function sizeNotes({ members, alarms }: ClusterState): string[] {
       ? [`next: ${coordinator()} defrag   # gives the gaps back to the disk`]
       : []),
   ];
-}
-
-export interface AlarmLine {
-  readonly type: string;
-  readonly memberId: string;
-  readonly node: string | null;
-}
-
-export function alarmLines(alarms: readonly Alarm[], members: readonly MemberState[]): AlarmLine[] {
-  return alarms.map(({ type, memberId }) => ({
-    type,
-    memberId,
-    node: members.find((member) => member.memberId === memberId)?.node ?? null,
-  }));
 }
 
 export function alarmLineTable(lines: readonly AlarmLine[]): string {

@@ -115,21 +115,18 @@ function installCommand(): void {
     .option('--manual', 'print the commands to run on each host by hand, without ssh')
     .addHelpText('after', installHelp)
     .action((nodes: string[], options: InstallOptions) =>
-      // It cleans up on the hosts when it is interrupted.
-      runCommand(
-        async () =>
-          (await import('../commands/install.js')).install(await context(), nodes, {
-            packages: options.package,
-            repository: options.repo === true,
-            hosts: options.host,
-            user: options.user,
-            sshOptions: options.sshOption,
-            sshConfig: options.sshConfig,
-            parallel: Math.max(1, options.parallel),
-            dryRun: options.dryRun === true,
-            manual: options.manual === true,
-          }),
-        'own',
+      runCommand(async () =>
+        (await import('../commands/install.js')).install(await context(), nodes, {
+          packages: options.package,
+          repository: options.repo === true,
+          hosts: options.host,
+          user: options.user,
+          sshOptions: options.sshOption,
+          sshConfig: options.sshConfig,
+          parallel: Math.max(1, options.parallel),
+          dryRun: options.dryRun === true,
+          manual: options.manual === true,
+        }),
       ),
     );
 }

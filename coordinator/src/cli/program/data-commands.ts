@@ -30,18 +30,15 @@ export function dataCommands(): void {
     .option('-y, --yes', 'do not ask')
     .option('--confirm <name>', 'name of the cluster; needed with --yes')
     .action((prefixes: string[], options: DeleteOptions) =>
-      runCommand(
-        async () =>
-          (await import('../commands/data-delete.js')).dataDelete(await context(), {
-            prefixes,
-            preset: options.preset,
-            snapshot: options.snapshot,
-            dryRun: options.dryRun === true,
-            yes: options.yes === true,
-            confirm: options.confirm,
-          }),
-        // It ends between two transactions, and says how to undo them.
-        'own',
+      runCommand(async () =>
+        (await import('../commands/data-delete.js')).dataDelete(await context(), {
+          prefixes,
+          preset: options.preset,
+          snapshot: options.snapshot,
+          dryRun: options.dryRun === true,
+          yes: options.yes === true,
+          confirm: options.confirm,
+        }),
       ),
     );
 }

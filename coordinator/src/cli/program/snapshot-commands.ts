@@ -18,7 +18,6 @@ export function snapshotCommands(): void {
             verify: options.verify === true,
           }),
         false,
-        'own',
       ),
     );
   command(snapshot, 'list', 'list snapshots saved here and on agents').action(() =>

@@ -105,3 +105,18 @@ export function silentNotes(silent: readonly Silent[], consequence = ''): string
   const nexts = [...new Set(silent.flatMap(({ failure }) => failure.parts.next ?? []))];
   return [...lines, ...nexts.map((next) => `next: ${next}`)];
 }
+
+export function silentDocument(silent: readonly Silent[]) {
+  return silent.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what }));
+}
+
+/** Connects to one agent for the duration of `act`. Any error becomes a Failure that names the node. */
+export async function onAgent<T>(
+  cluster: Cluster,
+  nodeAddress: NodeAddress,
+  act: (link: NodeLink) => Promise<T>,
+): Promise<T> {
+  const { answered, silent } = await withAgents(cluster, [nodeAddress], (reached) => askAgents(reached, act));
+  if (answered[0] === undefined) throw silent[0]!.failure;
+  return answered[0].value;
+}

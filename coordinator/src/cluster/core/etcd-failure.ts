@@ -1,5 +1,5 @@
 /** What a person is told where etcd itself refuses, or does not answer, what a command asked of it. */
-import type { EtcdError, EtcdErrorKind } from '@etcd-agent/etcd';
+import { EtcdError, type EtcdErrorKind } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { type ExitName, Failure } from '../../base/failure.js';
 
@@ -38,3 +38,13 @@ const words = (): Partial<Record<EtcdErrorKind, Words>> => ({
   },
   tls: { exit: 'identity', cause: 'the certificates do not fit' },
 });
+
+/** A rejection handler that converts an EtcdError and rethrows anything else. */
+export function asEtcdFailure(
+  what: string,
+  advice: Parameters<typeof etcdFailure>[2],
+): (error: unknown) => never {
+  return (error) => {
+    throw error instanceof EtcdError ? etcdFailure(error, what, advice) : error;
+  };
+}

@@ -1,5 +1,6 @@
 /** From a state directory to the keys of its cluster. */
 import { systemClock } from '@etcd-agent/platform';
+import type { CommandContext } from '../../base/context.js';
 import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { viewCluster } from '../../cluster/core/probe-members.js';
@@ -7,7 +8,10 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 import { KeyReach } from './key-reach.js';
 
 /** Throws Failure where there is no cluster yet. Dials nobody until it is asked for something. */
-export async function openKeys(stateDir: string, answerBytesMax: number): Promise<KeyReach> {
+export async function openKeys(
+  { stateDir, terminal }: CommandContext,
+  answerBytesMax: number,
+): Promise<KeyReach> {
   const cluster = await openCluster(stateDir);
   const nodeAddresses = wantedNodes(cluster.nodeAddresses, await finishedRecord(cluster));
   const credentials = await readAdminCredentials(cluster.state);
@@ -16,6 +20,6 @@ export async function openKeys(stateDir: string, answerBytesMax: number): Promis
     credentials,
     answerBytesMax,
     clock: systemClock,
-    note: (text) => process.stderr.write(`${text}\n`),
+    note: terminal.show,
   });
 }

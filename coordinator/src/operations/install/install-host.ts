@@ -57,12 +57,15 @@ export async function observeHost(
 }
 
 /** Never rejects: what went wrong is part of the outcome. */
-export async function installOnHost(target: Target, context: InstallContext): Promise<HostOutcome> {
-  const { nodeAddress } = target;
+export async function installOnHost(
+  target: Target,
+  context: InstallContext,
+  first: HostObservation | Failure,
+): Promise<HostOutcome> {
   const work = new Work(target, context);
   try {
-    context.report(nodeAddress, 'looking');
-    let observation = await observeHost(target, context);
+    if (first instanceof Failure) throw first;
+    let observation = first;
     const { deb, rpm } = observation.probe.installed;
     work.before = deb ?? rpm;
     work.version = work.before;
@@ -83,7 +86,7 @@ export async function installOnHost(target: Target, context: InstallContext): Pr
     return work.outcome(undefined);
   } catch (error) {
     const failure = context.signal.aborted ? interrupted() : error;
-    return work.outcome(failure instanceof Failure ? failure : unexpected(target, failure));
+    return work.outcome(hostFailure(target, failure));
   } finally {
     await work.removeUploadDir();
   }
@@ -258,7 +261,8 @@ function interrupted(): Failure {
   return new Failure({ exit: 'interrupted', what: 'interrupted' });
 }
 
-function unexpected({ nodeAddress }: Target, error: unknown): Failure {
+export function hostFailure({ nodeAddress }: Target, error: unknown): Failure {
+  if (error instanceof Failure) return error;
   const message = error instanceof Error ? error.message : String(error);
   return new Failure({ exit: 'failed', what: `${nodeAddress.name}: ${message}` }, { cause: error });
 }

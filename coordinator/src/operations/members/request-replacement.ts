@@ -1,68 +1,103 @@
-/**
- * What `member replace` changes: a node that was removed on purpose is wanted again, and its agent is asked for the repair.
- * Each leaves a line in the audit, however it ends.
- */
+/** Asks a node's agent to replace its member. A node that was removed on purpose becomes wanted again. */
 import type { AgentMethods, HealStatus, ResultOf } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { onAgent, withAgents } from '../../cluster/core/ask-agents.js';
 import { finishedRecord } from '../../cluster/core/finished-record.js';
-import type { Cluster } from '../../cluster/core/open-cluster.js';
-import { publish } from '../../cluster/core/publish-specs.js';
-import type { Reached } from '../../cluster/link/connect.js';
-import { audit, auditFailure } from '../../store/audit/audit.js';
+import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
+import { publish, refuseOlderState } from '../../cluster/core/publish-specs.js';
+import { operatorName } from '../../store/audit/operator.js';
+import { StateDir } from '../../store/state/state-dir.js';
+import type { Change, Steps } from '../runner/change.js';
 
 export type ReplacementAnswer = ResultOf<AgentMethods, 'member.replace'>;
 
-/** Tells all agents that the node is wanted again. Throws Failure where its own does not hear of it. */
-export async function markWanted(cluster: Cluster, node: string, reached: Reached): Promise<void> {
-  const { state } = cluster;
-  const action = { action: 'member replace', node, detail: { step: 'wanted again' } };
-  try {
-    const record = await finishedRecord(cluster);
-    const unwanted = record.unwanted.filter((name) => name !== node);
-    const { record: next, updated: told } = await publish(cluster, { ...record, unwanted }, reached);
-    if (!told.includes(node)) throw notUpdated(node);
-    const detail = { ...action.detail, generation: next.generation, told };
-    await audit(state, { ...action, outcome: 'ok', detail });
-  } catch (error) {
-    // The record may say it already, and some agents may have heard.
-    await auditFailure(state, action, error);
-    throw error;
-  }
+interface Observed {
+  readonly isWanted: boolean;
+  /** The agent's answer to a dry run. */
+  readonly preview: ReplacementAnswer;
+  readonly status: () => Promise<HealStatus>;
+  readonly request: () => Promise<ReplacementAnswer>;
 }
 
-export interface ReplacementRequest {
-  readonly ask: () => Promise<ReplacementAnswer>;
-  /** The node's healing as it is now. */
-  readonly status: () => Promise<HealStatus>;
-  /** The same, before it was asked. */
+interface Requested {
+  /** `begun` if the agent has started the repair by itself, as it does once it is wanted again. */
+  readonly answer: ReplacementAnswer | 'begun';
   readonly before: HealStatus;
 }
 
-/**
- * `begun`: a repair is under way already. Wanted again, a node begins by itself, even between the look and the question: that
- * repair is the one asked for.
- */
-export async function requestReplacement(
-  { state }: Pick<Cluster, 'state'>,
+const wantedStep = 'mark the node as wanted again';
+
+/** The plan lists the guards that refuse the replacement. The agent repairs on its own; see `followRepair`. */
+export function replaceChange(
+  { stateDir }: CommandContext,
   node: string,
-  { ask, status, before }: ReplacementRequest,
-): Promise<ReplacementAnswer | 'begun'> {
-  const action = { action: 'member replace', node };
-  const begun = async ({ repair }: HealStatus) => {
-    const { id, rule, stage } = repair!;
-    await audit(state, { ...action, outcome: 'ok', detail: { begun: 'by itself', id, rule, stage } });
-    return 'begun' as const;
+): Change<Observed, readonly string[], Requested> {
+  return {
+    action: 'member replace',
+    urgent: true,
+    observe: () => observeNode(stateDir, node),
+    // An unwanted agent refuses for that reason alone, so its guards count only after it has been notified.
+    plan: ({ isWanted, preview }) =>
+      isWanted ? preview.guards.filter(({ ok }) => !ok).map(({ guard }) => guard) : [],
+    outline: (failing, { isWanted, preview }) =>
+      failing.length > 0
+        ? { nodes: [node], steps: [], refusal: `safety checks failed: ${failing.join(', ')}` }
+        : {
+            nodes: [node],
+            steps: [...(isWanted ? [] : [wantedStep]), ...preview.steps],
+            confirmation: { question: `Replace the member of ${node}?` },
+          },
+    async execute(_, observed, operation) {
+      const before = await observed.status();
+      if (!observed.isWanted) await markWanted(stateDir, node, operation);
+      return { before, answer: await operation.step('request the repair', () => requestRepair(observed)) };
+    },
+    audit: ({ answer }) =>
+      answer === 'begun'
+        ? { after: { begun: 'by itself' } }
+        : { outcome: answer.accepted ? 'ok' : 'refused', after: answer },
   };
-  if (before.repair !== null) return begun(before);
+}
+
+async function observeNode(stateDir: string, node: string): Promise<Observed> {
+  const cluster = await openCluster(stateDir);
+  const nodeAddress = nodeAddressOf(cluster, node, 'member replace');
+  const replace = (dryRun: boolean) =>
+    onAgent(cluster, nodeAddress, (link) => link.call('member.replace', { dryRun, by: operatorName() }));
+  return {
+    isWanted: !(await finishedRecord(cluster)).unwanted.includes(node),
+    preview: await replace(true),
+    // Each call reconnects, because the agent may restart during the repair.
+    status: () => onAgent(cluster, nodeAddress, (link) => link.call('heal.status', {})),
+    request: () => replace(false),
+  };
+}
+
+/** The only part that writes the state, and therefore needs the lock. */
+async function markWanted(stateDir: string, node: string, operation: Steps): Promise<void> {
+  const state = await StateDir.open(stateDir);
+  await state.whileLocked('coordinator member replace', async () => {
+    const cluster = await openCluster(stateDir);
+    const record = await finishedRecord(cluster);
+    const unwanted = record.unwanted.filter((name) => name !== node);
+    await withAgents(cluster, cluster.nodeAddresses, async (reached) => {
+      refuseOlderState(record, reached);
+      const { updated } = await operation.step(wantedStep, () =>
+        publish(cluster, { ...record, unwanted }, reached),
+      );
+      if (!updated.includes(node)) throw notUpdated(node);
+    });
+  });
+}
+
+async function requestRepair({ request, status }: Observed): Promise<Requested['answer']> {
   try {
-    const asked = await ask();
-    await audit(state, { ...action, outcome: asked.accepted ? 'ok' : 'refused', detail: { ...asked } });
-    return asked;
+    return await request();
   } catch (error) {
     const now = await status().catch(() => undefined);
-    if (now !== undefined && now.repair !== null) return begun(now);
-    await auditFailure(state, action, error);
+    if (now !== undefined && now.repair !== null) return 'begun';
     throw error;
   }
 }

@@ -34,7 +34,7 @@ export interface Taken extends SavedSnapshotNote {
 /** Throws Failure; nothing of the file is left then. */
 export async function takeSnapshot(cluster: Cluster, what: WhatToTake, progress: Progress): Promise<Taken> {
   const source = await findSource(cluster, what.from);
-  const { directory, nameOf } = await targetOf(cluster, what);
+  const { directory, nameOf } = await snapshotTarget(cluster, what);
   const saved = await progress.phase(
     `Saving a snapshot from ${source.name} (${source.role})`,
     async (report) =>
@@ -72,7 +72,7 @@ async function note(cluster: Cluster, snapshot: SavedSnapshotNote): Promise<Pick
 }
 
 /** Throws Failure where the file is there already, or its directory is not. */
-async function targetOf(
+export async function snapshotTarget(
   { topology }: Cluster,
   { file, directory }: WhatToTake,
 ): Promise<{ directory: string; nameOf: (revision: string) => string }> {

@@ -27,3 +27,28 @@ export interface ClusterState {
   readonly listed: readonly Member[];
   readonly alarms: readonly Alarm[];
 }
+
+export function memberSizes(members: readonly MemberState[]) {
+  return members.map(({ node, fileBytes, usedBytes, quotaBytes, isLeader, why, answers }) => ({
+    node,
+    fileBytes: fileBytes ?? null,
+    usedBytes: usedBytes ?? null,
+    quotaBytes: quotaBytes ?? null,
+    leads: isLeader === true,
+    ...(answers ? {} : { why }),
+  }));
+}
+
+export interface AlarmLine {
+  readonly type: string;
+  readonly memberId: string;
+  readonly node: string | null;
+}
+
+export function alarmLines(alarms: readonly Alarm[], members: readonly MemberState[]): AlarmLine[] {
+  return alarms.map(({ type, memberId }) => ({
+    type,
+    memberId,
+    node: members.find((member) => member.memberId === memberId)?.node ?? null,
+  }));
+}

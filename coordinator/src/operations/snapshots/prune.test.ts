@@ -1,11 +1,15 @@
 /** What a person has agreed to remove is what is removed, or nothing. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
-import { PassThrough } from 'node:stream';
 import { expect, it, vi } from 'vitest';
+import { silentContext } from '../../base/context.js';
 import { noteSaved } from '../../store/state/saved-snapshots.js';
-import { finishedCluster, reachedOf } from '../../testing/fake-agents.js';
-import { pruneOn } from './snapshot-prune.js';
+import { finishedCluster } from '../../testing/fake-agents.js';
+import { runChange } from '../runner/run-change.js';
+import { pruneChange } from './prune.js';
+
+vi.mock('../../cluster/link/connect.js', () => ({ reachAll: async () => ({ links: [], failures: [] }) }));
+vi.mock('../../store/ca/authority.js');
 
 /** Two verified snapshots, of which the older one goes; `meanwhile` happens while a person is asked, who agrees. */
 async function prune(meanwhile: (newer: string) => void, underWay?: object) {
@@ -28,24 +32,12 @@ async function prune(meanwhile: (newer: string) => void, underWay?: object) {
       { ...note, verified: { at, on: 'n0', content } },
     ]);
   }
-  const input = Object.assign(new PassThrough(), { isTTY: true });
-  const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(input as never);
-  const { isTTY } = process.stderr;
-  process.stderr.isTTY = true;
-  const written = vi.spyOn(process.stderr, 'write').mockImplementation((text) => {
-    if (String(text).includes('Remove these')) {
-      meanwhile(newer);
-      input.write('y\n');
-    }
-    return true;
-  });
-  try {
-    await pruneOn(cluster, reachedOf([]), { keep: 1, maxAgeMs: 1e12, dryRun: false, yes: false });
-  } finally {
-    process.stderr.isTTY = isTTY;
-    written.mockRestore();
-    stdin.mockRestore();
-  }
+  const ask = async () => {
+    meanwhile(newer);
+    return 'y';
+  };
+  const context = { ...silentContext(cluster.state.path), terminal: { show() {}, ask } };
+  await runChange(context, pruneChange(context, { keep: 1, maxAgeMs: 1e12 }));
   return { older, newer };
 }
 

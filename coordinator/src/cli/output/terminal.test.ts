@@ -1,0 +1,25 @@
+import { createInterface } from 'node:readline/promises';
+import { PassThrough } from 'node:stream';
+import { expect, it } from 'vitest';
+import { answerOn } from './terminal.js';
+
+function answerTo(keys: string | undefined): Promise<string> {
+  const input = new PassThrough();
+  const answer = answerOn(createInterface({ input, output: new PassThrough(), terminal: true }), '?');
+  if (keys === undefined) input.end();
+  else input.write(keys);
+  return answer;
+}
+
+it('returns the typed line', async () => {
+  expect(await answerTo('yes\r')).toBe('yes');
+});
+
+it.each([
+  ['Ctrl-C', '\u0003'],
+  ['Ctrl-D', '\u0004'],
+  ['a hangup', undefined],
+  ['Ctrl-C after a letter', 'y\u0003'],
+])('%s exits with 130', async (_name, keys) => {
+  await expect(answerTo(keys)).rejects.toMatchObject({ exitCode: 130 });
+});

@@ -1,0 +1,62 @@
+/** The member list and endpoint health, read from etcd without the agents. */
+import { quorum } from '@etcd-agent/etcd';
+import { refusals } from '../../base/advice/refusals.js';
+import type { ExitName } from '../../base/failure.js';
+import { Failure } from '../../base/failure.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { wantedNodes } from '../core/finished-record.js';
+import { type Cluster, openCluster, readClusterRecord } from '../core/open-cluster.js';
+import { viewCluster } from '../core/probe-members.js';
+import { judgedByAlarms } from './alarms.js';
+
+export async function readMemberList(stateDir: string) {
+  const { cluster } = await openBootstrapped(stateDir);
+  const { members } = await viewCluster(cluster.nodeAddresses, await readAdminCredentials(cluster.state));
+  if (members === undefined) throw nobodyAnswers(cluster);
+  return members;
+}
+
+export async function readHealth(stateDir: string) {
+  const { cluster, record } = await openBootstrapped(stateDir);
+  const { endpoints } = await viewCluster(
+    wantedNodes(cluster.nodeAddresses, record),
+    await readAdminCredentials(cluster.state),
+  );
+  const healthy = endpoints.filter(({ health: { kind } }) => kind === 'healthy').length;
+  const answering = endpoints.filter((view) => view.status !== undefined).length;
+  const judged = endpoints.map(judgedByAlarms);
+  const isAlarmed = judged.some((view, index) => view !== endpoints[index]);
+  const exit: ExitName =
+    healthy === endpoints.length
+      ? isAlarmed
+        ? 'degraded'
+        : 'ok'
+      : healthy >= quorum(endpoints.length)
+        ? 'degraded'
+        : answering === 0
+          ? 'unreachable'
+          : 'noQuorum';
+  return { judged, exit };
+}
+
+/** The cluster of this state, where it has been bootstrapped. Throws Failure otherwise. */
+async function openBootstrapped(stateDir: string): Promise<{ cluster: Cluster; record: ClusterRecord }> {
+  const cluster = await openCluster(stateDir);
+  const record = await readClusterRecord(cluster.state);
+  if (record !== undefined) return { cluster, record };
+  throw new Failure({
+    exit: 'failed',
+    what: `cluster ${cluster.topology.name} is not bootstrapped yet`,
+    ...refusals.notBootstrapped(),
+  });
+}
+
+function nobodyAnswers({ nodeAddresses }: Cluster): Failure {
+  return new Failure({
+    exit: 'unreachable',
+    what: 'no member answers',
+    where: nodeAddresses.map(({ name, clientURL }) => `${name} ${clientURL}`),
+    ...refusals.noMemberAnswers(),
+  });
+}

@@ -1,0 +1,162 @@
+/** Runs the preflight checks on every node, enrolling those that hold a join token. */
+import { coordinator } from '../../base/advice/coordinator.js';
+import type { CommandContext } from '../../base/context.js';
+import type { ExitName } from '../../base/failure.js';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import { followEtcd } from '../../cluster/core/follow-etcd-version.js';
+import { adviceOnNode } from '../../cluster/core/node-advice.js';
+import { credentialsOf, openCluster } from '../../cluster/core/open-cluster.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { reachAll } from '../../cluster/link/connect.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { type Finding, finding } from '../../cluster/preflight/findings.js';
+import { judge } from '../../cluster/preflight/judge.js';
+import { comparedKeys } from '../../cluster/preflight/judge-etcd.js';
+import { runPreflight } from '../../cluster/preflight/run.js';
+import {
+  type CertificateView,
+  certificateExit,
+  certificateLine,
+  certificateRows,
+  certificateWarnings,
+  renewals,
+} from '../../cluster/status/certificates.js';
+import { ownCertificates } from '../../cluster/status/gather.js';
+import { openKeyNotes } from '../../store/ca/authority.js';
+import { decideInstalls } from '../etcd-install/install-on.js';
+import {
+  describeDecision,
+  type InstallDecision,
+  isToInstall,
+  type Source,
+} from '../etcd-install/plan/plan-install.js';
+
+/** Stands in the place of a node for what is on this host, and is listed where something is wrong. */
+const own = 'coordinator';
+
+interface CheckResult {
+  /** Sorted by node. */
+  readonly findings: readonly Finding[];
+  readonly exit: ExitName;
+  /** The bootstrap has finished and every agent has its member spec. */
+  readonly isRunning: boolean;
+  readonly keyNotes: readonly string[];
+}
+
+export async function checkCluster({ stateDir, progress }: CommandContext): Promise<CheckResult> {
+  const cluster = await openCluster(stateDir);
+  const { state, topology, nodeAddresses } = cluster;
+  const credentials = await credentialsOf(cluster);
+  const lock = await state.lock('coordinator check');
+  const reached = await progress
+    .phase('Reach the agents', () =>
+      reachAll(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: true }),
+    )
+    .finally(() => lock.release());
+  try {
+    const record = await followEtcd(cluster, reached);
+    const reports =
+      reached.links.length === 0
+        ? []
+        : await progress.phase('Check', () => runPreflight(reached.links, topology));
+    const decisions = await decide(reached.links, topology.etcd.install);
+    const waits = record === undefined ? [] : await Promise.all(reached.links.map(healingFindings));
+    const { answered: members } = await askAgents(reached, (link) => link.call('node.observe', {}));
+    const endings = [
+      ...members.map(({ nodeAddress: { name: node }, value: { certificates } }) => ({
+        node,
+        rows: certificateRows(
+          certificates.map((each) => ({ ...each, node })),
+          new Date(),
+        ),
+      })),
+      { node: own, rows: certificateRows(await ownCertificates(cluster), new Date()) },
+    ];
+    const findings: Finding[] = [
+      ...agentFindings(reached),
+      ...judge(
+        reports,
+        record,
+        new Map(decisions.filter(isToInstall).map((each) => [each.node, describeDecision(each)])),
+      ),
+      ...waits.flat(),
+      ...comparedKeys(members.map(({ nodeAddress, value: { etcd } }) => ({ nodeAddress, etcd }))),
+      ...endings
+        .flatMap(({ node, rows }) => endingOf(node, rows))
+        .filter(({ node, result }) => node !== own || result !== 'ok'),
+      ...decisions.flatMap((each) => {
+        if (each.kind !== 'refused') return [];
+        const { node, why, next } = each;
+        return [{ node, check: 'etcd-install' as const, result: 'fail' as const, message: why, next }];
+      }),
+    ];
+    const exit = exitOf(
+      findings,
+      reached.failures.map(({ failure }) => failure.parts.exit),
+    );
+    const isEnding = endings.some(({ rows }) => certificateExit(rows) !== 'ok');
+    const order = [...nodeAddresses.map(({ name }) => name), own];
+    return {
+      findings: order.flatMap((name) => findings.filter(({ node }) => node === name)),
+      exit: exit === 'ok' && isEnding ? 'degraded' : exit,
+      isRunning:
+        record?.completedAt !== undefined && reached.links.every(({ hello }) => hello.generation > 0),
+      keyNotes: await openKeyNotes(state),
+    };
+  } finally {
+    for (const link of reached.links) link.close();
+  }
+}
+
+function agentFindings(reached: Reached): Finding[] {
+  return [
+    ...reached.failures.map(
+      ({ nodeAddress, failure: { parts } }): Finding => ({
+        node: nodeAddress.name,
+        check: 'agent',
+        result: 'fail',
+        message: parts.what,
+        ...(parts.next === undefined ? {} : { next: parts.next }),
+      }),
+    ),
+    ...reached.links.map(
+      ({ nodeAddress, hello }): Finding => ({
+        node: nodeAddress.name,
+        check: 'agent',
+        result: 'ok',
+        message: `etcd-agent ${hello.version}`,
+      }),
+    ),
+  ];
+}
+
+/** What keeps the agent of a cluster that was made from its work, and what it waits for. */
+async function healingFindings({ nodeAddress, call }: NodeLink): Promise<readonly Finding[]> {
+  const { name: node, dataDir } = nodeAddress;
+  const status = await call('heal.status', {}).catch(() => undefined);
+  return (status === undefined ? [] : adviceOnNode({ node, dataDir }, status)).map((advice) => ({
+    node,
+    check: ['access', 'accessDenied'].includes(advice.situation) ? 'access' : 'healing',
+    result: 'warn',
+    message: advice.cause,
+    next: advice.next.join('\n'),
+  }));
+}
+
+function endingOf(node: string, rows: readonly CertificateView[]): Finding[] {
+  const warnings = certificateWarnings(rows);
+  const next = renewals(rows).map((command) => `${coordinator()} ${command}`);
+  return warnings.length > 0
+    ? warnings.map((text) => finding({ name: node }, 'certificates', 'warn', text, { next: next.join('\n') }))
+    : [finding({ name: node }, 'certificates', 'ok', certificateLine(rows))];
+}
+
+async function decide(links: readonly NodeLink[], source: Source | undefined): Promise<InstallDecision[]> {
+  return source === undefined ? [] : decideInstalls(links, source);
+}
+
+function exitOf(findings: readonly Finding[], failures: readonly ExitName[]): ExitName {
+  if (failures.includes('identity')) return 'identity';
+  if (failures.length > 0) return failures[0]!;
+  return findings.some(({ result }) => result === 'fail') ? 'refused' : 'ok';
+}

@@ -1,0 +1,163 @@
+/** Deletes all keys below some prefixes, after saving a snapshot and testing its restore. */
+import { systemClock } from '@etcd-agent/platform';
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import { shellWord } from '../../base/advice/shell-word.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { asEtcdFailure, etcdFailure } from '../../cluster/core/etcd-failure.js';
+import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
+import type { Change, Steps } from '../runner/change.js';
+import type { WhatToTake } from '../snapshots/take-snapshot.js';
+import { snapshotTarget, takeSnapshot, verifyTaken } from '../snapshots/take-snapshot.js';
+import type { DeletionResult } from './delete-keys.js';
+import { countIn, DeletionError, deleteKeys } from './delete-keys.js';
+import type { KeyReach } from './key-reach.js';
+import { keyOf } from './key-text.js';
+import { openKeys } from './open-keys.js';
+import { rangesOf, refusalOf } from './plan/what-to-delete.js';
+import { pageBytesMax } from './walk-keys.js';
+
+export interface DeleteRequest {
+  readonly prefixes: readonly string[];
+  readonly snapshot: WhatToTake;
+}
+
+export interface PrefixCount {
+  readonly prefix: string;
+  readonly keys: number;
+}
+
+/** What brings it all back. */
+export interface UndoSnapshot {
+  readonly file: string;
+  readonly revision: string;
+}
+
+interface Observed {
+  readonly cluster: Cluster;
+  readonly reach: KeyReach;
+  readonly counts: readonly PrefixCount[];
+}
+
+interface Deleted {
+  readonly saved: UndoSnapshot;
+  readonly deletion: DeletionResult;
+  readonly seconds: number;
+  /** Resumes the deletion. */
+  readonly command: string;
+}
+
+/** The plan is the number of keys. The steps omit it, because clients may write during the prompt. */
+export function deleteChange(
+  context: CommandContext,
+  request: DeleteRequest,
+): Change<Observed, number, Deleted> {
+  const { prefixes, snapshot } = request;
+  const why = refusalOf(prefixes.map(keyOf));
+  if (why !== undefined) throw new Failure({ exit: 'usage', what: why, ...refusals.notToBeDeleted() });
+  return {
+    action: 'data delete',
+    async observe(scope) {
+      const cluster = await openCluster(context.stateDir);
+      const reach = await openKeys(context, pageBytesMax);
+      scope.defer(() => reach.close());
+      const counts = await countEach(reach, prefixes).catch(
+        asEtcdFailure('the keys could not be counted', refusals.clusterUnhealthy()),
+      );
+      if (counts.some(({ keys }) => keys > 0)) await snapshotTarget(cluster, snapshot);
+      return { cluster, reach, counts };
+    },
+    plan: ({ counts }) => counts.reduce((sum, { keys }) => sum + keys, 0),
+    outline: (total, { cluster, counts }) => ({
+      steps:
+        total === 0
+          ? []
+          : [
+              'save a snapshot',
+              'test the restore',
+              ...prefixes.map((prefix) => `delete the keys below ${prefix}`),
+            ],
+      confirmation: {
+        question: `These keys of ${cluster.topology.name} will be deleted after a snapshot is saved and tested.`,
+        name: cluster.topology.name,
+      },
+      before: { counts },
+      resume: commandFor(prefixes),
+    }),
+    execute: (total, observed, operation) =>
+      context.cancellation.abortable((signal) =>
+        saveAndDelete(context, { ...request, ...observed, total }, operation, signal),
+      ),
+    audit: ({ deletion, saved }) => ({
+      outcome: deletion.left === 0 ? 'ok' : 'failed',
+      after: { ...deletion, snapshot: saved.file },
+    }),
+  };
+}
+
+export function undoNotes({ file, revision }: UndoSnapshot): string[] {
+  return [
+    `undo: ${coordinator()} restore ${shellWord(file)}   # all data as of revision ${revision}; what others wrote since is lost too`,
+  ];
+}
+
+function commandFor(prefixes: readonly string[]): string {
+  return `${coordinator()} data delete ${prefixes.map(shellWord).join(' ')}`;
+}
+
+async function saveAndDelete(
+  { progress, terminal }: CommandContext,
+  { cluster, reach, prefixes, snapshot, total }: DeleteRequest & Observed & { readonly total: number },
+  operation: Steps,
+  signal: AbortSignal,
+): Promise<Deleted> {
+  const command = commandFor(prefixes);
+  const saved = await operation.step('save a snapshot', () =>
+    takeSnapshot(cluster, { ...snapshot, signal }, progress),
+  );
+  await operation.step('test the restore', () => verifyTaken(cluster, saved, progress));
+  for (const line of undoNotes(saved)) terminal.show(line);
+  if (signal.aborted)
+    throw new Failure({
+      exit: 'interrupted',
+      what: 'interrupted; nothing was deleted',
+      ...refusals.deletionCutShort({ command }),
+    });
+  try {
+    const began = performance.now();
+    const deletion = await operation.step('delete', () =>
+      progress.phase('Delete the keys', ({ note }) => {
+        const onProgress = onceASecond((deleted) => note(`${deleted} of ${total} keys`));
+        const ranges = rangesOf(prefixes.map(keyOf));
+        return deleteKeys({ ranges, reach, clock: systemClock, onProgress, signal });
+      }),
+    );
+    return { saved, deletion, command, seconds: (performance.now() - began) / 1_000 };
+  } catch (error) {
+    throw error instanceof DeletionError ? stoppedEarly(error, saved, command) : error;
+  }
+}
+
+function stoppedEarly({ cause, deleted }: DeletionError, saved: UndoSnapshot, command: string): Failure {
+  const next = [refusals.deletionCutShort({ command }).next, ...undoNotes(saved)].join('\n');
+  const { parts } = etcdFailure(cause, `the deletion stopped after ${deleted} keys`, { next });
+  return new Failure({ ...parts, next }, { cause });
+}
+
+/** Each prefix on its own: keys below two of them are in both counts. */
+async function countEach(reach: KeyReach, prefixes: readonly string[]): Promise<PrefixCount[]> {
+  const counts: PrefixCount[] = [];
+  for (const prefix of prefixes)
+    counts.push({ prefix, keys: await countIn(rangesOf([keyOf(prefix)]), reach) });
+  return counts;
+}
+
+function onceASecond(act: (value: number) => void): (value: number) => void {
+  let lastMs = performance.now();
+  return (value) => {
+    if (performance.now() - lastMs < 1_000) return;
+    lastMs = performance.now();
+    act(value);
+  };
+}

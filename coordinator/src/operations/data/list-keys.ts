@@ -1,0 +1,108 @@
+/** Lists and counts keys without reading their values. */
+import { EtcdError, foreignRanges, type KeyFacts, keyAfter, leasedKey, prefixRange } from '@etcd-agent/etcd';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { asEtcdFailure, etcdFailure } from '../../cluster/core/etcd-failure.js';
+import type { KeyReach } from './key-reach.js';
+import { openKeys } from './open-keys.js';
+import { GroupCounts, segmentsIn } from './plan/group-counts.js';
+import { pageBytesMax, walkKeys } from './walk-keys.js';
+
+/** Keys of a page: few enough to be one quick read for etcd. */
+const pageKeysMax = 2_000;
+
+/** Beyond the prefix: `/kubernetes.io/pods` where there is none. */
+const depthDefault = 2;
+
+export interface KeyListing {
+  readonly total: number;
+  readonly revision: string;
+  readonly changed: boolean;
+}
+
+export async function countKeys(
+  context: CommandContext,
+  prefix: Uint8Array,
+  depth: number | undefined,
+): Promise<KeyListing & { readonly groups: GroupCounts }> {
+  const groups = new GroupCounts(depth ?? (prefix.length === 0 ? depthDefault : segmentsIn(prefix) + 1));
+  const count = async (keys: readonly KeyFacts[]) => {
+    for (const { key } of keys) groups.add(key);
+  };
+  const reach = await openKeys(context, pageBytesMax);
+  try {
+    return {
+      groups,
+      ...(await context.progress.phase('Count the keys', ({ note }) => walkAll(reach, prefix, count, note))),
+    };
+  } finally {
+    reach.close();
+  }
+}
+
+export async function listKeys(
+  context: CommandContext,
+  { prefix, withLeases }: { readonly prefix: Uint8Array; readonly withLeases: boolean },
+  onPage: (keys: readonly KeyFacts[]) => Promise<void>,
+): Promise<KeyListing> {
+  const reach = await openKeys(context, pageBytesMax);
+  try {
+    if (!withLeases) return await walkAll(reach, prefix, onPage);
+    const leases = await reach
+      .call((client) => client.leases())
+      .catch(asEtcdFailure('the leases of the keys could not be read', refusals.clusterUnhealthy()));
+    return await walkAll(reach, prefix, (keys) =>
+      onPage(keys.map((facts) => ({ ...facts, lease: leases.get(leasedKey(facts.key)) ?? facts.lease }))),
+    );
+  } finally {
+    reach.close();
+  }
+}
+
+/** All of one revision, or, where history is compacted meanwhile, of as few as can be. */
+async function walkAll(
+  reach: KeyReach,
+  prefix: Uint8Array,
+  take: (keys: readonly KeyFacts[]) => Promise<void>,
+  note?: (text: string) => void,
+): Promise<KeyListing> {
+  let total = 0;
+  let noted = performance.now();
+  let revision = await now(reach);
+  let changed = false;
+  for (let rest = foreignRanges([prefixRange(prefix)]); rest.length > 0; ) {
+    const range = rest[0]!;
+    let from = range.from;
+    try {
+      const walk = { range, limit: () => pageKeysMax, revision, call: reach.call.bind(reach) };
+      for await (const page of walkKeys(walk)) {
+        await take(page.keys);
+        total += page.keys.length;
+        from = keyAfter(page.keys.at(-1)!.key);
+        if (performance.now() - noted < 1_000) continue;
+        noted = performance.now();
+        note?.(`${total} keys`);
+      }
+      rest = rest.slice(1);
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      if (error.kind !== 'compacted')
+        throw etcdFailure(error, 'the keys could not be read to the end', refusals.clusterUnhealthy());
+      changed = true;
+      revision = await now(reach);
+      rest = [{ from, end: range.end }, ...rest.slice(1)];
+    }
+  }
+  return { total, revision, changed };
+}
+
+async function now(reach: KeyReach): Promise<string> {
+  try {
+    const nothing = { from: Buffer.of(0), end: Buffer.of(0, 0) };
+    return (await reach.call((client) => client.count(nothing, '0'))).revision;
+  } catch (error) {
+    if (error instanceof EtcdError)
+      throw etcdFailure(error, 'the keys could not be read', refusals.clusterUnhealthy());
+    throw error;
+  }
+}

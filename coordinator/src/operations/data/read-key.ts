@@ -1,0 +1,40 @@
+/** Reads one key with its value. */
+import { EtcdError, isInRange, ownKeyPrefix, prefixRange } from '@etcd-agent/etcd';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { etcdFailure } from '../../cluster/core/etcd-failure.js';
+import { keyOf } from './key-text.js';
+import { openKeys } from './open-keys.js';
+
+/** etcd takes no more than 1.5 MiB in one request where nobody has told it to. */
+const valueBytesMax = 64 * 1024 * 1024;
+
+export async function readKey(context: CommandContext, text: string) {
+  const key = keyOf(text);
+  if (key.length === 0 || isOwn(key)) throw noSuchKey(text);
+  const reach = await openKeys(context, valueBytesMax);
+  try {
+    const found = await reach.call((client) => client.read(key));
+    if (found === undefined) throw noSuchKey(text);
+    return found;
+  } catch (error) {
+    if (error instanceof EtcdError)
+      throw etcdFailure(error, `${text} could not be read`, refusals.clusterUnhealthy());
+    throw error;
+  } finally {
+    reach.close();
+  }
+}
+
+function isOwn(key: Uint8Array): boolean {
+  return isInRange(key, prefixRange(Buffer.from(ownKeyPrefix)));
+}
+
+function noSuchKey(text: string): Failure {
+  return new Failure({
+    exit: 'failed',
+    what: `there is no key ${text}`,
+    ...refusals.noSuchKey(),
+  });
+}

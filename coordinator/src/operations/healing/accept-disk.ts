@@ -1,0 +1,36 @@
+/** Confirms to an agent that the empty file system under its data directory is the right one. */
+import type { AgentMethods, ResultOf } from '@etcd-agent/protocol';
+import type { CommandContext } from '../../base/context.js';
+import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { operatorName } from '../../store/audit/operator.js';
+import type { Change } from '../runner/change.js';
+
+/** The result identifies the accepted file system. */
+export function acceptDiskChange(
+  { stateDir }: CommandContext,
+  node: string,
+): Change<NodeLink, string, ResultOf<AgentMethods, 'disk.accept'>> {
+  return {
+    action: 'node accept-disk',
+    urgent: true,
+    async observe(scope) {
+      const cluster = await openCluster(stateDir);
+      const { links, failures } = await scope.agents(cluster, [
+        nodeAddressOf(cluster, node, 'node accept-disk'),
+      ]);
+      if (links[0] === undefined) throw failures[0]!.failure;
+      return links[0];
+    },
+    plan: ({ nodeAddress }) => `accept the file system under ${nodeAddress.dataDir}`,
+    outline: (step) => ({ nodes: [node], steps: [step] }),
+    execute: (step, link, operation) =>
+      operation.step(step, () =>
+        link.call('disk.accept', { by: operatorName() }).catch((error: unknown) => {
+          throw nodeFailure(link.nodeAddress, error);
+        }),
+      ),
+    audit: (after) => ({ after }),
+  };
+}

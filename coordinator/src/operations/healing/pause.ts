@@ -1,0 +1,74 @@
+/** Pauses and resumes automatic repair on every reachable agent. */
+import type { AgentMethods, Params } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { type Answers, askAgents, silentDocument } from '../../cluster/core/ask-agents.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { operatorName } from '../../store/audit/operator.js';
+import type { Change } from '../runner/change.js';
+
+/** The limit that agents enforce. */
+const reasonCharsMax = 500;
+
+export interface PauseRequest {
+  readonly forMs: number;
+  readonly reason: string;
+}
+
+interface Paused extends Answers<unknown> {
+  readonly pause: Params<AgentMethods, 'heal.pause'>;
+}
+
+export function pauseChange(
+  context: CommandContext,
+  { forMs, reason }: PauseRequest,
+): Change<Reached, string, Paused> {
+  if (reason.trim() === '' || reason.length > reasonCharsMax) {
+    throw new Failure({
+      exit: 'usage',
+      what: `the reason is ${reason.trim() === '' ? 'empty' : `longer than ${reasonCharsMax} characters`}`,
+      ...refusals.needsReason(),
+    });
+  }
+
+  return broadcast(context, 'pause', { forMs, reason }, async (reached) => {
+    // The pause starts now, because connecting may have taken seconds.
+    const pause = { until: new Date(Date.now() + forMs).toISOString(), reason, by: operatorName() };
+    return { pause, ...(await askAgents(reached, (link) => link.call('heal.pause', pause))) };
+  });
+}
+
+export function resumeHealingChange(context: CommandContext) {
+  return broadcast(context, 'resume', {}, (reached) =>
+    askAgents(reached, (link) => link.call('heal.resume', { by: operatorName() })),
+  );
+}
+
+export function notifiedAgents({ answered, silent }: Answers<unknown>) {
+  return { told: answered.map(({ nodeAddress }) => nodeAddress.name), silent: silentDocument(silent) };
+}
+
+function broadcast<R extends Answers<unknown>>(
+  { stateDir }: CommandContext,
+  verb: 'pause' | 'resume',
+  detail: object,
+  send: (reached: Reached) => Promise<R>,
+): Change<Reached, string, R> {
+  return {
+    action: `heal ${verb}`,
+    urgent: true,
+    async observe(scope) {
+      const cluster = await openCluster(stateDir);
+      return scope.agents(cluster, cluster.nodeAddresses);
+    },
+    plan: () => `${verb} healing on every reachable agent`,
+    outline: (step) => ({ steps: [step] }),
+    execute: (step, reached, operation) => operation.step(step, () => send(reached)),
+    audit: (answers) => ({
+      outcome: answers.answered.length > 0 ? 'ok' : 'failed',
+      after: { ...detail, ...notifiedAgents(answers) },
+    }),
+  };
+}

@@ -1,0 +1,97 @@
+/** Compacts the key history on every member. */
+import { EtcdError } from '@etcd-agent/etcd';
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { etcdFailure } from '../../cluster/core/etcd-failure.js';
+import { withMaintenanceClient } from '../../cluster/core/observe-members.js';
+import type { Maintenance } from '../../cluster/core/open-maintenance.js';
+import { healthyMember, openMaintenance } from '../../cluster/core/open-maintenance.js';
+import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+import { memberSizes } from '../../cluster/core/plan/member-states.js';
+import { newestRevision } from '../rolling/newest-revision.js';
+import type { Change } from '../runner/change.js';
+
+/** etcd goes through the whole history, some thousand revisions at a time, and lets others write between. */
+const compactMsMax = 10 * 60_000;
+
+export interface CompactRequest {
+  /** Decimal. Defaults to the newest revision minus `keep`. */
+  readonly revision: string | undefined;
+  readonly keep: number;
+}
+
+interface Observed extends Maintenance {
+  readonly state: ClusterState;
+  readonly endpoint: string;
+  readonly newest: bigint;
+}
+
+interface Compacted {
+  readonly outcome: 'compacted' | 'already';
+  readonly members: readonly MemberState[];
+}
+
+/** The plan is the revision to compact at. */
+export function compactChange(
+  { stateDir, progress }: CommandContext,
+  { revision, keep }: CompactRequest,
+): Change<Observed, string, Compacted> {
+  // Read once: writes during the prompt must not move the revision that the operator confirms.
+  let newest: bigint | undefined;
+  return {
+    action: 'compact',
+    async observe() {
+      const maintenance = await openMaintenance(stateDir);
+      const state = await maintenance.observe();
+      const { endpoint } = healthyMember(state);
+      newest ??= await newestRevision(endpoint, maintenance.credentials);
+      return { ...maintenance, state, endpoint, newest };
+    },
+    plan({ newest }) {
+      const target = revision === undefined ? newest - BigInt(keep) : BigInt(revision);
+      if (target < 1n || target > newest)
+        throw new Failure({
+          exit: 'usage',
+          what: `revision ${target} is not between 1 and the newest, ${newest}`,
+          ...refusals.noSuchRevision(),
+        });
+      return String(target);
+    },
+    outline: (target, { cluster, state, newest }) => ({
+      steps: [`compact at revision ${target}`],
+      confirmation: {
+        question: `Discard the history of ${cluster.topology.name} before revision ${target} (the newest is ${newest})? Watches on older revisions are cancelled.`,
+      },
+      before: { newest: String(newest), members: memberSizes(state.members) },
+      resume: `${coordinator()} compact --revision ${target}`,
+    }),
+    async execute(target, { endpoint, credentials, observe }, operation) {
+      const outcome = await operation.step(`compact at ${target}`, () =>
+        progress.phase(`Compact at revision ${target}`, () => compactAt(target, endpoint, credentials)),
+      );
+      return { outcome, members: (await observe()).members };
+    },
+    audit: ({ outcome }) => ({ after: { outcome } }),
+  };
+}
+
+async function compactAt(
+  revision: string,
+  endpoint: string,
+  credentials: Parameters<typeof withMaintenanceClient>[1],
+): Promise<'compacted' | 'already'> {
+  try {
+    await withMaintenanceClient(endpoint, credentials, (client) => client.compact(revision, compactMsMax));
+    return 'compacted';
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    if (error.kind === 'compacted') return 'already';
+    throw etcdFailure(
+      error,
+      `whether the history was compacted at ${revision} is not known`,
+      refusals.maybeCompacted({ revision }),
+    );
+  }
+}

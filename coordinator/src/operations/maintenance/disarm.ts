@@ -1,0 +1,95 @@
+/** Disarms alarms whose cause is gone, then tests a write through every member. */
+import { type Alarm, connectEtcd, ownKeyPrefix } from '@etcd-agent/etcd';
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { asEtcdFailure } from '../../cluster/core/etcd-failure.js';
+import { healthyMember, type Maintenance, openMaintenance } from '../../cluster/core/open-maintenance.js';
+import type { ClusterState } from '../../cluster/core/plan/member-states.js';
+import { alarmLines, memberSizes } from '../../cluster/core/plan/member-states.js';
+import { hashMembers } from '../rolling/hash-members.js';
+import { newestRevision } from '../rolling/newest-revision.js';
+import type { Change, Steps } from '../runner/change.js';
+import type { DisarmInputs } from './plan/plan-disarm.js';
+import { planDisarm } from './plan/plan-disarm.js';
+
+const callMsMax = 10_000;
+
+interface Observed extends Maintenance, DisarmInputs {}
+
+/** The result lists the alarms that are still active. */
+export function disarmChange(
+  { stateDir }: CommandContext,
+  type: string | undefined,
+): Change<Observed, readonly Alarm[], readonly Alarm[]> {
+  return {
+    action: 'alarm disarm',
+    observe: () =>
+      observeAlarms(stateDir).catch(asEtcdFailure('cannot check the alarms', refusals.alarmActive())),
+    plan: (observed) => planDisarm(observed, type),
+    outline: (alarms, { state }) => ({
+      steps: alarms.length === 0 ? [] : [...alarms.map(stepOf), writeStep],
+      before: { alarms: alarmLines(state.alarms, state.members), members: memberSizes(state.members) },
+      resume: `${coordinator()} alarm disarm ${alarms[0]?.type}`,
+    }),
+    execute: (alarms, observed, operation) =>
+      disarm(alarms, observed, operation).catch(
+        asEtcdFailure(`disarming ${alarms[0]!.type} did not finish`, refusals.alarmActive()),
+      ),
+  };
+}
+
+const stepOf = ({ type, memberId }: Alarm) => `disarm ${type} of ${memberId}`;
+const writeStep = 'write through every member';
+
+async function observeAlarms(stateDir: string): Promise<Observed> {
+  const maintenance = await openMaintenance(stateDir);
+  const { cluster, credentials } = maintenance;
+  const state = await maintenance.observe();
+  const { endpoint } = healthyMember(state);
+  const hashes = state.alarms.some(({ type }) => type === 'CORRUPT')
+    ? await hashMembers(state.members, String(await newestRevision(endpoint, credentials)), credentials)
+    : [];
+  return { ...maintenance, state, hashes, quotaBytes: cluster.topology.etcd.quotaBackendBytes };
+}
+
+async function disarm(
+  alarms: readonly Alarm[],
+  observed: Observed,
+  operation: Steps,
+): Promise<readonly Alarm[]> {
+  const { endpoint } = healthyMember(observed.state);
+  const admin = await connectEtcd({ endpoint, ...observed.credentials, deadlineMs: callMsMax });
+  try {
+    for (const alarm of alarms) await operation.step(stepOf(alarm), () => admin.disarm(alarm));
+  } finally {
+    admin.close();
+  }
+  await operation.step(writeStep, () => writeThroughAll(observed, observed.state));
+  return (await observed.observe()).alarms;
+}
+
+/** A key of this product's own through each member, read back there and deleted. */
+async function writeThroughAll({ credentials }: Maintenance, { members }: ClusterState): Promise<void> {
+  for (const { node, endpoint } of members) {
+    const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: callMsMax });
+    const key = `${ownKeyPrefix}disarm/${node}`;
+    try {
+      await admin.put(key, node);
+      const read = await admin.get(key);
+      if (read.kind !== 'found' || read.value !== node) throw notReadBack(node);
+      await admin.delete(key);
+    } finally {
+      admin.close();
+    }
+  }
+}
+
+function notReadBack(node: string): Failure {
+  return new Failure({
+    exit: 'failed',
+    what: `what was written through ${node} was not read back`,
+    ...refusals.clusterUnhealthy(),
+  });
+}

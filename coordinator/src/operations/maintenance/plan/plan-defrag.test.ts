@@ -1,0 +1,26 @@
+import { expect, it } from 'vitest';
+import { refusals } from '../../../base/advice/refusals.js';
+import { planDefrag } from './plan-defrag.js';
+
+const members = ['n0', 'n1', 'n2'].map((node) => ({
+  node,
+  memberId: node,
+  endpoint: '',
+  why: '',
+  healthy: node !== 'n1',
+  answers: node !== 'n1',
+  isLeader: node === 'n0',
+}));
+const plan = (nodes: string[], yes: boolean) =>
+  planDefrag({ members, listed: [], alarms: [] }, { nodes, yes, force: false });
+const refusal = (advice: object) =>
+  expect.objectContaining({ parts: expect.objectContaining({ exit: 'refused', ...advice }) });
+
+it('skips a member that is down only with --yes', () => {
+  expect(() => plan([], false)).toThrow(refusal(refusals.othersDown()));
+  expect(plan([], true)).toEqual({ nodes: ['n0', 'n2'], skipped: ['n1'] });
+});
+
+it.each([true, false])('refuses a named member that is down without suggesting --yes (yes: %s)', (yes) => {
+  expect(() => plan(['n1', 'n2'], yes)).toThrow(refusal(refusals.onlyWhenHealthy()));
+});

@@ -1,0 +1,42 @@
+/** Selects the members to defragment, and refuses if the cluster cannot spare one. */
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { ClusterState } from '../../../cluster/core/plan/member-states.js';
+import { blockers, withoutNodes } from '../../rolling/plan/next-member.js';
+import { versionBlockers } from './defrag-rules.js';
+
+export interface DefragRequest {
+  /** Empty for all members. */
+  readonly nodes: readonly string[];
+  /** Ignore a known defect of the etcd version. */
+  readonly force: boolean;
+  /** Skip members that are down, unless they are named in `nodes`. Writes may then stop briefly. */
+  readonly yes: boolean;
+}
+
+export interface DefragPlan {
+  readonly nodes: readonly string[];
+  readonly skipped: readonly string[];
+}
+
+export function planDefrag(state: ClusterState, { nodes: named, force, yes }: DefragRequest): DefragPlan {
+  const down = state.members.some(({ healthy }) => healthy)
+    ? state.members.filter(({ healthy }) => !healthy).map(({ node }) => node)
+    : [];
+  const skipped = yes ? down.filter((node) => !named.includes(node)) : [];
+  const remaining = withoutNodes(state, skipped);
+  const members = remaining.members.filter(({ node }) => named.length === 0 || named.includes(node));
+  const defects = versionBlockers(members, force);
+  const where = [...blockers(remaining), ...defects];
+  if (where.length === 0) return { nodes: members.map(({ node }) => node), skipped };
+  const wouldSkippingHelp =
+    defects.length === 0 &&
+    !down.some((node) => named.includes(node)) &&
+    blockers(withoutNodes(state, down)).length === 0;
+  throw new Failure({
+    exit: 'refused',
+    what: 'no member is defragmented now: it takes a member out of service',
+    where,
+    ...(wouldSkippingHelp ? refusals.othersDown() : refusals.onlyWhenHealthy()),
+  });
+}

@@ -1,0 +1,47 @@
+/** Selects the alarms to disarm, and refuses while their cause persists. */
+import type { Alarm } from '@etcd-agent/etcd';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { ClusterState } from '../../../cluster/core/plan/member-states.js';
+import type { MemberHash } from '../../rolling/plan/disarm-rules.js';
+import { corruptReasons, noSpaceReasons } from '../../rolling/plan/disarm-rules.js';
+
+export interface DisarmInputs {
+  readonly state: ClusterState;
+  /** The quota in the topology. */
+  readonly quotaBytes: number | undefined;
+  /** Empty unless a CORRUPT alarm is active. */
+  readonly hashes: readonly MemberHash[];
+}
+
+/** The returned alarms all have the same type. */
+export function planDisarm(inputs: DisarmInputs, type: string | undefined): readonly Alarm[] {
+  const alarms = chosen(inputs.state.alarms, type);
+  const kind = alarms[0]?.type;
+  if (kind === undefined) return [];
+  const reasons = reasonsOf(kind, inputs);
+  if (reasons.length === 0) return alarms;
+  throw new Failure({
+    exit: 'refused',
+    what: `${kind} is not disarmed: its cause is still there`,
+    where: reasons,
+    ...(kind === 'NOSPACE' ? refusals.databaseFull() : refusals.alarmOf({ type: kind })),
+  });
+}
+
+/** One type at a time, because each has its own cause. */
+function chosen(alarms: readonly Alarm[], type: string | undefined): readonly Alarm[] {
+  const types = [...new Set(alarms.map((alarm) => alarm.type))];
+  if (type !== undefined) return alarms.filter((alarm) => alarm.type === type);
+  if (types.length <= 1) return alarms;
+  throw new Failure({
+    exit: 'usage',
+    what: `more than one type of alarm is active: ${types.join(', ')}`,
+    ...refusals.severalAlarms({ types }),
+  });
+}
+
+function reasonsOf(kind: string, { state, quotaBytes, hashes }: DisarmInputs): string[] {
+  if (kind === 'NOSPACE') return noSpaceReasons(state.members, quotaBytes);
+  return kind === 'CORRUPT' ? corruptReasons(hashes) : [`this version cannot check the cause of ${kind}`];
+}

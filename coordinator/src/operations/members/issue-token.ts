@@ -1,0 +1,114 @@
+/** Issues a one-time join token. For a reinstalled host, also records which member its new agent replaces. */
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { keepRecord } from '../../cluster/core/cluster-record.js';
+import { entryOf } from '../../cluster/core/entry-of.js';
+import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { type Cluster, nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
+import { viewCluster } from '../../cluster/core/probe-members.js';
+import { makeToken } from '../../cluster/link/join-tokens.js';
+import { readNode } from '../../cluster/link/node-records.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import type { Change } from '../runner/change.js';
+
+export interface TokenRequest {
+  readonly lifeMs: number;
+  readonly replace: boolean;
+}
+
+export interface ReplacedMember {
+  readonly memberId: string;
+  readonly isListed: boolean;
+  readonly answers: boolean;
+}
+
+interface Observed {
+  readonly cluster: Cluster;
+  readonly agentCa: string;
+  readonly enrolledAt: string | undefined;
+  readonly replaced: (ReplacedMember & { readonly record: ClusterRecord }) | undefined;
+}
+
+interface IssuedToken {
+  readonly text: string;
+  readonly tokenId: string;
+  readonly expiresAt: string;
+  readonly replaces?: string;
+}
+
+const recordStep = 'record the member to replace';
+const issueStep = 'issue a join token';
+
+/** The plan is the updated cluster record, if a member is replaced. The next bootstrap sends it to the agents. */
+export function tokenChange(
+  { stateDir }: CommandContext,
+  node: string,
+  { lifeMs, replace }: TokenRequest,
+): Change<Observed, ClusterRecord | undefined, IssuedToken> {
+  return {
+    action: 'token',
+    async observe() {
+      const cluster = await openCluster(stateDir);
+      nodeAddressOf(cluster, node, 'token');
+      return {
+        cluster,
+        agentCa: (await readAuthority(cluster.state, 'agent', new Date())).certificate,
+        enrolledAt: (await readNode(cluster.state, node))?.enrolledAt,
+        replaced: replace ? await observeReplaced(cluster, node) : undefined,
+      };
+    },
+    plan({ replaced }) {
+      if (replaced === undefined) return undefined;
+      const { record, memberId } = replaced;
+      return {
+        ...record,
+        unwanted: record.unwanted.filter((name) => name !== node),
+        replaces: [...record.replaces.filter((each) => each.node !== node), { node, memberId }],
+      };
+    },
+    outline: (record) => ({
+      nodes: [node],
+      steps: record === undefined ? [issueStep] : [recordStep, issueStep],
+    }),
+    async execute(record, { cluster: { state, topology }, agentCa, replaced }, operation) {
+      if (record !== undefined) await operation.step(recordStep, () => keepRecord(state, record, 'next'));
+      const { text, token } = await operation.step(issueStep, () =>
+        makeToken(state, topology.name, node, agentCa, lifeMs),
+      );
+      return {
+        text,
+        tokenId: token.id,
+        expiresAt: token.expiresAt,
+        ...(replaced && { replaces: replaced.memberId }),
+      };
+    },
+    audit: ({ tokenId, expiresAt, replaces }) => ({ after: { tokenId, expiresAt, replaces } }),
+  };
+}
+
+async function observeReplaced(cluster: Cluster, node: string): Promise<Observed['replaced']> {
+  const { state, nodeAddresses } = cluster;
+  const record = await finishedRecord(cluster);
+  const nodeAddress = nodeAddressOf(cluster, node, 'token');
+  const others = wantedNodes(nodeAddresses, record).filter(({ name }) => name !== node);
+  const { members, endpoints } = await viewCluster(
+    [...others, nodeAddress],
+    await readAdminCredentials(state),
+  );
+  if (members === undefined) {
+    throw new Failure({
+      exit: 'unreachable',
+      what: `no member tells which member ${node} was`,
+      where: others.map(({ name, clientURL }) => `${name} ${clientURL}`),
+      ...refusals.formerMemberUnknown({ node }),
+    });
+  }
+  const entry = entryOf(nodeAddress, members);
+  // Not in the list: removed already. The place is free, and the agent only adds.
+  const memberId = entry?.id ?? record.members.find(({ name }) => name === node)!.memberId;
+  const answers = endpoints.some(({ name, status }) => name === node && status !== undefined);
+  return { record, memberId, isListed: entry !== undefined, answers };
+}

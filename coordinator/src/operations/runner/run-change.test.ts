@@ -1,0 +1,188 @@
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { setTypedWords } from '../../base/advice/coordinator.js';
+import type { Terminal } from '../../base/context.js';
+import { silentContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { readAuditLog, runningCommand } from '../../store/audit/audit-log.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { finishedCluster } from '../../testing/fake-agents.js';
+import type { Change, RunOptions } from './change.js';
+import { runChange } from './run-change.js';
+
+type TestChange = Change<string[], string[], string>;
+
+let state: StateDir;
+let phases: string[];
+let shown: string[];
+let steps: string[];
+
+beforeEach(async () => {
+  ({ state } = (await finishedCluster()).cluster);
+  [phases, shown, steps] = [[], [], ['restart n0']];
+});
+
+function enter<T>(phase: string, value: T): T {
+  phases.push(phase);
+  return value;
+}
+
+const change: TestChange = {
+  action: 'test',
+  async observe(scope) {
+    scope.defer(() => phases.push('release'));
+    return enter('observe', steps);
+  },
+  plan: (observed) => enter('plan', observed),
+  outline: (plan) => ({ steps: plan, nodes: ['n0'], confirmation: { question: 'Continue?' } }),
+  rehearse: async () => enter('rehearse', ['a warning']),
+  execute: (plan, _, operation) => operation.step(plan[0]!, async () => enter('execute', 'result')),
+  verify: async () => enter('verify', undefined),
+  audit: (result) => enter('audit', { after: { result } }),
+};
+
+function run(
+  { ask, ...options }: RunOptions<string[], string[]> & Partial<Terminal>,
+  overrides: Partial<TestChange> = {},
+) {
+  const terminal = { ask, show: (text: string) => void shown.push(text) };
+  return runChange({ ...silentContext(state.path), terminal }, { ...change, ...overrides }, options);
+}
+
+const typing = (answer: string, meanwhile?: () => unknown) => ({
+  async ask() {
+    await meanwhile?.();
+    return enter('confirm', answer);
+  },
+});
+const audited = async () => (await readAuditLog(state)).records;
+const fail = () => {
+  throw new Failure({ exit: 'failed', what: 'broken' });
+};
+const unchanged = (exit: string) => ({
+  parts: { exit, what: expect.stringMatching(/; nothing was changed$/) },
+});
+
+it('runs the phases in order and audits plan, steps and result', async () => {
+  expect(await run(typing('y'))).toMatchObject({ kind: 'done', result: 'result', notes: [] });
+  expect(phases.join(' ')).toBe(
+    'observe plan rehearse confirm release observe plan execute verify audit release',
+  );
+  expect(shown).toEqual(['a warning', ' 1. restart n0']);
+  expect(await audited()).toMatchObject([
+    {
+      action: 'test',
+      nodes: ['n0'],
+      outcome: 'ok',
+      plan: steps,
+      steps: [{ step: 'restart n0' }],
+      after: { result: 'result' },
+    },
+  ]);
+});
+
+it('a dry run rehearses and refuses without the lock or an audit entry', async () => {
+  await state.whileLocked('another command', async () => {
+    expect(await run({ dryRun: true })).toMatchObject({
+      kind: 'planned',
+      steps,
+      notes: ['a warning', 'nothing was changed'],
+    });
+    expect(phases.join(' ')).toBe('observe plan rehearse release');
+    await expect(run({ dryRun: true }, { rehearse: fail })).rejects.toMatchObject(unchanged('failed'));
+  });
+  expect(await audited()).toEqual([]);
+});
+
+it('a plan without steps is neither confirmed nor executed, and is audited only as a refusal', async () => {
+  steps = [];
+  expect(await run({})).toMatchObject({ kind: 'nothingToDo' });
+  expect(phases.join(' ')).toBe('observe plan release');
+  await run({}, { outline: () => ({ steps, refusal: 'no quorum' }) });
+  expect(await audited()).toMatchObject([{ outcome: 'refused', why: 'no quorum' }]);
+});
+
+describe('the state lock', () => {
+  it('is free during the prompt, held during execution and released afterwards', async () => {
+    const holders: unknown[] = [];
+    const record = async () => void holders.push(await runningCommand(state));
+    await run(typing('y', record), { verify: record });
+    await record();
+    expect(holders).toEqual([undefined, 'coordinator test', undefined]);
+  });
+
+  it('blocks every change except an urgent one', () =>
+    state.whileLocked('another command', async () => {
+      await expect(run({ yes: true })).rejects.toMatchObject(unchanged('refused'));
+      expect(await run(typing('y'), { urgent: true })).toMatchObject({ kind: 'done' });
+      expect(await audited()).toMatchObject([{ outcome: 'ok' }]);
+    }));
+});
+
+it('only an urgent change proceeds if the audit log cannot be written', async () => {
+  await state.makeDirectory('audit.jsonl');
+  await expect(run({ yes: true })).rejects.toThrow();
+  expect(phases).not.toContain('execute');
+  expect(await run({ yes: true }, { urgent: true })).toMatchObject({ kind: 'done' });
+  expect(shown.at(-1)).toContain('cannot write the audit log');
+});
+
+it.each([
+  [
+    'plan',
+    () => {
+      steps = ['restart n1'];
+    },
+  ],
+  ['state directory', () => state.write('edited', 'cluster.yaml')],
+])('refuses if the %s changes during the prompt', async (_what, meanwhile) => {
+  await expect(run(typing('y', meanwhile))).rejects.toMatchObject(unchanged('refused'));
+  expect(phases).not.toContain('execute');
+  expect(await audited()).toMatchObject([{ outcome: 'refused' }]);
+});
+
+it.each<[string, Partial<TestChange>, string]>([
+  ['observe', { observe: fail }, 'broken; nothing was changed'],
+  ['plan', { plan: fail }, 'broken; nothing was changed'],
+  ['rehearse', { rehearse: fail }, 'broken; nothing was changed'],
+  ['execute, before the first step', { execute: fail }, 'broken; nothing was changed'],
+  ['the first step', { execute: (_, __, operation) => operation.step('first', fail) }, 'broken'],
+  ['verify', { verify: fail }, 'broken'],
+])('reports and audits a failure in %s', async (_phase, overrides, what) => {
+  await expect(run({ yes: true }, overrides)).rejects.toMatchObject({ parts: { what } });
+  expect(await audited()).toMatchObject([{ outcome: 'failed', why: 'broken' }]);
+  expect(await runningCommand(state)).toBeUndefined();
+});
+
+describe('confirmation', () => {
+  const byName = { outline: () => ({ steps, confirmation: { question: 'Delete?', name: 'prod' } }) };
+
+  it('accepts Yes', async () => {
+    expect(await run(typing('Yes'))).toMatchObject({ kind: 'done' });
+  });
+
+  it.each(['', 'n', 'yesterday'])('%j declines', async (answer) => {
+    expect(await run(typing(answer))).toMatchObject({ kind: 'declined', notes: ['nothing was changed'] });
+    expect(phases).not.toContain('execute');
+    expect(await audited()).toMatchObject([{ outcome: 'refused', why: 'declined' }]);
+  });
+
+  it('accepts the cluster name, typed or with --yes --confirm', async () => {
+    for (const consent of [typing(' prod '), { yes: true, confirm: 'prod' }])
+      expect(await run(consent, byName)).toMatchObject({ kind: 'done' });
+  });
+
+  it('refuses any other name', async () => {
+    const typed = ['', 'y', 'Prod', 'prod2'].map((answer) => typing(answer));
+    for (const consent of [...typed, { confirm: 'test' }, { yes: true, confirm: 'test' }])
+      await expect(run(consent, byName)).rejects.toMatchObject(unchanged('refused'));
+  });
+
+  it('prints the flags that a script needs', async () => {
+    setTypedWords(['test']);
+    onTestFinished(() => setTypedWords([]));
+    const needs = (flags: string) => ({ parts: { exit: 'usage', next: `coordinator test ${flags}` } });
+    await expect(run({})).rejects.toMatchObject(needs('--yes'));
+    for (const yes of [true, false])
+      await expect(run({ yes }, byName)).rejects.toMatchObject(needs('--yes --confirm prod'));
+  });
+});

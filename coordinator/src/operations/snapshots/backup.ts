@@ -1,0 +1,39 @@
+/** Saves and audits a snapshot on request. It changes no cluster, so it needs neither the runner nor the state lock. */
+import { FileError } from '@etcd-agent/platform';
+import type { CommandContext } from '../../base/context.js';
+import { finishedRecord } from '../../cluster/core/finished-record.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
+import { runAudited } from '../../store/audit/operation.js';
+import type { WhatToTake } from './take-snapshot.js';
+import { type Taken, takeSnapshot, verifyTaken } from './take-snapshot.js';
+
+export async function backUp(
+  { stateDir, progress, cancellation }: CommandContext,
+  request: WhatToTake & { readonly verify: boolean },
+): Promise<Taken> {
+  const cluster = await openCluster(stateDir);
+  await finishedRecord(cluster);
+  const plan = [
+    `save a snapshot ${request.from === undefined ? 'from the member that it costs least' : `from ${request.from}`}`,
+    ...(request.verify ? ['test the restore on an agent'] : []),
+  ];
+  let whole: Taken | undefined;
+  return runAudited(
+    cluster.state,
+    { action: 'snapshot save', plan },
+    async (operation) => {
+      const saved = await operation.step('save', () =>
+        cancellation.abortable(async (signal) => {
+          whole = await takeSnapshot(cluster, { ...request, signal }, progress);
+          return whole;
+        }),
+      );
+      return request.verify ? operation.step('verify', () => verifyTaken(cluster, saved, progress)) : saved;
+    },
+    ({ file, node, revision, keys, bytes, sha256 }) => ({ file, node, revision, keys, bytes, sha256 }),
+  ).catch((error: unknown) => {
+    // The audit log is on the same disk as the rest of the state.
+    if (whole === undefined || request.verify || !(error instanceof FileError)) throw error;
+    return { ...whole, unlisted: error.message };
+  });
+}

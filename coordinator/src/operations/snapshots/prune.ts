@@ -1,0 +1,91 @@
+/** Deletes superseded snapshots that this coordinator saved or sent to agents. Agents prune their scheduled snapshots themselves. */
+import { unlink } from 'node:fs/promises';
+import { type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';
+import type { CommandContext } from '../../base/context.js';
+import type { Answers } from '../../cluster/core/ask-agents.js';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
+import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import {
+  changeSaved,
+  isThere,
+  type SavedSnapshotNote,
+  savedSnapshots,
+} from '../../store/state/saved-snapshots.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import type { Change } from '../runner/change.js';
+
+export interface PruneRequest {
+  readonly keep: number;
+  readonly maxAgeMs: number;
+}
+
+/** A snapshot that goes, and from where. */
+export type PrunedSnapshot =
+  | ({ readonly where: 'here' } & SavedSnapshotNote)
+  | ({ readonly where: string; readonly file: string } & StoredSnapshot);
+
+interface Observed
+  extends Answers<{ readonly link: NodeLink; readonly snapshots: readonly StoredSnapshot[] }> {
+  readonly state: StateDir;
+  /** Only files that still exist. */
+  readonly saved: readonly SavedSnapshotNote[];
+  readonly nowMs: number;
+}
+
+export function pruneChange(
+  { stateDir }: CommandContext,
+  request: PruneRequest,
+): Change<Observed, readonly PrunedSnapshot[], void> {
+  return {
+    action: 'snapshot prune',
+    async observe(scope) {
+      const cluster = await openCluster(stateDir);
+      const { state, nodeAddresses } = cluster;
+      // An interrupted restore resumes from its snapshot.
+      refuseWhileUnderWay(await readClusterRecord(state));
+      const answers = await askAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
+        link,
+        ...(await link.call('snapshot.list', {})),
+      }));
+      const notes = await savedSnapshots(state);
+      const exists = await Promise.all(notes.map(isThere));
+      return { ...answers, state, saved: notes.filter((_, at) => exists[at]), nowMs: Date.now() };
+    },
+    plan: ({ saved, answered, nowMs }) => [
+      ...snapshotsToPrune(saved, request, nowMs).map((note) => ({ where: 'here' as const, ...note })),
+      ...answered.flatMap(({ nodeAddress, value }) =>
+        // Scheduled snapshots count as newer ones, but are kept.
+        snapshotsToPrune(value.snapshots, request, nowMs)
+          .filter(({ origin }) => origin === 'received')
+          .map((snapshot) => ({ where: nodeAddress.name, file: snapshot.name, ...snapshot })),
+      ),
+    ],
+    outline: (snapshots) => ({
+      steps: snapshots.map(stepOf),
+      confirmation: { question: `Remove these ${snapshots.length}?` },
+    }),
+    async execute(snapshots, observed, operation) {
+      for (const snapshot of snapshots)
+        await operation.step(stepOf(snapshot), () => remove(snapshot, observed));
+    },
+  };
+}
+
+const stepOf = ({ where, file }: PrunedSnapshot) => `remove ${where}: ${file}`;
+
+async function remove(snapshot: PrunedSnapshot, { state, answered }: Observed): Promise<void> {
+  if ('origin' in snapshot) {
+    const { link } = answered.find(({ nodeAddress }) => nodeAddress.name === snapshot.where)!.value;
+    await link.call('snapshot.forget', { sha256: snapshot.sha256 }).catch((error: unknown) => {
+      throw nodeFailure(link.nodeAddress, error);
+    });
+    return;
+  }
+  await unlink(snapshot.file);
+  await changeSaved(state, 'coordinator snapshot prune', (notes) =>
+    notes.filter(({ file }) => file !== snapshot.file),
+  );
+}

@@ -1,0 +1,39 @@
+/** Tests the restore of a local snapshot file, or of a snapshot that an agent stores. */
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { Progress } from '../../base/progress.js';
+import { onAgent } from '../../cluster/core/ask-agents.js';
+import { type Cluster, nodeAddressOf } from '../../cluster/core/open-cluster.js';
+import { noteSaved } from '../../store/state/saved-snapshots.js';
+import { findSource } from './find-source.js';
+import { testRestoreOfFile, verifyStored } from './trial-on-agent.js';
+
+/** `unlisted` is the reason why the result could not be recorded in the state. */
+export async function verifySnapshotFile(
+  cluster: Cluster,
+  path: string,
+  on: string | undefined,
+  progress: Progress,
+) {
+  const rather = on ?? (await findSource(cluster, undefined).catch(() => undefined))?.name;
+  const tried = await testRestoreOfFile(cluster, path, { on, rather }, progress);
+  const verified = { at: new Date().toISOString(), on: tried.on, content: tried.content };
+  const unlisted = await noteSaved(cluster.state, 'coordinator snapshot verify', (notes) =>
+    notes.map((note) => (note.sha256 === tried.sha256 ? { ...note, verified } : note)),
+  );
+  return { tried, unlisted };
+}
+
+export function verifySnapshotOnNode(cluster: Cluster, node: string, name: string, progress: Progress) {
+  return onAgent(cluster, nodeAddressOf(cluster, node, `snapshot verify NODE:${name}`), async (link) => {
+    const { snapshots } = await link.call('snapshot.list', {});
+    const found = snapshots.find((snapshot) => snapshot.name === name);
+    if (found === undefined)
+      throw new Failure({
+        exit: 'usage',
+        what: `${node} has no snapshot ${name}`,
+        ...refusals.noSuchSnapshot(),
+      });
+    return verifyStored(link, found, progress);
+  });
+}
