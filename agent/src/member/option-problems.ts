@@ -2,8 +2,9 @@
  * What an etcd program says against options, before a member is restarted with them: it reads its flags, prints its version and ends.
  * A value that it only reads when it starts (a log level, say) is not found here.
  */
-import { flagOf } from '@etcd-agent/etcd';
+import { flagOf, optionsFor, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describeResult, runProgram } from '@etcd-agent/platform';
+import { versionAt } from './etcd-program.js';
 
 const answerMsMax = 10_000;
 
@@ -12,15 +13,19 @@ export async function optionProblems(
   program: string,
   options: Readonly<Record<string, string>>,
 ): Promise<string[]> {
+  const version = parseEtcdVersion((await versionAt(program)) ?? '');
   const answers = await Promise.all(
-    Object.entries(options).map(async ([name, value]) => {
-      const result = await runProgram(program, [flagOf(name, value), '--version'], {
-        timeoutMs: answerMsMax,
-      });
-      if (result.kind === 'exited' && result.code === 0) return [];
-      const said = result.kind === 'exited' ? result.stderr.split('\n')[0]! : describeResult(program, result);
-      return [`${name}: ${said}`.slice(0, 500)];
-    }),
+    Object.entries(version === undefined ? options : optionsFor(options, version)).map(
+      async ([name, value]) => {
+        const result = await runProgram(program, [flagOf(name, value), '--version'], {
+          timeoutMs: answerMsMax,
+        });
+        if (result.kind === 'exited' && result.code === 0) return [];
+        const said =
+          result.kind === 'exited' ? result.stderr.split('\n')[0]! : describeResult(program, result);
+        return [`${name}: ${said}`.slice(0, 500)];
+      },
+    ),
   );
   return answers.flat();
 }

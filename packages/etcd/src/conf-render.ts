@@ -6,6 +6,7 @@
 import type { EtcdConfSettings, InitialMember } from './conf-settings.js';
 import { checkSettings, EtcdConfError } from './conf-settings.js';
 import { quoteEnvValue } from './env-file.js';
+import { optionsFor } from './renamed-options.js';
 import type { EtcdVersion } from './versions.js';
 import { featuresOf } from './versions.js';
 
@@ -43,13 +44,14 @@ export const alwaysInConf: readonly string[] = [
  */
 export function renderEtcdConf(settings: EtcdConfSettings, version: EtcdVersion): string {
   const problems = checkSettings(settings);
+  const options = optionsFor(settings.options ?? {}, version);
   const sections: [string, Variable[]][] = [
     ['Member', memberVariables(settings, version)],
     ['Clustering', clusteringVariables(settings)],
     ['Security', securityVariables(settings)],
     ['Logging', loggingVariables(version)],
-    ['Integrity', integrityVariables(version, settings.options)],
-    ['Options', optionVariables(version, settings.options)],
+    ['Integrity', integrityVariables(version, options)],
+    ['Options', optionVariables(version, options)],
   ];
   const lines = sections.flatMap(([title, variables]) =>
     variables.length === 0 ? [] : [`#[${title}]`, ...variables.map((each) => renderLine(each, problems))],

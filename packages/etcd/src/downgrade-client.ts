@@ -39,6 +39,18 @@ export function connectDowngrade(connection: EtcdConnection, open: OpenCalls): D
   };
 }
 
+/** Returns whether a downgrade was enabled. The member must run etcd 3.6 or later. */
+export async function cancelDowngrade(connection: EtcdConnection, open: OpenCalls): Promise<boolean> {
+  const member = connectDowngrade(connection, open);
+  try {
+    if ((await member.state()).target === undefined) return false;
+    await member.cancel();
+    return true;
+  } finally {
+    member.close();
+  }
+}
+
 /** StatusResponse. */
 function stateIn(reply: Uint8Array) {
   let writtenAs = '';

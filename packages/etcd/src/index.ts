@@ -25,7 +25,7 @@ export {
   heartbeatsPerElectionMin,
 } from './conf-settings.js';
 export { databaseDamage } from './database-damage.js';
-export { connectDowngrade, type DowngradeClient } from './downgrade-client.js';
+export { cancelDowngrade, connectDowngrade, type DowngradeClient } from './downgrade-client.js';
 export type { EnvAssignment, EnvFile, EnvLine, EnvProblem } from './env-file.js';
 export { parseEnvFile, quoteEnvValue, replaceValues } from './env-file.js';
 export { connectEtcd } from './etcd3-admin.js';
@@ -58,6 +58,7 @@ export { flagOf, optionPattern, whyReserved } from './options.js';
 export { hasQuorum, quorum, tolerates } from './quorum.js';
 export type { RaftMembers, RaftRole } from './raft-members.js';
 export { membersAfter, noMembers, readSnapMembers } from './raft-members.js';
+export { optionsFor } from './renamed-options.js';
 export type { RunbookDifference } from './runbook-differences.js';
 export { differences } from './runbook-differences.js';
 export type { SnapshotChunk, SnapshotClient } from './snapshot-client.js';
@@ -71,10 +72,12 @@ export {
   compareVersions,
   featuresOf,
   isAtLeast,
+  isOlderMinor,
   judgeVersion,
   minorOf,
   parseEtcdVersion,
   skipsMinor,
+  upgradeFloors,
 } from './versions.js';
 export type { WalMetadata } from './wal.js';
 export { isWalSegment, readWalMetadata, segmentsFrom, walHeadBytes } from './wal.js';

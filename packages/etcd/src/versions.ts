@@ -150,6 +150,17 @@ export function skipsMinor(last: EtcdVersion, next: EtcdVersion): boolean {
   return next.major === last.major && next.minor > last.minor + 1;
 }
 
+/** Whether `a` belongs to an older minor version than `b`. */
+export function isOlderMinor(a: EtcdVersion, b: EtcdVersion): boolean {
+  return (a.major - b.major || a.minor - b.minor) < 0;
+}
+
+/** By minor version, the oldest release that may share a cluster with the next minor version. Source: etcd's upgrade guides. */
+export const upgradeFloors: Readonly<Record<string, `${number}.${number}.${number}`>> = {
+  '3.5': '3.5.32',
+  '3.6': '3.6.11',
+};
+
 /** "3.4" for 3.4.23. Clusters must agree on it; the table is keyed by it. */
 export function minorOf(version: EtcdVersion): string {
   return `${version.major}.${version.minor}`;

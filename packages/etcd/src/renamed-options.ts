@@ -1,0 +1,50 @@
+/**
+ * Options that etcd renamed between minor versions. Each member gets the name that its own binary accepts, so one topology works before,
+ * during and after an upgrade. Source: `etcd --help` of 3.4 to 3.7.
+ */
+import { type EtcdVersion, isAtLeast } from './versions.js';
+
+type Options = Readonly<Record<string, string>>;
+
+interface Rename {
+  /** The first version with which the old name does not work. */
+  readonly since: `${number}.${number}.${number}`;
+  /** The feature gate that replaces the option. Without one, the option only loses its prefix. */
+  readonly gate?: string;
+}
+
+const prefix = 'ETCD_EXPERIMENTAL_';
+const featureGates = 'ETCD_FEATURE_GATES';
+
+/** Listed by name: dropping the prefix from any option would be a way around the reserved ones. */
+const graduated =
+  `BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES COMPACT_HASH_CHECK_TIME COMPACTION_BATCH_LIMIT COMPACTION_SLEEP_INTERVAL
+  CORRUPT_CHECK_TIME DISTRIBUTED_TRACING_ADDRESS DISTRIBUTED_TRACING_INSTANCE_ID DISTRIBUTED_TRACING_SAMPLING_RATE
+  DISTRIBUTED_TRACING_SERVICE_NAME DOWNGRADE_CHECK_TIME ENABLE_DISTRIBUTED_TRACING MEMORY_MLOCK SNAPSHOT_CATCHUP_ENTRIES
+  WARNING_APPLY_DURATION WARNING_UNARY_REQUEST_DURATION WATCH_PROGRESS_NOTIFY_INTERVAL`.split(/\s+/);
+
+const renames = new Map<string, Rename>([
+  ['BACKEND_BBOLT_FREELIST_TYPE', { since: '3.5.0' }],
+  // 3.6 still knows this name, but rejects it together with the feature gate that every etcd.conf sets.
+  ['COMPACT_HASH_CHECK_ENABLED', { since: '3.6.0', gate: 'CompactHashCheck' }],
+  ['ENABLE_LEASE_CHECKPOINT', { since: '3.7.0', gate: 'LeaseCheckpoint' }],
+  ['ENABLE_LEASE_CHECKPOINT_PERSIST', { since: '3.7.0', gate: 'LeaseCheckpointPersist' }],
+  ['STOP_GRPC_SERVICE_ON_DEFRAG', { since: '3.7.0', gate: 'StopGRPCServiceOnDefrag' }],
+  ['TXN_MODE_WRITE_WITH_SHARED_BUFFER', { since: '3.7.0', gate: 'TxnModeWriteWithSharedBuffer' }],
+  ...graduated.map((name): [string, Rename] => [name, { since: '3.7.0' }]),
+]);
+
+/** The options under the names that `version` accepts. If both names of an option are set, the new one wins. */
+export function optionsFor(options: Options, version: EtcdVersion): Options {
+  const result = { ...options };
+  for (const [name, { since, gate }] of renames) {
+    const value = options[prefix + name];
+    if (value === undefined || !isAtLeast(version, since)) continue;
+    // Anything but a boolean could set further gates. It keeps its name, and etcd rejects it.
+    if (gate !== undefined && !/^(true|false|[tf01])$/i.test(value)) continue;
+    delete result[prefix + name];
+    if (gate === undefined) result[`ETCD_${name}`] ??= value;
+    else result[featureGates] = [`${gate}=${value}`, result[featureGates]].filter(Boolean).join(',');
+  }
+  return result;
+}
