@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { connectEtcd } from '@etcd-agent/etcd';
+import { cancelDowngrade, connectEtcd } from '@etcd-agent/etcd';
 import {
   acquireLock,
   createLogger,
@@ -16,6 +16,7 @@ import {
   linuxAccounts,
   linuxFiles,
   localAddresses,
+  openGrpc,
   openProcessServices,
   type ServiceManager,
   systemClock,
@@ -62,12 +63,16 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
 }
 
 /** The ports that need nothing of this agent's own. */
-export function linuxOutside(): Pick<AgentHost, 'chance' | 'machine' | 'peers' | 'connectEtcd'> {
+export function linuxOutside(): Pick<
+  AgentHost,
+  'chance' | 'machine' | 'peers' | 'connectEtcd' | 'cancelDowngrade'
+> {
   return {
     chance: { uuid: () => randomUUID(), fraction: () => Math.random() },
     machine: linuxMachine,
     peers: openPeerLinks(),
     connectEtcd,
+    cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpc),
   };
 }
 

@@ -20,6 +20,7 @@ import type { Observation } from './observe-cluster.js';
 import { isToQuarantine } from './plan/continue-repair.js';
 import type { ObservedState } from './plan/observed-state.js';
 import type { Decision, HealStep } from './plan/step.js';
+import { prepareJoin } from './prepare-join.js';
 import { pruneQuarantines } from './quarantines.js';
 
 /** What a step is carried out with. */
@@ -146,6 +147,7 @@ export const healExecutors: Executors = {
     const { host, spec, observed } = act;
     const { files, paths, services } = host;
     if (observed.cluster.kind === 'unknown') return;
+    await prepareJoin(host, act.events, act.observation);
     const pems = await completePems(host);
     if (pems !== undefined) await installPems(host, pems);
     const owner = await ownerOf(host);

@@ -63,7 +63,7 @@ export class MemberRows {
       const writes = writesRows && this.writes < writesMax;
       return { kind: 'wrong', learners: ids(learners), former: ids(former), writes };
     } catch (error) {
-      if (error instanceof FileError || error instanceof BoltError) return right;
+      if (error instanceof FileError || error instanceof BoltError) return { kind: 'unreadable' };
       throw error;
     }
   }

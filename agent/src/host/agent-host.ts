@@ -57,6 +57,8 @@ export interface AgentHost {
   readonly installedEtcd: () => Promise<string | undefined>;
   /** A client of one etcd endpoint; see EtcdAdmin. */
   readonly connectEtcd: (connection: EtcdConnection) => Promise<EtcdAdmin>;
+  /** Cancels etcd's downgrade mode through this endpoint, and returns whether it was enabled. */
+  readonly cancelDowngrade: (connection: EtcdConnection) => Promise<boolean>;
 }
 
 /** Who etcd runs as: the owner of its data and the group of its keys. */

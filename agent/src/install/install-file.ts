@@ -45,13 +45,21 @@ export async function findInstalled(
   etcds: string,
   sha256: string,
 ): Promise<(InstalledFile & { readonly name: string }) | undefined> {
-  if (!(await files.exists(etcds))) return undefined;
+  return (await listInstalled(files, etcds)).find((each) => each.sha256 === sha256);
+}
+
+/** Every complete etcd that was installed from a file, with the name of its directory. */
+export async function listInstalled(
+  files: Files,
+  etcds: string,
+): Promise<(InstalledFile & { readonly name: string })[]> {
+  if (!(await files.exists(etcds))) return [];
+  const installed = [];
   for (const name of await files.list(etcds)) {
-    if (name === 'current') continue;
-    const source = await sourceOf(files, join(etcds, name));
-    if (source?.sha256 === sha256) return { ...source, name };
+    const source = name === 'current' ? undefined : await sourceOf(files, join(etcds, name));
+    if (source !== undefined) installed.push({ ...source, name });
   }
-  return undefined;
+  return installed;
 }
 
 /** What the version in use was installed from; undefined where none is, or it is not ours. */

@@ -35,12 +35,17 @@ export async function useEtcd(
   spec: MemberSpec,
   program: EtcdChoice | undefined,
 ): Promise<void> {
-  const link = currentEtcd(host);
-  if (program === 'package') await host.files.remove(link);
-  else if (program !== undefined) {
-    const found = await findInstalled(host.files, etcdsDirectory(host), program);
-    await switchLink(link, join(found!.name));
-  }
+  if (program !== undefined) await selectEtcd(host, program);
   await installConf(host, spec, 'existing');
   await host.services.install(await etcdUnit(host, spec));
+}
+
+/** Switches the binary only. The caller writes etcd.conf and the unit for it. */
+export async function selectEtcd(host: AgentHost, program: EtcdChoice): Promise<void> {
+  if (program === 'package') await host.files.remove(currentEtcd(host));
+  else
+    await switchLink(
+      currentEtcd(host),
+      (await findInstalled(host.files, etcdsDirectory(host), program))!.name,
+    );
 }

@@ -2,6 +2,7 @@
  * What makes room in etcd and takes its member out of service for a while: a restart onto a newer spec, under the guards that
  * healing has for it, and the word that a defragmentation explains a silent etcd.
  */
+import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo, rebootHost } from '@etcd-agent/platform';
 import { type AgentMethods, Fault, type GuardView, type Handlers } from '@etcd-agent/protocol';
 import { v2Traces } from '../disk-report/members-on-disk.js';
@@ -15,6 +16,7 @@ import { findChoice } from '../install/use-etcd.js';
 import { etcdProgram } from '../member/etcd-program.js';
 import { optionProblems } from '../member/option-problems.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
+import { readDatabase } from '../member/read-database.js';
 import { orderlyMsMax } from '../member/stop-deadlines.js';
 import { restartEtcd } from '../reconciler/restart-etcd.js';
 import type { CallContext } from './call-context.js';
@@ -22,7 +24,12 @@ import { recordRefusal } from './refusals.js';
 
 type MaintenanceMethods = Pick<
   AgentMethods,
-  'etcd.restart' | 'etcd.clients' | 'etcd.upgradeFacts' | 'etcd.tryOptions' | 'defrag.announce'
+  | 'etcd.restart'
+  | 'etcd.clients'
+  | 'etcd.upgradeFacts'
+  | 'etcd.storedMembers'
+  | 'etcd.tryOptions'
+  | 'defrag.announce'
 >;
 
 /** An answer has left by then. */
@@ -88,6 +95,18 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
     const [freeBytes, traces] = await Promise.all([host.files.freeBytes(dataDir), v2Traces(host, dataDir)]);
     const { v2Keys = null, v2Requests = null } = traces ?? {};
     return { freeBytes, memberChangesInLog: null, v2Keys, v2Requests };
+  },
+
+  async 'etcd.storedMembers'(_params, { host, reconciler: { healer } }) {
+    const spec = await healer.spec();
+    if (spec === undefined) throw noSpec();
+    try {
+      const { members } = await readDatabase(host, spec.etcd.dataDir);
+      return { members: members.map(({ id, role, peerURLs }) => ({ id, role, peerURLs: [...peerURLs] })) };
+    } catch (error) {
+      if (error instanceof BoltError) throw new Fault('failed', error.message);
+      throw error;
+    }
   },
 
   async 'etcd.clients'(_params, { host, reconciler: { healer } }) {

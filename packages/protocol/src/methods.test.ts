@@ -43,6 +43,7 @@ describe('the methods of an agent', () => {
       'etcd.restart': 'coordinator',
       'etcd.tryOptions': 'coordinator',
       'etcd.clients': 'coordinator',
+      'etcd.storedMembers': 'coordinator',
       'etcd.upgradeFacts': 'coordinator',
       'defrag.announce': 'coordinator',
       'etcd.quarantine': 'coordinator',

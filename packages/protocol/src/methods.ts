@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { nameSchema } from './enrolment/identity.js';
 import { defineMethods, pemSchema } from './rpc/method-table.js';
-import { diskReportSchema } from './schemas/disk-report.js';
+import { diskReportSchema, reportedMemberSchema } from './schemas/disk-report.js';
 import { etcdFileBytesMax, etcdInstallationSchema, installResultSchema } from './schemas/etcd-install.js';
 import {
   agentEventSchema,
@@ -283,6 +283,12 @@ export const agentMethods = defineMethods({
       v2Keys: z.int().min(0).nullable().optional(),
       v2Requests: z.int().min(0).nullable().optional(),
     }),
+  },
+  /** The member list in this member's database, read now. etcd 3.6 starts from it. */
+  'etcd.storedMembers': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ members: z.array(reportedMemberSchema.omit({ name: true })).max(100) }),
   },
   /** Who has a connection to this node's etcd as its client, agents and the coordinator included. */
   'etcd.clients': {

@@ -338,6 +338,7 @@ export class SimHost {
       chance: { uuid: () => chance.uuid(), fraction: () => chance.fraction() },
       machine: simMachine(this.machine, this.disk, process),
       peers: simPeers({ node, process, clock, network, listening }),
+      cancelDowngrade: async () => false,
       installedEtcd: async () => this.program,
       connectEtcd: ({ endpoint, deadlineMs }) =>
         process.answer(({ resolve }) =>

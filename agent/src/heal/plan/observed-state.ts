@@ -150,8 +150,10 @@ export type FilesFacts =
  * The rows of the member list in this member's own database, where etcd 3.5 runs on it: it goes by them only after an upgrade to 3.6.
  */
 export type RowFacts =
-  /** Right, or not to be told. */
+  /** Correct, or not applicable. */
   | { readonly kind: 'notWrong' }
+  /** Read again in the next round. */
+  | { readonly kind: 'unreadable' }
   | {
       readonly kind: 'wrong';
       /** Voters that are learners there. */

@@ -12,7 +12,7 @@ import { serviceStateSchema, specViewSchema } from './node-observation.js';
 const membersMax = 32;
 const quarantinesMax = 50;
 
-const reportedMemberSchema = z.strictObject({
+export const reportedMemberSchema = z.strictObject({
   id: hexIdSchema,
   name: z.string().max(1_000),
   peerURLs: z.array(z.string().max(1_000)).max(16),

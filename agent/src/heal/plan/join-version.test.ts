@@ -1,0 +1,17 @@
+import { parseEtcdVersion } from '@etcd-agent/etcd';
+import { expect, it } from 'vitest';
+import { binaryToJoinWith } from './join-version.js';
+
+const parse = (text: string) => parseEtcdVersion(text)!;
+const binaries = ['3.6.17', '3.7.0', '3.7.4'].map((text) => ({ version: parse(text) }));
+
+it.each([
+  ['3.6.17', ['3.7.4', '3.7.4'], '3.7.4'],
+  ['3.6.17', ['3.7.4', '3.6.17'], undefined],
+  ['3.7.4', ['3.6.17', '3.6.17'], undefined],
+  ['3.7.0', ['3.7.4', '3.7.4'], undefined],
+  ['3.6.17', ['3.7.5', '3.7.5'], undefined],
+  ['3.6.17', [], undefined],
+])('a member with etcd %s that joins voters with %j switches to %s', (installed, voters, expected) => {
+  expect(binaryToJoinWith(parse(installed), voters.map(parse), binaries)?.version.text).toBe(expected);
+});

@@ -1,0 +1,60 @@
+/** Lets a repaired member join a cluster that is in the middle of an upgrade or a downgrade. */
+import { isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
+import { clientCredentials } from '../certificates/client-certificate.js';
+import type { AgentHost } from '../host/agent-host.js';
+import type { EventLog } from '../host/events.js';
+import { listInstalled } from '../install/install-file.js';
+import { selectEtcd } from '../install/use-etcd.js';
+import { etcdsDirectory } from '../member/etcd-program.js';
+import { answerMsMax } from './etcd-clients.js';
+import type { Observation } from './observe-cluster.js';
+import { binaryToJoinWith } from './plan/join-version.js';
+
+/**
+ * Runs after the member's entry has been added. From then on etcd cannot raise the cluster version, because it does not know the version
+ * of every member.
+ */
+export async function prepareJoin(
+  host: AgentHost,
+  events: EventLog,
+  { endpoints }: Observation,
+): Promise<void> {
+  const voters = endpoints.flatMap(({ admin, status, list }) => {
+    const version = parseEtcdVersion(status?.version ?? '');
+    return admin && version && list ? [{ endpoint: admin.endpoint, version }] : [];
+  });
+  const able = voters.find(({ version }) => isAtLeast(version, '3.6.0'));
+  if (able !== undefined && (await cancelDowngrade(host, able.endpoint)))
+    return events.record(
+      'done',
+      'resumeRepair',
+      'cancelled the downgrade mode of etcd, in which no member can join',
+    );
+
+  const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');
+  if (installed === undefined || host.config.etcdBinary !== 'auto') return;
+  const binaries = (await listInstalled(host.files, etcdsDirectory(host))).flatMap((file) => {
+    const version = parseEtcdVersion(file.version);
+    return version === undefined ? [] : [{ ...file, version }];
+  });
+  const binary = binaryToJoinWith(
+    installed,
+    voters.map(({ version }) => version),
+    binaries,
+  );
+  if (binary === undefined) return;
+  await selectEtcd(host, binary.sha256);
+  await events.record(
+    'done',
+    'resumeRepair',
+    `switched from etcd ${installed.text} to ${binary.version.text}, which the other members run`,
+  );
+}
+
+/** While a downgrade is enabled, etcd rejects a new member of either version as "incompatible with current running cluster". */
+async function cancelDowngrade(host: AgentHost, endpoint: string): Promise<boolean> {
+  const credentials = await clientCredentials(host);
+  return (
+    credentials !== undefined && host.cancelDowngrade({ endpoint, ...credentials, deadlineMs: answerMsMax })
+  );
+}
