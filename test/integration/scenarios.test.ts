@@ -2,7 +2,6 @@
  * What can happen to a cluster, as the simulation runs it too, with real etcds: in the thorough tests all scenarios that need no minutes.
  * The others have each of these faults in the heal- files. And what comes of repaired members whose etcd forgets that they vote.
  */
-
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -35,7 +34,7 @@ test.each(thorough ? here : [])('$name', (scenario) => runScenario(world, scenar
 test('two intact disks of repaired members are to be started; no recovery that loses writes is offered', async () => {
   const [lost, ...intact] = world.nodes;
   for (const node of intact) await world.round(() => wipe(node, 'killed'), { repaired: [node] });
-  if (version === '3.5.16') await world.explains(intact[0]!, 'install etcd 3.5.30 or newer');
+  if (version === '3.5.16') await world.explains(intact[0]!, 'install etcd 3.5.32 or newer');
   await Promise.all(world.nodes.map(powerOff));
   await wipe(lost!, 'running');
   for (const node of world.nodes) {

@@ -3,36 +3,42 @@ import { randomBytes } from 'node:crypto';
 import type { Etcd3 } from 'etcd3';
 import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';
 import { asEtcdError } from './etcd3-errors.js';
-import { featuresOf, parseEtcdVersion } from './versions.js';
+import { type EtcdVersion, featuresOf } from './versions.js';
 
 export interface EtcdUser {
   readonly name: string;
   readonly roles: readonly string[];
 }
 
-/** As `connectEtcd`. Every call fails with EtcdError. */
-export async function connectAccess(connection: EtcdConnection): Promise<AccessClient> {
-  return new AccessClient(connection.endpoint, await openEtcd3(connection));
+/**
+ * As `connectEtcd`. Every call fails with EtcdError.
+ * @param oldest the version of the oldest member. Even reads go through the raft log here, and a member that does not know a request
+ * panics on it at every start.
+ */
+export async function connectAccess(connection: EtcdConnection, oldest: EtcdVersion): Promise<AccessClient> {
+  return new AccessClient(connection.endpoint, await openEtcd3(connection), oldest);
 }
 
 export class AccessClient {
   constructor(
     readonly endpoint: string,
     private readonly client: Etcd3,
+    private readonly oldest: EtcdVersion,
   ) {}
 
   isOn(): Promise<boolean> {
     return this.call(async () => {
       const { auth } = this.client;
-      // Servers up to 3.4 tell it only by how they refuse somebody.
-      if (!featuresOf(await this.version()).tellsAccess) {
-        const why = await auth.authenticate({ name: 'root', password: randomBytes(20).toString('hex') }).then(
-          () => '',
-          (error: Error) => error.message,
-        );
-        return !why.includes('authentication is not enabled');
-      }
-      return (await auth.authStatus()).enabled;
+      if (featuresOf(this.oldest).tellsAccess) return (await auth.authStatus()).enabled;
+      // A failed login never reaches the log, and its error shows whether authentication is enabled.
+      return auth.authenticate({ name: 'root', password: randomBytes(20).toString('hex') }).then(
+        () => true,
+        (error: Error) => {
+          if (error.message.includes('authentication is not enabled')) return false;
+          if (error.message.includes('authentication failed')) return true;
+          throw error;
+        },
+      );
     });
   }
 
@@ -46,8 +52,8 @@ export class AccessClient {
   }
 
   /** Servers up to 3.3 have no user without one, though a certificate is enough to be known. */
-  needsPasswords(): Promise<boolean> {
-    return this.call(async () => !featuresOf(await this.version()).passwordless);
+  needsPasswords(): boolean {
+    return !featuresOf(this.oldest).passwordless;
   }
 
   /** The user without whom access control cannot be switched on; it is known by its certificate. What there is already stays. */
@@ -57,7 +63,7 @@ export class AccessClient {
       const { auth } = this.client;
       const { roles = [] } = await auth.roleList();
       if (!roles.includes('root')) await auth.roleAdd({ name: 'root' });
-      const needsPassword = await this.needsPasswords();
+      const needsPassword = this.needsPasswords();
       if (root === undefined)
         await auth.userAdd({
           name: 'root',
@@ -81,10 +87,6 @@ export class AccessClient {
   /** May be called twice. */
   close(): void {
     this.client.close();
-  }
-
-  private async version() {
-    return parseEtcdVersion((await this.client.maintenance.status()).version)!;
   }
 
   private call<T>(run: () => Promise<T>): Promise<T> {

@@ -1,4 +1,5 @@
 /** Advice for everything that healing waits for: a row for each name in packages/protocol/src/schemas/waits.ts. */
+import { upgradeFloors } from '@etcd-agent/etcd';
 import type { WaitCause, WaitRule } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
 import type { About, Row } from './row.js';
@@ -148,7 +149,7 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     cause:
       'etcd keeps a second member list in its database, and this etcd keeps it wrongly; etcd 3.6 would not start on it, or list members that are gone',
     next: () => [
-      `before an upgrade to etcd 3.6: install etcd 3.5.30 or newer on one node after the other; the agents then correct the list, and ${coordinator()} check says when`,
+      `before an upgrade to etcd 3.6: install etcd ${upgradeFloors['3.5']} or newer of 3.5 with ${coordinator()} upgrade; the agents then correct the list, and ${coordinator()} check says when`,
     ],
   },
 };
@@ -334,7 +335,7 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   tooManyLearners: {
     cause: 'its database still lists voters as learners, and etcd 3.6 refuses that',
     next: ({ node }) => [
-      `install etcd 3.5.30 or newer of 3.5 on ${node} again, restart all members one after the other, twice, and upgrade then`,
+      `install etcd ${upgradeFloors['3.5']} or newer of 3.5 on ${node} again, restart all members one after the other, twice, and upgrade then`,
       `which versions run where: ${coordinator()} check`,
     ],
   },

@@ -1,5 +1,5 @@
 /** `coordinator auth status|enable|disable`: etcd's access control, switched on only where nobody who is known loses access by it. */
-import { type AccessClient, connectAccess, EtcdError } from '@etcd-agent/etcd';
+import { type AccessClient, minorOf } from '@etcd-agent/etcd';
 import { readCertificate } from '@etcd-agent/pki';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -7,8 +7,9 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
 import { askAgents, withAgents } from '../../cluster/core/ask-agents.js';
-import { etcdFailure } from '../../cluster/core/etcd-failure.js';
-import { healthyMember, type Maintenance, openMaintenance } from '../../cluster/core/open-maintenance.js';
+import { type Maintenance, openMaintenance } from '../../cluster/core/open-maintenance.js';
+import { runningVersions } from '../../cluster/core/plan/versions.js';
+import { withAccess } from '../../cluster/core/with-access.js';
 import { failureOf, type Reached } from '../../cluster/link/connect.js';
 import {
   type Access,
@@ -23,8 +24,6 @@ import { readIssued, stillValid } from '../../store/ca/issued.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { table } from '../output/table.js';
 import { agree } from './ask.js';
-
-const callMsMax = 10_000;
 
 export async function authStatus({ stateDir }: CommandContext): Promise<View> {
   const maintenance = await openMaintenance(stateDir);
@@ -62,7 +61,15 @@ export async function authEnable(context: CommandContext, yes: boolean): Promise
   });
   const { isOn, ...known } = await withAccess(maintenance, look);
   if (isOn) return done('access control is on already');
-  const where = blockers(await maintenance.observe());
+  const observed = await maintenance.observe();
+  const minors = new Set(runningVersions(observed.members).map(minorOf));
+  if (minors.size > 1)
+    throw new Failure({
+      exit: 'refused',
+      what: `authentication cannot be enabled while members run etcd ${[...minors].join(' and ')}`,
+      ...refusals.upgradeInstead(),
+    });
+  const where = blockers(observed);
   if (where.length > 0)
     throw new Failure({
       exit: 'refused',
@@ -123,7 +130,7 @@ async function look(access: AccessClient): Promise<Access & { readonly isOn: boo
   return {
     isOn: await access.isOn(),
     users: await access.users(),
-    needsPasswords: await access.needsPasswords(),
+    needsPasswords: access.needsPasswords(),
   };
 }
 
@@ -155,22 +162,6 @@ async function refuseStrangers({ observe }: Maintenance): Promise<void> {
       where: against.map(({ node, why }) => `${node}: ${why}`),
       ...refusals.clusterUnhealthy(),
     });
-}
-
-async function withAccess<T>(
-  { observe, credentials }: Maintenance,
-  act: (access: AccessClient) => Promise<T>,
-): Promise<T> {
-  const { endpoint } = healthyMember(await observe());
-  const access = await connectAccess({ endpoint, ...credentials, deadlineMs: callMsMax });
-  try {
-    return await act(access);
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error;
-    throw etcdFailure(error, "etcd's access control cannot be asked or changed", refusals.clusterUnhealthy());
-  } finally {
-    access.close();
-  }
 }
 
 async function applicationsOf(state: StateDir): Promise<Application[]> {

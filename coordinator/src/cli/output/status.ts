@@ -5,6 +5,7 @@ import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
 import { isPending, isUpgrade, pendingText } from '../../cluster/core/pending-restarts.js';
+import { runningVersions } from '../../cluster/core/plan/versions.js';
 import { alarmNotes } from '../../cluster/status/alarms.js';
 import { certificateLine, certificateWarnings, renewals } from '../../cluster/status/certificates.js';
 import type { ClusterStatus } from '../../cluster/status/cluster-status.js';
@@ -70,6 +71,7 @@ export function statusPage(status: ClusterStatus): string {
       ['AGENT', 'ADDRESS', 'CONNECTED', 'ETCD'],
       agents.map(({ name, address, connected, state }) => [name, address, connected ? 'yes' : 'no', state]),
     ),
+    ...section(versionLines(status)),
     ...section(restartLines(agents)),
     ...section(
       reachability.length === 0
@@ -102,7 +104,8 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   const { record, verdict, alarms, agents, advice, certificates, rotation, unwell = 'NODE' } = status;
   if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
   const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
-  const next = new Set([...lost, ...advice.flatMap((each) => each.next)]);
+  const upgrade = versionLines(status).length === 0 ? [] : [refusals.upgradeInstead().next];
+  const next = new Set([...upgrade, ...lost, ...advice.flatMap((each) => each.next)]);
   if (restartLines(agents).length > 0)
     next.add((upgradeWaits(status) ? refusals.upgradeInstead() : refusals.restartPending()).next);
   if (rotation !== undefined)
@@ -134,6 +137,16 @@ function underWayText(
 ): string {
   const what = undoes ? 'a restore is being taken back' : 'a restore is under way';
   return `${what} on ${nodes.join(', ')} (operation ${id}); agents do nothing by themselves until it has ended: ${storedCommand(command)}`;
+}
+
+/** Members that are down count with the recorded version: they may be crashing on what an upgraded member wrote. */
+function versionLines({ members, record }: ClusterStatus): readonly string[] {
+  const versions = runningVersions(
+    members.map(({ version }) => ({ version: version || record?.etcdVersion })),
+  );
+  return versions.length < 2
+    ? []
+    : [`an upgrade is unfinished: members have etcd ${versions.map(({ text }) => text).join(' and ')}`];
 }
 
 function restartLines(agents: ClusterStatus['agents']): readonly string[] {

@@ -23,3 +23,19 @@ export function versionToRecord(recorded: string, running: readonly (string | un
     return recorded;
   return oldest.text;
 }
+
+type Members = readonly { readonly version?: string | undefined }[];
+
+/** The version that limits which requests are safe. A member that does not answer is assumed to run the recorded version. */
+export function oldestRunning(members: Members, recorded: string): EtcdVersion {
+  const fallback = parseEtcdVersion(recorded)!;
+  return oldestOf(members.map(({ version = '' }) => parseEtcdVersion(version) ?? fallback)) ?? fallback;
+}
+
+/** The distinct versions of the members that answer, oldest first. */
+export function runningVersions(members: Members): EtcdVersion[] {
+  return members
+    .flatMap(({ version = '' }) => parseEtcdVersion(version) ?? [])
+    .sort(compareVersions)
+    .filter((version, at, all) => at === 0 || compareVersions(version, all[at - 1]!) !== 0);
+}
