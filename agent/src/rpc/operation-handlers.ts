@@ -1,16 +1,15 @@
 /** What the agent answers to an operation over the whole cluster: each step in the agent's turn, and only for the one that its spec names. */
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
+import { findChoice, useEtcd } from '../install/use-etcd.js';
 import { installRestoredData } from '../operation/install-restored-data.js';
+import { requireOperationSpec } from '../operation/operation-spec.js';
 import { putBackQuarantine } from '../operation/put-back-quarantine.js';
 import { observeOperation, quarantineForOperation } from '../operation/quarantine.js';
 import { startForOperation } from '../operation/start.js';
 import type { CallContext } from './call-context.js';
 
-type OperationMethods = Pick<
-  AgentMethods,
-  'operation.look' | 'operation.quarantine' | 'operation.place' | 'operation.putBack' | 'operation.start'
->;
+type OperationMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `operation.${string}`>>;
 
 /** Data dirs being made: a coordinator that was killed, or whose link broke, asks again and gets the same answer. */
 const restoresUnderWay = new WeakMap<
@@ -41,6 +40,15 @@ export const operationHandlers: Handlers<OperationMethods, CallContext> = {
 
   'operation.putBack': ({ operation }, context) =>
     step(context, 'putBack', operation, () => putBackQuarantine(context.host, operation)),
+
+  'operation.useEtcd': ({ operation, program }, context) =>
+    step(context, 'useEtcd', operation, async () => {
+      const { host } = context;
+      const spec = await requireOperationSpec(host, operation, 'restore', 'undo');
+      const { version } = await findChoice(host, program);
+      await useEtcd(host, spec, program);
+      return { version };
+    }),
 
   'operation.start': ({ operation }, context) =>
     step(context, 'start', operation, async () => {

@@ -1,5 +1,6 @@
 /** Snapshots that this host keeps: what a coordinator may ask for. */
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
+import { findChoice } from '../install/use-etcd.js';
 import { refuseDuringOperation } from '../operation/operation-spec.js';
 import type { CallContext } from './call-context.js';
 
@@ -12,6 +13,8 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
   'snapshot.begin': (file, { snapshots }) => snapshots.beginUpload(file),
   'snapshot.piece': (piece, { snapshots }) => snapshots.receivePiece(piece),
   'snapshot.verify': ({ sha256, trial }, { snapshots }) => snapshots.verify(sha256, trial),
+  'snapshot.verifyWith': async ({ sha256, program }, { host, snapshots }) =>
+    snapshots.verify(sha256, true, (await findChoice(host, program)).path),
   'snapshot.ofDatabase': (_params, { snapshots }) => snapshots.copyDatabase(),
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
   'snapshot.read': ({ sha256, offset }, { snapshots }) => snapshots.read(sha256, offset),

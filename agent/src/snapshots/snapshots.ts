@@ -59,14 +59,18 @@ export class Snapshots {
     }));
   }
 
-  async verify(sha256: string, trial: boolean): Promise<StoredSnapshot> {
+  async verify(
+    sha256: string,
+    trial: boolean,
+    etcdBinary = this.host.config.etcdBinary,
+  ): Promise<StoredSnapshot> {
     const store = await this.store();
     return this.task.run('verifying a snapshot', async () => {
       const known = await store.find(sha256);
       const snapshot = known ?? (await this.acceptUpload(store, sha256));
       // One that has lain here may have been damaged since.
       if (known !== undefined) await store.verify(store.pathOf(known), sha256);
-      return trial ? this.testRestore(store, snapshot) : snapshot;
+      return trial ? this.testRestore(store, snapshot, etcdBinary) : snapshot;
     });
   }
 
@@ -180,10 +184,14 @@ export class Snapshots {
     }
   }
 
-  private async testRestore(store: SnapshotStore, snapshot: StoredSnapshot): Promise<StoredSnapshot> {
+  private async testRestore(
+    store: SnapshotStore,
+    snapshot: StoredSnapshot,
+    etcdBinary: string,
+  ): Promise<StoredSnapshot> {
     const { host } = this;
     const trial = { file: store.pathOf(snapshot), checksum: snapshot.seal, directory: store.testRestoreDir };
-    const content = await testRestore(host, trial);
+    const content = await testRestore({ ...host, config: { ...host.config, etcdBinary } }, trial);
     host.log.info({ snapshot: snapshot.name, content }, 'a test restore has succeeded');
     return store.markVerified(snapshot, content, host.clock.now().toISOString());
   }

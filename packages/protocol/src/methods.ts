@@ -159,6 +159,12 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ sha256: sha256Schema, trial: z.boolean() }),
     result: storedSnapshotSchema,
   },
+  /** Test-restores a snapshot like `snapshot.verify`, with an etcd that is on the host but not in use. */
+  'snapshot.verifyWith': {
+    roles: ['coordinator'],
+    params: z.strictObject({ sha256: sha256Schema, program: etcdChoiceSchema }),
+    result: storedSnapshotSchema,
+  },
   /** Keeps a copy of the database of this node's etcd, which does not answer: `busy` while that still changes it. */
   'snapshot.ofDatabase': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
   /**
@@ -347,6 +353,12 @@ export const agentMethods = defineMethods({
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
     result: z.strictObject({ putBack: z.boolean() }),
+  },
+  /** Selects the etcd that the remaining steps and every later start use. */
+  'operation.useEtcd': {
+    roles: ['coordinator'],
+    params: z.strictObject({ operation: z.uuid(), program: etcdChoiceSchema }),
+    result: z.strictObject({ version: z.string() }),
   },
   /** Starts etcd on the data that was put there, and never on anything else. */
   'operation.start': {

@@ -2,6 +2,7 @@
 import { upgradeFloors } from '@etcd-agent/etcd';
 import type { WaitCause, WaitRule } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
+import { readdressAdvice } from './refusals/recovery.js';
 import type { About, Row } from './row.js';
 import { shellWord } from './shell-word.js';
 
@@ -24,6 +25,7 @@ const restoreGoesOn = () => [
 ];
 const lostQuorum = () => [
   'where hosts or disks are missing: bring them back; the agents do the rest',
+  readdressAdvice(),
   `where their data is lost: ${coordinator()} recover --dry-run   # shows what can be saved, and changes nothing`,
 ];
 

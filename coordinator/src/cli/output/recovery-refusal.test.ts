@@ -1,6 +1,7 @@
 import { afterEach, expect, it } from 'vitest';
 import { setTypedWords } from '../../base/advice/coordinator.js';
 import { noRecoveryView } from './recovery-refusal.js';
+import { requireReport } from '../../operations/recover/plan/refuse-recovery.js';
 
 afterEach(() => setTypedWords([]));
 
@@ -13,7 +14,7 @@ it('silent nodes are to be given up beside those that were given up already', ()
 
 it('a survivor that is none is not followed by names between which a shell sees pipes', () => {
   const plan = { kind: 'noSuchSurvivor', from: 'n2', survivors: ['n0', 'n1'] } as const;
-  expect(() => noRecoveryView('c1', plan)).toThrow(
+  expect(() => requireReport('c1', plan)).toThrow(
     expect.objectContaining({
       parts: expect.objectContaining({ next: 'coordinator recover --from NODE   # one of n0, n1' }),
     }),

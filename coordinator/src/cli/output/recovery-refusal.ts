@@ -1,31 +1,14 @@
 /** What `recover` says where there is nothing to recover, or not yet; and what it found, for scripts. */
 import { refusals } from '../../base/advice/refusals.js';
-import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
+import { lossSentences } from '../../operations/recover/plan/losses.js';
 import type { Candidate, ObservedDisks, RecoverPlan } from '../../operations/recover/plan/plan-recover.js';
-import { lossSentences, survivorTable } from './recovery.js';
+import type { RecoveryReport } from '../../operations/recover/plan/refuse-recovery.js';
+import { survivorTable } from './recovery.js';
 
-/** Why there is nothing to recover, and what is to be done instead. Throws Failure where there is nothing to show. */
-export function noRecoveryView(cluster: string, plan: Exclude<RecoverPlan, { kind: 'recover' }>): View {
+/** Why there is nothing to recover, and what is to be done instead. */
+export function noRecoveryView(cluster: string, plan: Exclude<RecoveryReport, { kind: 'recover' }>): View {
   switch (plan.kind) {
-    case 'quorum':
-      throw new Failure({
-        exit: 'refused',
-        what: `cluster ${cluster} still has a quorum: reads go through ${plan.through.join(', ')}`,
-        ...refusals.quorumStands(),
-      });
-    case 'notSilent':
-      throw new Failure({
-        exit: 'usage',
-        what: `${plan.nodes.join(', ')} cannot be given up: its agent answers, and it takes part`,
-        ...refusals.agentsAnswer(),
-      });
-    case 'noSuchSurvivor':
-      throw new Failure({
-        exit: 'usage',
-        what: `${plan.from} has no data of the cluster to go on from`,
-        ...refusals.noSuchSurvivor({ nodes: plan.survivors }),
-      });
     case 'start':
       return {
         document: { ...recoveryDocument(cluster, plan), start: plan.intact },

@@ -1,6 +1,8 @@
 /** The screens of a recovery: the survivors side by side, what could be lost, and what will be done. */
-import type { Losses } from '../../operations/recover/plan/losses.js';
-import type { Candidate, ObservedDisks, Recovery } from '../../operations/recover/plan/plan-recover.js';
+import { lossSentences } from '../../operations/recover/plan/losses.js';
+import type { ObservedDisks, Recovery } from '../../operations/recover/plan/plan-recover.js';
+import { stepsOf } from '../../operations/recover/plan/steps.js';
+import { numbered } from '../../operations/runner/run-change.js';
 import { table } from './table.js';
 
 /** One row for each node, the furthest survivor first. */
@@ -30,34 +32,6 @@ export function survivorTable({ candidates, empty, silent }: ObservedDisks): str
   return [...(rows.length === 0 ? [] : [table(head, rows)]), ...others].join('\n');
 }
 
-/** What going on from this survivor may cost, a sentence each. */
-export function lossSentences({ survivor: { node, committed }, losses }: Candidate): string[] {
-  return [keptSentence(node, losses), ...furtherSentences(node, committed, losses)];
-}
-
-function keptSentence(node: string, { kept }: Losses): string {
-  return 'before' in kept
-    ? `Everything acknowledged before ${kept.before} (clock of ${node}) is kept. Everything acknowledged after that may be lost; how much that is cannot be known.`
-    : `Until when everything is kept is not known: ${kept.notKnown}. Any acknowledged write may be lost.`;
-}
-
-function furtherSentences(node: string, committed: string, { missing, unconfirmed }: Losses): string[] {
-  const sentences: string[] = [];
-  if (missing !== undefined)
-    sentences.push(
-      `At least ${entries(missing.entries)} of the log are lost: the agent of ${missing.by} has seen member ${missing.memberId} at entry ${missing.index}, and ${node} knows of ${committed}.`,
-    );
-  if (unconfirmed !== '0')
-    sentences.push(
-      `${entries(unconfirmed)} at the end of its log ${unconfirmed === '1' ? 'was' : 'were'} never confirmed to ${node} and will not be kept, though some may have been acknowledged.`,
-    );
-  return sentences;
-}
-
-function entries(count: string): string {
-  return count === '1' ? '1 entry' : `${count} entries`;
-}
-
 /** The whole screen before a person is asked. */
 export function recoveryScreen(cluster: string, plan: Recovery): string {
   const { chosen, recommended, reason, candidates, takePart, givenUp } = plan;
@@ -76,7 +50,7 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
     ...warnings(plan).map((warning) => `  - ${warning}`),
     '',
     'What will be done:',
-    ...stepsOf(plan).map((step, at) => `${String(at + 1).padStart(3)}. ${step}`),
+    numbered(stepsOf(plan)),
     ...(candidates.length > 1
       ? [
           `Another survivor: --from ${candidates
@@ -88,22 +62,6 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
     ...(givenUp.length === 0 ? [] : [`${givenUp.join(', ')}: joins again by itself when its agent is back.`]),
     `Members in the beginning: ${takePart.join(', ')}.`,
   ].join('\n');
-}
-
-export function stepsOf({ chosen, candidates, takePart }: Recovery): string[] {
-  const stopped = candidates
-    .filter(({ survivor }) => survivor.etcd === 'stopped')
-    .map(({ survivor }) => survivor.node);
-  return [
-    ...(stopped.length === 0
-      ? []
-      : [`start etcd on ${stopped.join(', ')}, so that the end of its log is in what is saved`]),
-    `save a snapshot of ${candidates.map(({ survivor }) => survivor.node).join(', ')} to this host${candidates.length > 1 ? ', each into a file of its own' : ''}`,
-    `try the one of ${chosen.survivor.node} on every node that takes part`,
-    `move all data of ${takePart.join(', ')} aside; nothing is deleted`,
-    `restore that snapshot on ${takePart.join(', ')}, as a cluster with a new id`,
-    'start them, and compare them',
-  ];
 }
 
 function warnings({ givenUp, mayGoOn, silent }: Recovery): string[] {

@@ -17,7 +17,8 @@ export interface Cluster {
 /** Reads the topology kept in the state. Throws Failure where it is missing or was damaged by hand. */
 export async function openCluster(path: string): Promise<Cluster> {
   const state = await StateDir.open(path);
-  const text = (await state.text('cluster.yaml'))!;
+  const record = await readClusterRecord(state);
+  const text = record?.readdressing?.topology ?? (await state.text('cluster.yaml'))!;
   const named = new Map<string, string>();
   for (const name of await state.names('cfssl')) named.set(name, (await state.text('cfssl', name)) ?? '');
   const { topology } = parseTopology(text, join(path, 'cluster.yaml'), (name) => {
@@ -29,7 +30,7 @@ export async function openCluster(path: string): Promise<Cluster> {
       ...refusals.stateFileUnusable(),
     });
   });
-  const moving = (await readClusterRecord(state))?.moving ?? [];
+  const moving = record?.moving ?? [];
   const nodeAddresses = nodeAddressesOf(topology).map((nodeAddress) => {
     const former = moving.find(({ node }) => node === nodeAddress.name);
     return former === undefined ? nodeAddress : { ...nodeAddress, formerClientURL: former.clientURL };

@@ -2,25 +2,28 @@
  * Carries a recovery out that a person has agreed to: everything is saved and tried before anything is moved, and what was agreed to
  * is looked at again before each of the two. The moving itself is a restore's.
  */
-import { featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
+import type { EtcdVersion } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import type { Operation } from '../../store/audit/operation.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { observeForRestore, observeRevisions } from '../restore/observe.js';
-import { combineRefusals, planRestore } from '../restore/plan/plan-restore.js';
+import { observeForRestore } from '../restore/observe.js';
+import type { RestoreFacts } from '../restore/plan/plan-restore.js';
+import { requireRestorable } from '../restore/plan/plan-restore.js';
 import { revisionsAfter } from '../restore/plan/revisions.js';
 import { type RestorableFile, readRestorable } from '../restore/restorable-file.js';
 import { restoreCluster } from '../restore/restore-cluster.js';
 import { type OperationResult, recoverCommand } from '../restore/run-operation.js';
 import { sendAndTest } from '../restore/send-and-test.js';
+import type { Steps } from '../runner/change.js';
 import type { SavedSnapshot } from '../snapshots/save-snapshot.js';
 import { observeForRecovery } from './observe.js';
-import { isStillValid, planRecover, type RecoverPlan, type Recovery } from './plan/plan-recover.js';
+import type { RecoveryInputs } from './plan/inputs.js';
+import type { Recovery } from './plan/plan-recover.js';
+import { requireUnchanged } from './plan/refuse-recovery.js';
 import { saveSurvivor, startSurvivors } from './save-survivors.js';
 
 /** What one run works with. */
@@ -28,6 +31,7 @@ export interface RecoveryContext {
   readonly cluster: Cluster;
   readonly progress: Progress;
   readonly record: ClusterRecord;
+  readonly etcd: EtcdVersion;
   /** Of every node that answers. */
   readonly reached: Reached;
   readonly options: {
@@ -37,29 +41,24 @@ export interface RecoveryContext {
   };
 }
 
-export async function observeAndPlan({
+export async function observeDisks({
   cluster,
   progress,
   record,
   reached,
   options,
-}: RecoveryContext): Promise<RecoverPlan> {
-  const nodeAddresses = wantedNodes(cluster.nodeAddresses, record);
-  const isWanted = ({ nodeAddress }: { nodeAddress: { name: string } }) =>
-    nodeAddresses.some(({ name }) => name === nodeAddress.name);
-  const wanted = { links: reached.links.filter(isWanted), failures: reached.failures.filter(isWanted) };
+}: RecoveryContext): Promise<RecoveryInputs> {
   const seen = await progress.phase('Ask every agent what its disk holds', () =>
-    observeForRecovery(cluster, record, nodeAddresses, wanted),
+    observeForRecovery(cluster, record, wantedNodes(cluster.nodeAddresses, record), reached),
   );
-  return planRecover({ ...seen, givenUp: options.giveUp, from: options.from });
+  return { ...seen, givenUp: options.giveUp, from: options.from };
 }
 
 /** A snapshot of every survivor; returns the one that the cluster goes on from. */
 export async function saveSurvivors(
   work: RecoveryContext,
   plan: Recovery,
-  audited: Operation,
-  id: string,
+  audited: Steps,
   saved: SavedSnapshot[],
 ): Promise<RestorableFile> {
   const { cluster, progress, record, reached } = work;
@@ -72,9 +71,9 @@ export async function saveSurvivors(
       ),
     );
   }
-  const now = await assertUnchanged(work, plan);
+  const now = requireUnchanged(plan, await observeDisks(work));
   await cluster.state.makeDirectory('survivors');
-  await cluster.state.makeDirectory('survivors', id);
+  await cluster.state.makeDirectory('survivors', audited.id);
   let chosen: SavedSnapshot | undefined;
   for (const { survivor } of now.candidates) {
     const { node } = survivor;
@@ -85,7 +84,7 @@ export async function saveSurvivors(
     }
     const each = await audited.step(`save ${node}`, () =>
       progress.phase(`Save what ${node} has`, () =>
-        saveSurvivor(cluster, survivor, cluster.state.file('survivors', id), reached),
+        saveSurvivor(cluster, survivor, cluster.state.file('survivors', audited.id), reached),
       ),
     );
     saved.push(each);
@@ -97,8 +96,7 @@ export async function saveSurvivors(
 export async function restoreFrom(
   work: RecoveryContext,
   plan: Recovery,
-  audited: Operation,
-  id: string,
+  audited: Steps,
   file: RestorableFile,
 ): Promise<OperationResult> {
   const { cluster, progress, record, reached, options } = work;
@@ -108,18 +106,21 @@ export async function restoreFrom(
       sendAndTest(file, links, report),
     ),
   );
-  const { nodes, bumpRevision, revisions } = await assertRestorable(work, plan, { file, content });
+  const { nodes, bumpRevision, revisions } = planRecoveryRestore(plan, {
+    ...(await observeForRestore(cluster, record, reached, work.etcd)),
+    snapshot: { ...file, content },
+  });
   // The last moment at which nothing is lost: a host that came back may have made a quorum of them.
-  await assertUnchanged(work, plan);
+  requireUnchanged(plan, await observeDisks(work));
   return restoreCluster(
     { cluster, reached, progress, audited, timeoutMs: options.timeoutMs },
     {
       before: record,
-      etcdVersion: record.etcdVersion,
+      etcdVersion: work.etcd.text,
       revisions: revisionsAfter(revisions, content.revision, bumpRevision),
       operation: {
         kind: 'restore',
-        id,
+        id: audited.id,
         command: recoverCommand,
         nodes: [...nodes],
         snapshot: { sha256: file.sha256, bytes: file.bytes, bumpRevision },
@@ -128,53 +129,13 @@ export async function restoreFrom(
   );
 }
 
-/** What a person agreed to is what is done: there is no quorum still, and the same survivor is the one to go on from. */
-async function assertUnchanged(work: RecoveryContext, before: Recovery): Promise<Recovery> {
-  const { options } = work;
-  const now = await observeAndPlan({ ...work, options: { ...options, from: before.chosen.survivor.node } });
-  if (now.kind === 'recover' && isStillValid(before, now, options.from !== undefined)) return now;
-  throw new Failure({
-    exit: 'refused',
-    what: 'the nodes are not as they were when this was agreed to; no data was moved',
-    ...refusals.changedMeanwhile(),
-    cause:
-      now.kind === 'recover'
-        ? `another survivor goes further now, or other nodes answer: ${now.recommended.survivor.node}, with ${now.takePart.join(', ')}`
-        : now.kind === 'quorum'
-          ? `there is a quorum again: reads go through ${now.through.join(', ')}`
-          : 'others answer now, or their data counts again',
-  });
-}
-
-/** What the restore itself refuses. Throws Failure while nothing was moved. */
-export async function assertRestorable(
-  { cluster, record, reached }: RecoveryContext,
-  { givenUp }: Recovery,
-  tried: { file: RestorableFile; content: { revision: string; keys: number } } | undefined,
-) {
-  const revisions = await observeRevisions(cluster, record, reached);
-  const plan = planRestore({
-    nodes: await observeForRestore(cluster, record, reached),
-    revisions,
-    without: givenUp,
-    leaveOut: '--give-up',
-    unwanted: record.unwanted,
-    snapshot: {
-      bytes: tried?.file.bytes ?? 1,
-      seal: 'right',
-      isKubernetes: tried?.file.isKubernetes ?? false,
-      content: tried?.content,
-    },
-    allowNoChecksum: false,
-    bumpRevision: undefined,
-    canBump: featuresOf(parseEtcdVersion(record.etcdVersion)!).bumpRevision,
-  });
-  if (plan.kind === 'restore') return { ...plan, revisions };
-  throw new Failure({
-    exit: 'refused',
-    what: 'this recovery must not begin; no data was moved',
-    ...combineRefusals(plan.refusals),
-  });
+/** Throws Failure if the restore at the end of the recovery would be refused. */
+export function planRecoveryRestore({ givenUp }: Recovery, facts: RestoreFacts) {
+  const plan = requireRestorable(
+    { ...facts, without: givenUp, leaveOut: '--give-up' },
+    'this recovery must not begin',
+  );
+  return { ...plan, revisions: facts.revisions };
 }
 
 function notStarted(node: string, dataDir: string): Failure {

@@ -1,17 +1,27 @@
 /** What a restore and its undoing are planned from: every agent's word on its data dir, and every member's on its revision. */
 import { randomUUID } from 'node:crypto';
-import { connectEtcd, type EtcdAdmin, EtcdError, hashAt } from '@etcd-agent/etcd';
+import {
+  connectEtcd,
+  type EtcdAdmin,
+  EtcdError,
+  type EtcdVersion,
+  featuresOf,
+  hashAt,
+} from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { viewCluster } from '../../cluster/core/probe-members.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import type { NodeFacts } from './plan/plan-restore.js';
+import { isOfCluster } from '../snapshots/snapshot-file.js';
+import type { NodeFacts, RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import type { UndoNode } from './plan/plan-undo.js';
 import { type Revisions, revisionsNow } from './plan/revisions.js';
+import type { RestorableFile } from './restorable-file.js';
 
 /** A member that answers does so at once; one that hangs must not hold this up. */
 const answerMsMax = 3_000;
@@ -20,11 +30,35 @@ const reportMsMax = 30_000;
 /** Hashing reads all keys. */
 const hashMsMax = 60_000;
 
+/** The facts of a restore on all nodes, before its snapshot is known. Callers override what their request specifies. */
 export async function observeForRestore(
   cluster: Cluster,
   record: ClusterRecord,
   reached: Reached,
-): Promise<NodeFacts[]> {
+  etcd: EtcdVersion,
+): Promise<RestoreFacts> {
+  const [nodes, revisions] = await Promise.all([
+    observeNodes(cluster, record, reached),
+    observeRevisions(cluster, record, reached),
+  ]);
+  return {
+    nodes,
+    revisions,
+    without: [],
+    leaveOut: '--without',
+    unwanted: record.unwanted,
+    snapshot: { bytes: 1, seal: 'right', isKubernetes: false, content: undefined },
+    allowNoChecksum: false,
+    bumpRevision: undefined,
+    canBump: featuresOf(etcd).bumpRevision,
+  };
+}
+
+export function linksOf({ links }: Reached, nodes: readonly string[]): NodeLink[] {
+  return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+}
+
+async function observeNodes(cluster: Cluster, record: ClusterRecord, reached: Reached): Promise<NodeFacts[]> {
   const revisions = await revisionsOf(cluster);
   const known = [record.clusterId, ...record.previous.map(({ clusterId }) => clusterId)];
   return Promise.all(
@@ -87,11 +121,32 @@ export async function observeForUndo(
   );
 }
 
+/** Lines for the plan that say whether the snapshot was taken from this cluster. */
+export async function observeOrigin(
+  cluster: Cluster,
+  { backend }: RestorableFile,
+  content: SnapshotContent,
+): Promise<Pick<RestorePlan, 'losses' | 'warnings'>> {
+  const same = await isOfThisCluster(cluster, content);
+  if (same?.equal === true)
+    return {
+      losses: [`it is of this cluster: ${same.node} had the very same keys at that revision`],
+      warnings: [],
+    };
+  // After a compaction or a restore, no member has that revision.
+  if (same === undefined && isOfCluster(backend, cluster.nodeAddresses)) return { losses: [], warnings: [] };
+  const warning =
+    same === undefined
+      ? 'none of its members had an address of these nodes: the snapshot is of another cluster'
+      : `${same.node} did not have these keys at revision ${content.revision}: the snapshot is of another cluster, or of another history of this one`;
+  return { losses: [], warnings: [warning] };
+}
+
 /**
  * Whether a member of the cluster had the very keys of the snapshot at its revision; undefined: nobody can tell, because none
  * answers, or because of compactions since.
  */
-export async function isOfThisCluster(
+async function isOfThisCluster(
   cluster: Cluster,
   content: Pick<SnapshotContent, 'revision' | 'hash' | 'compactRevision' | 'etcdMinor'>,
 ): Promise<{ readonly node: string; readonly equal: boolean } | undefined> {

@@ -8,6 +8,7 @@ import { type ClusterOperation, type FormerCluster, formerClustersMax } from '@e
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { recordFileBefore } from '../../cluster/core/cluster-record.js';
+import { readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { type ClusterRecord, clusterRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -23,7 +24,7 @@ export function recordOfRestore(
   nodeAddresses: readonly NodeAddress[],
   clusterName: string,
   operation: Extract<ClusterOperation, { kind: 'restore' }>,
-  more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'undoes'>,
+  more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'undoes' | 'switchTo' | 'readdressing'>,
 ): Undigested {
   const token = `${clusterName}-${randomBytes(16).toString('hex')}`;
   const members = nodeAddresses.map(({ name, peerURL }) => ({
@@ -54,9 +55,9 @@ export function recordOfUndo(
   before: ClusterRecord,
   former: ClusterRecord,
   operation: Extract<ClusterOperation, { kind: 'undo' }>,
-  more: Pick<ClusterRecord, 'etcdVersion' | 'revisions'>,
+  more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'switchTo'>,
 ): Undigested {
-  const { generation: _, specsSha256: __, settingsSha256: ___, underWay: ____, ...rest } = former;
+  const { generation: _, specsSha256: __, settingsSha256: ___, ...rest } = endedRecord(former);
   const known = [...formerOf(before), ...former.previous].filter(
     ({ clusterId }) => clusterId !== former.clusterId,
   );
@@ -75,7 +76,12 @@ function pinsOf({ pinsKeys }: ClusterRecord): Pick<ClusterRecord, 'pinsKeys'> {
 }
 
 /** The same cluster with nothing under way. */
-export function endedRecord({ underWay: _, ...record }: ClusterRecord): ClusterRecord {
+export function endedRecord({
+  underWay: _,
+  switchTo: __,
+  readdressing: ___,
+  ...record
+}: ClusterRecord): ClusterRecord {
   return record;
 }
 
@@ -99,4 +105,26 @@ export async function recordBefore(state: StateDir, operation: string): Promise<
     where: [state.file(recordFileBefore(operation))],
     ...refusals.noRestoreRecorded(),
   });
+}
+
+/** The record, even while an operation is under way. Throws Failure before the bootstrap has finished. */
+export async function bootstrappedRecord(state: StateDir): Promise<ClusterRecord> {
+  const record = await readClusterRecord(state);
+  if (record?.completedAt !== undefined) return record;
+  throw new Failure({
+    exit: 'failed',
+    what: 'this cluster is not bootstrapped yet',
+    ...refusals.notBootstrapped(),
+  });
+}
+
+/** Whether any member of that record has a different peer URL now. */
+export function hasMovedSince(
+  { members, unwanted }: ClusterRecord,
+  nodeAddresses: readonly NodeAddress[],
+): boolean {
+  return nodeAddresses.some(
+    ({ name, peerURL }) =>
+      !unwanted.includes(name) && members.some((old) => old.name === name && !old.peerURLs.includes(peerURL)),
+  );
 }

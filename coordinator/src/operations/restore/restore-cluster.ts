@@ -8,7 +8,7 @@ import type { Revisions } from './plan/revisions.js';
 import { recordBefore, recordOfRestore, recordOfUndo } from './record.js';
 import { beginRecord, type OperationContext, type OperationResult, runOperation } from './run-operation.js';
 
-export interface RestoreRequest {
+export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdressing'> {
   /** The record of the cluster as it is now. */
   readonly before: ClusterRecord;
   /** The operation, by the id that it is audited under; `nodes` are the members that the cluster begins with. */
@@ -40,7 +40,7 @@ export async function undoRestore(
   context: OperationContext,
   before: ClusterRecord,
   operation: Extract<ClusterOperation, { kind: 'undo' }>,
-  more: Pick<RestoreRequest, 'etcdVersion' | 'revisions'>,
+  more: Pick<RestoreRequest, 'etcdVersion' | 'revisions' | 'switchTo'>,
 ): Promise<OperationResult> {
   const former = await recordBefore(context.cluster.state, operation.of);
   const record = await context.audited.step('write the former cluster down', () =>

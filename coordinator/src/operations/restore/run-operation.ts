@@ -11,15 +11,16 @@ import type { Silent } from '../../cluster/core/ask-agents.js';
 import { keepRecord } from '../../cluster/core/cluster-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
-import { publish } from '../../cluster/core/publish-specs.js';
+import { publish, publishToAll } from '../../cluster/core/publish-specs.js';
 import { specDigests } from '../../cluster/core/specs.js';
 import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
 import type { Operation } from '../../store/audit/operation.js';
-import type { ClusterRecord } from '../../store/state/records.js';
+import type { ClusterRecord, EtcdPrograms } from '../../store/state/records.js';
 import { checkMembers } from './check-members.js';
+import { shareMostAdvanced } from './quarantine-snapshot.js';
 import { endedRecord } from './record.js';
 
 /** What goes on with an operation that was cut short; it is in the record, so that every refusal can name it. */
@@ -66,6 +67,7 @@ export async function beginRecord(
   });
   const generation = Math.max(before.generation, ...links.map(({ hello }) => hello.generation)) + 1;
   const record: ClusterRecord = { ...next, ...digests, generation };
+  if (before.readdressing !== undefined) await state.write(before.readdressing.topology, 'cluster.yaml');
   await keepRecord(state, record, 'new');
   return record;
 }
@@ -73,8 +75,9 @@ export async function beginRecord(
 /** Throws Failure with the command that goes on. The record must name an operation that is under way. */
 export async function runOperation(
   context: OperationContext,
-  record: ClusterRecord,
+  begun: ClusterRecord,
 ): Promise<OperationResult> {
+  let record = begun;
   const operation = record.underWay!;
   const { cluster, reached, progress, audited, timeoutMs } = context;
   const links = linksTo(reached, operation.nodes, record);
@@ -88,9 +91,19 @@ export async function runOperation(
       throw withCommand(error, record);
     });
 
+  const announce = async (next: ClusterRecord) => {
+    record = await goingOn(publishToAll(cluster, next, { links, failures: [] }));
+  };
+  const switchEtcd = async ({ version, nodes }: EtcdPrograms) =>
+    all(`Switch to etcd ${version}`, async (link) => {
+      const program = nodes.find(({ node }) => node === link.nodeAddress.name)?.program;
+      if (program !== undefined) await link.call('operation.useEtcd', { ...id, program }, stepMsMax);
+    });
+
+  const { readdressing, switchTo } = record;
   await phase('Pause the agents', async () => {
-    const { missed } = await publish(cluster, record, { links, failures: [] });
-    if (missed.length > 0) throw withCommand(failureOf(missed), record);
+    if (readdressing !== undefined) await cluster.state.write(readdressing.topology, 'cluster.yaml');
+    await announce(record);
   });
   const dataNodes: NodeLink[] = [];
   switch (operation.kind) {
@@ -98,6 +111,13 @@ export async function runOperation(
       await all('Stop etcd and move its data aside', (link) =>
         link.call('operation.quarantine', id, stepMsMax),
       );
+      if (readdressing !== undefined)
+        await phase('Take a snapshot of the most advanced log', async (report) => {
+          const { sha256, bytes } = await goingOn(shareMostAdvanced(cluster.state, record, links, report));
+          const snapshot = { ...operation.snapshot, sha256, bytes };
+          await announce({ ...record, readdressing: undefined, underWay: { ...operation, snapshot } });
+        });
+      if (switchTo !== undefined) await switchEtcd(switchTo);
       await all('Restore the snapshot on every node', (link) => link.call('operation.place', id, placeMsMax));
       dataNodes.push(...links);
       break;
@@ -108,6 +128,7 @@ export async function runOperation(
         // A node that came later has none of that cluster's data: it rejoins when this has ended.
         if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present') dataNodes.push(link);
       });
+      if (switchTo !== undefined) await switchEtcd(switchTo);
       break;
   }
   const start = (link: NodeLink) => link.call('operation.start', id, stepMsMax);
@@ -179,4 +200,9 @@ function withCommand(error: unknown, { underWay, undoes }: ClusterRecord): unkno
     { ...parts, next: [...(next === undefined ? [] : [next]), goOn.next].join('\n') },
     { cause: error },
   );
+}
+
+/** The closing entry in the audit log. */
+export function auditOperation({ record: { clusterId, generation } }: Pick<OperationResult, 'record'>) {
+  return { after: { clusterId, generation } };
 }

@@ -19,6 +19,8 @@ export async function sendAndTest(
   { path, sha256, bytes }: Pick<RestorableFile, 'path' | 'sha256' | 'bytes'>,
   links: readonly NodeLink[],
   report: PhaseReport,
+  /** The SHA-256 of an etcd file that the hosts already have. Defaults to the installed etcd. */
+  program?: string,
 ): Promise<SnapshotContent> {
   const file = await openLocalFile(path, { sha256, bytes });
   try {
@@ -29,7 +31,9 @@ export async function sendAndTest(
       );
       await sendFile(link, 'snapshot', file, (received) => tell(received, bytes));
       report.note(`${name}: trying it`);
-      return link.call('snapshot.verify', { sha256, trial: true }, testRestoreMsMax(bytes));
+      return program === undefined
+        ? link.call('snapshot.verify', { sha256, trial: true }, testRestoreMsMax(bytes))
+        : link.call('snapshot.verifyWith', { sha256, program }, testRestoreMsMax(bytes));
     });
     const contents = tried.flatMap(({ verified }) => verified?.content ?? []);
     const [first] = contents;
@@ -37,7 +41,7 @@ export async function sendAndTest(
     if (first !== undefined && told.size === 1 && contents.length === links.length) return first;
     throw new Failure({
       exit: 'failed',
-      what: 'the nodes do not agree on what is in the snapshot; nothing was changed',
+      what: 'the nodes do not agree on what is in the snapshot',
       where: [...told],
       ...refusals.testRestoresDiffer(),
     });

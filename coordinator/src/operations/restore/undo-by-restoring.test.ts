@@ -17,7 +17,6 @@ it('snapshots of undoings that were cut short do not fill the disk of the coordi
   };
   const undoing = {
     ...{ id: randomUUID(), of: randomUUID(), source: 'n1', without: [], record },
-    revisions: { highest: '1', raises: [] },
     etcd: parseEtcdVersion('3.5.16')!,
   };
   await expect(undoByRestoring(carried as never, undoing)).rejects.toThrow('snapshot.ofOperation');

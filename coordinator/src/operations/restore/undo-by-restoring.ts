@@ -2,22 +2,16 @@
  * Taking a restore back by another restore: of the data that there was before, with its revision raised above all that clients have seen
  * since. Until the members are stopped nothing of the cluster has changed; from then on it is a restore like any other.
  */
-import { type EtcdVersion, featuresOf } from '@etcd-agent/etcd';
-import { Failure } from '../../base/failure.js';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
-import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { fetchSnapshot } from '../../cluster/link/fetch-file.js';
+import type { EtcdVersion } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { observeForRestore } from './observe.js';
-import { combineRefusals, planRestore, type RestorePlan } from './plan/plan-restore.js';
-import { type Revisions, revisionsAfter } from './plan/revisions.js';
-import { type RestorableFile, readRestorable } from './restorable-file.js';
+import { linksOf, observeForRestore } from './observe.js';
+import type { RestoreFacts } from './plan/plan-restore.js';
+import { requireRestorable } from './plan/plan-restore.js';
+import { revisionsAfter } from './plan/revisions.js';
+import { withQuarantineSnapshot } from './quarantine-snapshot.js';
 import { restoreCluster } from './restore-cluster.js';
 import { type OperationContext, type OperationResult, restoreCommand } from './run-operation.js';
 import { sendAndTest } from './send-and-test.js';
-
-/** Copying 8 GiB on a slow disk, and reading its log. */
-const snapshotMsMax = 30 * 60_000;
 
 export interface UndoRequest {
   readonly id: string;
@@ -27,86 +21,33 @@ export interface UndoRequest {
   readonly source: string;
   readonly without: readonly string[];
   readonly record: ClusterRecord;
-  readonly revisions: Revisions;
   readonly etcd: EtcdVersion;
 }
 
+export const undoRefused = 'this restore cannot be taken back now';
+
 export async function undoByRestoring(
   context: OperationContext,
-  undoing: UndoRequest,
+  { id, of, source, without, record, etcd }: UndoRequest,
 ): Promise<OperationResult> {
-  const { cluster, reached, progress, audited } = context;
-  const { id, of, source, record, revisions, etcd } = undoing;
-  const link = reached.links.find(({ nodeAddress }) => nodeAddress.name === source)!;
-  const path = cluster.state.file(`undo-${id}.snapshot.db`);
-  // What runs that were cut short have left: each file is as large as the database.
-  for (const name of await cluster.state.names())
-    if (/^\.?undo-.+\.snapshot\.db/.test(name)) await cluster.state.remove(name);
-  try {
-    const file = await audited.step(`a snapshot of what ${source} had`, () =>
-      progress.phase(`Make a snapshot of what ${source} had before the restore`, () =>
-        snapshotOf(link, of, path),
-      ),
-    );
-    const first = await planned(context, undoing, file, undefined);
-    const links = reached.links.filter(({ nodeAddress }) => first.nodes.includes(nodeAddress.name));
-    const content = await audited.step('try it on every node', () =>
-      progress.phase(`Send it to ${first.nodes.join(', ')} and try it there`, (report) =>
-        sendAndTest(file, links, report),
-      ),
-    );
-    const { nodes, bumpRevision } = await planned(context, undoing, file, content);
-    return await restoreCluster(context, {
-      before: record,
-      etcdVersion: etcd.text,
-      revisions: revisionsAfter(revisions, content.revision, bumpRevision),
-      undoes: of,
-      operation: {
-        kind: 'restore',
-        id,
-        command: restoreCommand,
-        nodes: [...nodes],
-        snapshot: { sha256: file.sha256, bytes: file.bytes, bumpRevision },
-      },
-    });
-  } finally {
-    // The nodes have it by now, or it is made again.
-    await cluster.state.remove(`undo-${id}.snapshot.db`);
-  }
-}
-
-async function snapshotOf(link: NodeLink, operation: string, path: string): Promise<RestorableFile> {
-  try {
-    const { sha256 } = await link.call('snapshot.ofOperation', { operation }, snapshotMsMax);
-    await fetchSnapshot(link, sha256, path);
-  } catch (error) {
-    throw error instanceof Failure ? error : nodeFailure(link.nodeAddress, error);
-  }
-  return readRestorable(path);
-}
-
-/** What any restore is refused for. Throws Failure while nothing was changed. */
-async function planned(
-  { cluster, reached }: OperationContext,
-  { record, without, revisions, etcd }: UndoRequest,
-  { bytes, seal, isKubernetes }: RestorableFile,
-  content: { readonly revision: string; readonly keys: number } | undefined,
-): Promise<RestorePlan> {
-  const plan = planRestore({
-    nodes: await observeForRestore(cluster, record, reached),
-    without,
-    leaveOut: '--without',
-    unwanted: record.unwanted,
-    snapshot: { bytes, seal, isKubernetes, content },
-    allowNoChecksum: false,
-    bumpRevision: undefined,
-    revisions,
-    canBump: featuresOf(etcd).bumpRevision,
-  });
-  if (plan.kind === 'restore') return plan;
-  throw new Failure({
-    exit: 'refused',
-    what: 'this restore cannot be taken back now; nothing was changed',
-    ...combineRefusals(plan.refusals),
+  const { cluster, reached, progress } = context;
+  const plan = async (snapshot: RestoreFacts['snapshot']) => {
+    const facts = { ...(await observeForRestore(cluster, record, reached, etcd)), without, snapshot };
+    return { ...requireRestorable(facts, undoRefused), revisions: facts.revisions };
+  };
+  const tested = await progress.phase(`Make a snapshot of what ${source} had before the restore`, (report) =>
+    withQuarantineSnapshot(cluster.state, linksOf(reached, [source])[0]!, of, async (file) => {
+      const { nodes } = await plan({ ...file, content: undefined });
+      return { ...file, content: await sendAndTest(file, linksOf(reached, nodes), report) };
+    }),
+  );
+  const { nodes, bumpRevision, revisions } = await plan(tested);
+  const snapshot = { sha256: tested.sha256, bytes: tested.bytes, bumpRevision };
+  return restoreCluster(context, {
+    before: record,
+    etcdVersion: etcd.text,
+    revisions: revisionsAfter(revisions, tested.content.revision, bumpRevision),
+    undoes: of,
+    operation: { kind: 'restore', id, command: restoreCommand, nodes: [...nodes], snapshot },
   });
 }

@@ -33,6 +33,15 @@ export const nodeRecordSchema = z.strictObject({
 });
 export type NodeRecord = z.infer<typeof nodeRecordSchema>;
 
+/** The etcd of each node: the SHA-256 of a file, or the distribution's package. `version` is the oldest of them. */
+export const etcdProgramsSchema = z.strictObject({
+  version: z.string(),
+  nodes: z.array(
+    z.strictObject({ node: nameSchema, program: z.union([sha256Schema, z.literal('package')]) }),
+  ),
+});
+export type EtcdPrograms = z.infer<typeof etcdProgramsSchema>;
+
 /**
  * The bootstrap, written before any node hears of it. Ids follow from token and peer URLs, so that every node and every
  * resume can be checked against them.
@@ -65,6 +74,18 @@ export const clusterRecordSchema = z.strictObject({
   previous: z.array(formerClusterSchema).max(formerClustersMax).default([]),
   /** A restore, or its undoing, that has not ended: nothing else is changed until it has. */
   underWay: operationSchema.optional(),
+  /** The etcd to which `underWay` switches the nodes. */
+  switchTo: etcdProgramsSchema.optional(),
+  /** `underWay` rebuilds the cluster at new addresses, and its snapshot has not been taken yet. */
+  readdressing: z
+    .strictObject({
+      /** Overrides cluster.yaml, so that the addresses and the member ids change in one write. */
+      topology: z.string(),
+      /** The voters with intact data. Any `quorum` of them hold every acknowledged write. */
+      sources: z.array(nameSchema),
+      quorum: z.int().min(1),
+    })
+    .optional(),
   /** Of all clusters that this one was: see `restore/plan/revisions.ts`. Left out by a coordinator that did not note them. */
   revisions: z
     .strictObject({

@@ -5,7 +5,23 @@ import type { About } from '../row.js';
 const restoreCopyOf = (dataDir: string, node: string) =>
   `copy ${dataDir}/member/snap/db of ${node} here, then ${coordinator()} restore FILE --skip-hash-check`;
 
+export const readdressAdvice = () =>
+  `if the hosts have new addresses, enter them in the topology file: ${coordinator()} apply -f FILE`;
+
 export const recoveryRefusals = {
+  addressesOnly: () => ({
+    next: `revert these edits in the file and apply them afterwards; first: ${sameCommand()}`,
+  }),
+  newAddressSilent: () => ({
+    cause: 'the address is mistyped, agent.yaml still listens on the old one, or the host is down',
+    next: `correct the address, or keep the old one for a host that stays down; then: ${sameCommand()}`,
+  }),
+  recoverBeforeMove: () => ({
+    next: `bring the missing hosts back; or give a host with data its old address and run: ${coordinator()} recover --dry-run`,
+  }),
+  oldAddressesFirst: () => ({
+    next: `install the newer etcd on every host; or give the hosts their old addresses and run: ${coordinator()} upgrade`,
+  }),
   quorumStands: () => ({
     cause: 'a recovery would throw away what it acknowledges; members that fail are repaired by their agents',
     next: `${coordinator()} status`,
@@ -30,6 +46,7 @@ export const recoveryRefusals = {
       enough
         ? 'bring them back first; with their data there is a quorum again, and nothing is lost'
         : 'bring them back, if it can be done: their data may be newer than all that is here',
+      readdressAdvice(),
       `or, for hosts that do not come back: ${sameCommand(...nodes.map((node) => `--give-up ${node}`))}`,
     ].join('\n'),
   }),

@@ -5,24 +5,27 @@ import type { About } from '../row.js';
 import { bootstrapRefusals } from './bootstrap.js';
 import { stateRefusals } from './state.js';
 
-/** The option that leaves a node out of a restore; `recover` has its own. */
-export type LeaveOut = '--without' | '--give-up';
+/** The option that leaves a node out of a restore; `recover` has its own, and `apply` has none. */
+export type LeaveOut = '--without' | '--give-up' | undefined;
 
 /** A node that is in the way. */
 type InTheWay = { readonly node: string; readonly leaveOut: LeaveOut };
+
+const orWithout = ({ node, leaveOut }: InTheWay, remark = '') =>
+  leaveOut === undefined ? '' : `; or go on without it${remark}: ${leaveOut} ${node}`;
 
 export const restoreRefusals = {
   noSnapshotNamed: () => ({
     next: `${coordinator()} restore FILE (${coordinator()} snapshot list shows what there is), or ${coordinator()} restore --resume`,
   }),
   nodeSilent: ({ node, leaveOut }: InTheWay) => ({
-    next: `bring ${node} back; or go on without it, and it rejoins later: ${leaveOut} ${node}`,
+    next: `bring ${node} back${orWithout({ node, leaveOut }, ', and it rejoins later')}`,
   }),
   nodeNotConfigured: ({ node, leaveOut }: InTheWay) => ({
-    next: `${coordinator()} bootstrap; or go on without it: ${leaveOut} ${node}`,
+    next: `${coordinator()} bootstrap${orWithout({ node, leaveOut })}`,
   }),
   dataOfAnother: ({ node, dataDir, leaveOut }: InTheWay & { dataDir: string }) => ({
-    next: `${bootstrapRefusals.foreignData({ node, dataDir }).next}; or go on without it: ${leaveOut} ${node}`,
+    next: `${bootstrapRefusals.foreignData({ node, dataDir }).next}${orWithout({ node, leaveOut })}`,
   }),
   otherFileSystem: ({ node }: About) => ({
     next: adviceOn('otherDisk', { node }).next.join('\n'),
@@ -36,6 +39,16 @@ export const restoreRefusals = {
   noNodeLeft: ({ leaveOut, unwanted }: { leaveOut: LeaveOut; unwanted: readonly string[] }) => ({
     next: `name fewer with ${leaveOut}${unwanted.length > 0 ? `; removed on purpose: ${unwanted.join(', ')}` : ''}`,
   }),
+  snapshotAfterUpgrade: () => ({
+    cause:
+      'returning to an older etcd requires a snapshot from before the upgrade; to keep the newer etcd, name it in etcd.install and apply the topology',
+    next: `${coordinator()} snapshot list`,
+  }),
+  noCompleteLog: () => ({
+    cause: 'the data is still on each host, next to its data directory',
+    next: `correct the errors above; or, if the data is damaged: ${coordinator()} restore FILE`,
+  }),
+  undoAfterMove: () => ({ next: `${coordinator()} snapshot list; ${coordinator()} restore FILE` }),
   noChecksum: () => ({ next: 'use a snapshot; or, where this is all there is: --skip-hash-check' }),
   revisionNotRaised: () => ({ next: 'leave --bump-revision out' }),
   testRestoresDiffer: () => ({ next: `${coordinator()} check   # compares the etcds of the nodes` }),

@@ -58,3 +58,37 @@ function missingFrom({ committed, members }: Survivor, nodes: readonly ObservedN
 function positive(value: bigint): bigint {
   return value > 0n ? value : 0n;
 }
+
+/** What going on from this survivor may cost, a sentence each. */
+export function lossSentences({
+  survivor: { node, committed },
+  losses,
+}: {
+  readonly survivor: Survivor;
+  readonly losses: Losses;
+}): string[] {
+  return [keptSentence(node, losses), ...furtherSentences(node, committed, losses)];
+}
+
+function keptSentence(node: string, { kept }: Losses): string {
+  return 'before' in kept
+    ? `Everything acknowledged before ${kept.before} (clock of ${node}) is kept. Everything acknowledged after that may be lost; how much that is cannot be known.`
+    : `Until when everything is kept is not known: ${kept.notKnown}. Any acknowledged write may be lost.`;
+}
+
+function furtherSentences(node: string, committed: string, { missing, unconfirmed }: Losses): string[] {
+  const sentences: string[] = [];
+  if (missing !== undefined)
+    sentences.push(
+      `At least ${entries(missing.entries)} of the log are lost: the agent of ${missing.by} has seen member ${missing.memberId} at entry ${missing.index}, and ${node} knows of ${committed}.`,
+    );
+  if (unconfirmed !== '0')
+    sentences.push(
+      `${entries(unconfirmed)} at the end of its log ${unconfirmed === '1' ? 'was' : 'were'} never confirmed to ${node} and will not be kept, though some may have been acknowledged.`,
+    );
+  return sentences;
+}
+
+function entries(count: string): string {
+  return count === '1' ? '1 entry' : `${count} entries`;
+}

@@ -1,9 +1,10 @@
 import { quorum } from '@etcd-agent/etcd';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { lossSentences, recoveryScreen } from '../../../cli/output/recovery.js';
+import { recoveryScreen } from '../../../cli/output/recovery.js';
 import { type Disk, instant, memberIdOf, node, silentNode, situation } from '../testing/reports.js';
 import type { RecoveryInputs } from './inputs.js';
+import { lossSentences } from './losses.js';
 import { isStillValid, planRecover, type RecoverPlan } from './plan-recover.js';
 
 function recovery(seen: RecoveryInputs): Extract<RecoverPlan, { kind: 'recover' }> {

@@ -7,6 +7,7 @@ import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
 import type { LeaveOut } from '../../../base/advice/refusals/restore.js';
 import { refusals as advice } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
 
 import { changesSince, type Revisions, raiseAbove, watchingClients } from './revisions.js';
 
@@ -50,6 +51,8 @@ export interface RestoreFacts {
   readonly revisions: Revisions;
   /** The etcd of the cluster can raise it. */
   readonly canBump: boolean;
+  /** The etcd version to which the nodes switch, if any. */
+  readonly switchesTo?: string | undefined;
 }
 
 export interface Refusal {
@@ -63,6 +66,13 @@ export function combineRefusals(refusals: readonly Refusal[]) {
     where: refusals.map(({ what }) => what),
     next: [...new Set(refusals.map(({ next }) => next))].join('\n'),
   };
+}
+
+/** Plans the restore, or throws Failure with the headline `what` and every reason against it. */
+export function requireRestorable(facts: RestoreFacts, what: string): RestorePlan {
+  const plan = planRestore(facts);
+  if (plan.kind === 'restore') return plan;
+  throw new Failure({ exit: 'refused', what, ...combineRefusals(plan.refusals) });
 }
 
 export interface RestorePlan {
@@ -93,6 +103,8 @@ export function planRestore(
   const revision = facts.snapshot.content?.revision ?? highest;
   const bumpRevision = facts.bumpRevision ?? (facts.canBump ? raiseAbove(highest, revision) : 0);
   const goesBack = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
+  // The computed amount grows with every write, and the steps must not change while the operator reads them.
+  const raised = facts.bumpRevision === undefined ? 'above all that clients have seen' : `by ${bumpRevision}`;
   return {
     kind: 'restore',
     nodes,
@@ -106,7 +118,10 @@ export function planRestore(
     steps: [
       `pause every agent: nothing is started or repaired on ${nodes.join(', ')} but by this restore`,
       `stop etcd on ${nodes.join(', ')} and move its data aside, where ${coordinator()} restore undo finds it`,
-      `restore the snapshot on each, as a cluster of ${nodes.length} with new ids${bumpRevision === 0 ? '' : `, its revision raised by ${bumpRevision} and marked as compacted`}`,
+      ...(facts.switchesTo === undefined
+        ? []
+        : [`switch to etcd ${facts.switchesTo}, which the topology names`]),
+      `restore the snapshot on each, as a cluster of ${nodes.length} with new ids${bumpRevision === 0 ? '' : `, its revision raised ${raised} and marked as compacted`}`,
       'start all, write through each and compare their keys',
       ...facts.without.map((name) => `${name} rejoins by itself when it is back`),
     ],

@@ -21,7 +21,6 @@ const facts = (nodes: readonly UndoNode[], change: Partial<UndoFacts> = {}): Und
   unfinished: false,
   begun: false,
   canBump: true,
-  highest: '1000000012',
   ...change,
 });
 const whole = names.map((name) => node(name));
@@ -76,16 +75,25 @@ describe('taking a restore back', () => {
     it('restores the data whose log goes furthest, with its revision raised', () => {
       const plan = planUndo(facts(logged));
       expect(plan).toMatchObject({ source: 'etcd1', goesBack: false });
-      expect(plan.kind === 'undo' && plan.steps.join()).toMatch(/raised above 1000000012/);
+      expect(plan.kind === 'undo' && plan.steps.join()).toMatch(/raised above all/);
     });
 
     it.each<[string, readonly UndoNode[], Partial<UndoFacts>]>([
       ['etcd cannot raise it', logged, { canBump: false }],
+      ['the restore returned to an older etcd', logged, { switchesTo: '3.5.30' }],
       ['agents are older', whole, {}],
       ['the logs of a majority are not known', [logged[0]!, ...whole.slice(1)], {}],
       ['data is being put back already', logged, { unfinished: true, begun: true }],
     ])('says that it goes back where %s', (_, nodes, change) => {
       expect(planUndo(facts(nodes, change))).toMatchObject({ source: undefined, goesBack: true });
+    });
+
+    it('never puts back data that lists the members at old addresses', () => {
+      expect(planUndo(facts(logged, { moved: true, canBump: false }))).toMatchObject({
+        source: 'etcd1',
+        goesBack: true,
+      });
+      expect(planUndo(facts(whole, { moved: true })).kind).toBe('refuse');
     });
 
     it('puts data back as it was where the restore has never served', () => {

@@ -39,8 +39,10 @@ export interface UndoFacts {
   readonly begun: boolean;
   /** The etcd that is installed can raise the revision of a snapshot. */
   readonly canBump: boolean;
-  /** The highest that any member has had. */
-  readonly highest: string;
+  /** The etcd version before the restore, if the restore changed it. The installed etcd cannot open the old data then. */
+  readonly switchesTo?: string | undefined;
+  /** Peer URLs have changed, so the member list in the old data is unusable. */
+  readonly moved?: boolean;
 }
 
 export type UndoPlan =
@@ -62,7 +64,7 @@ export type UndoPlan =
     };
 
 export function planUndo(facts: UndoFacts): UndoPlan {
-  const { nodes, without, former, unfinished } = facts;
+  const { nodes, without, former } = facts;
   const wanted = nodes.filter(({ name }) => !without.includes(name) && !former.unwanted.includes(name));
   const refusals: Refusal[] = wanted.flatMap((node) => {
     if (node.kind === 'silent')
@@ -97,13 +99,18 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   const names = wanted.map(({ name }) => name);
   const bearing = dataNodes.map(({ name }) => name);
   const served = hasServed(wanted, facts);
-  const source = served && !facts.begun && facts.canBump ? furthest(dataNodes, needed) : undefined;
+  const rebuilds = facts.moved === true || (served && !facts.begun && facts.canBump);
+  const source = rebuilds && facts.switchesTo === undefined ? furthest(dataNodes, needed) : undefined;
+  if (facts.moved === true && source === undefined) {
+    const what = 'the old data lists the members at their previous addresses, and cannot be rebuilt';
+    return { kind: 'refuse', refusals: [{ what, ...advice.undoAfterMove() }] };
+  }
   return {
     kind: 'undo',
     nodes: names,
     dataNodes: bearing,
     source,
-    goesBack: served && source === undefined,
+    goesBack: served && (source === undefined || !facts.canBump),
     losses: wanted.flatMap((node) =>
       node.kind === 'linked' && node.revision !== undefined && node.data !== former.clusterId
         ? [
@@ -111,7 +118,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
           ]
         : [],
     ),
-    steps: source === undefined ? stepsBack(names, bearing, unfinished) : stepsAnew(names, source, facts),
+    steps: source === undefined ? stepsBack(names, bearing, facts) : stepsAnew(names, source, facts),
   };
 }
 
@@ -134,21 +141,26 @@ function furthest(dataNodes: readonly UndoNode[], needed: number): string | unde
   return logs.reduce((a, b) => (comparePositions(b.log, a.log) > 0 ? b : a)).name;
 }
 
-function stepsAnew(names: readonly string[], source: string, { highest }: UndoFacts): string[] {
+function stepsAnew(names: readonly string[], source: string, { canBump }: UndoFacts): string[] {
   return [
     `make a snapshot of the data that ${source} had before the restore, and try it on ${names.join(', ')}`,
     `pause every agent; stop etcd on ${names.join(', ')} and move the restored data aside`,
-    `restore that snapshot on each, as a cluster with new ids, its revision raised above ${highest}, which clients have seen`,
+    `restore that snapshot on each, as a cluster with new ids${canBump ? ', its revision raised above all that clients have seen' : ''}`,
     'start all, write through each and compare their keys',
   ];
 }
 
-function stepsBack(names: readonly string[], bearing: readonly string[], unfinished: boolean): string[] {
+function stepsBack(
+  names: readonly string[],
+  bearing: readonly string[],
+  { unfinished, switchesTo }: UndoFacts,
+): string[] {
   return [
     `pause every agent: nothing is started or repaired on ${names.join(', ')} but by this`,
     unfinished
       ? `stop etcd; move what the unfinished restore has put there aside; put the former data back on ${bearing.join(', ')}`
       : `stop etcd and move the restored data aside; put the former data back on ${bearing.join(', ')}`,
+    ...(switchesTo === undefined ? [] : [`switch back to etcd ${switchesTo}`]),
     `start etcd on ${bearing.join(', ')} and write through each`,
     ...(names.length === bearing.length
       ? []

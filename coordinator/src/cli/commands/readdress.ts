@@ -1,0 +1,41 @@
+/** `coordinator apply` for a cluster that has lost its quorum together with its addresses. */
+import { resolve } from 'node:path';
+import { coordinator } from '../../base/advice/coordinator.js';
+import { shellWord } from '../../base/advice/shell-word.js';
+import type { CommandContext } from '../../base/context.js';
+import type { View } from '../../base/view.js';
+import { readdressChange } from '../../operations/readdress/readdress-change.js';
+import type { RunOptions } from '../../operations/runner/change.js';
+import { numbered, runChange } from '../../operations/runner/run-change.js';
+import type { TopologyReading } from '../../store/topology/read.js';
+import { restoredView } from '../output/restore.js';
+
+/** etcd reads its whole database when it starts. */
+export const readdressMsMax = 5 * 60_000;
+
+interface ReaddressFlags extends Pick<RunOptions, 'dryRun' | 'yes' | 'confirm'> {
+  readonly file: string;
+  readonly exitCode: boolean;
+}
+
+export async function readdress(
+  context: CommandContext,
+  reading: TopologyReading,
+  flags: ReaddressFlags,
+): Promise<View> {
+  const consent = flags.yes === true ? ` --yes --confirm ${reading.topology.name}` : '';
+  const resume = `${coordinator()} apply -f ${shellWord(resolve(flags.file))}${consent}`;
+  const outcome = await runChange(
+    context,
+    readdressChange(context, { reading, resume, timeoutMs: readdressMsMax }),
+    flags,
+  );
+  const { plan, observed, notes } = outcome;
+  if (outcome.kind === 'done') return restoredView(observed.cluster, outcome.result);
+  return {
+    document: { kind: 'ReaddressPlan', changes: observed.changes, ...plan },
+    table: `${reading.topology.name} has no quorum and will be rebuilt at the new addresses:\n${numbered(plan.steps)}`,
+    exit: flags.exitCode ? 'pending' : 'ok',
+    notes: [...notes, `next: ${resume}`],
+  };
+}

@@ -1,0 +1,107 @@
+/** Plans and results of `restore`, `restore undo` and `--resume`. */
+import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import type { View } from '../../base/view.js';
+import { silentNotes } from '../../cluster/core/ask-agents.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { Published } from '../../cluster/core/publish-specs.js';
+import { memberRows } from '../../cluster/status/members.js';
+import type { RestorePlan } from '../../operations/restore/plan/plan-restore.js';
+import { watchingClients } from '../../operations/restore/plan/revisions.js';
+import type { RestorableFile } from '../../operations/restore/restorable-file.js';
+import type { ObservedRestore } from '../../operations/restore/restore-change.js';
+import type { OperationResult } from '../../operations/restore/run-operation.js';
+import { canTakeBack } from '../../operations/restore/run-operation.js';
+import type { ObservedUndo, Undo } from '../../operations/restore/undo-change.js';
+import { numbered } from '../../operations/runner/run-change.js';
+import { healthLine } from './health-line.js';
+import { memberTable } from './members.js';
+
+export function restorePlanText(
+  { path, sha256, bytes }: RestorableFile,
+  plan: RestorePlan,
+  { cluster, etcd }: ObservedRestore,
+): string {
+  return [
+    `Restore of ${cluster.topology.name} from ${path} (${bytes} bytes, ${sha256.slice(0, 12)})`,
+    `  the cluster will run etcd ${etcd.version.text}${etcd.change === undefined ? ', which is installed now' : ''}`,
+    ...plan.losses.map((line) => `  ${line}`),
+    ...(plan.bumpRevision === 0 ? [] : [`  the revision is raised by ${plan.bumpRevision}`]),
+    ...plan.warnings.map((line) => `  warning: ${line}`),
+    'What is done:',
+    numbered(plan.steps),
+  ].join('\n');
+}
+
+export function undoPlanText(
+  { losses, steps, source, goesBack }: Undo,
+  { cluster: { topology }, of, former: { clusterId } }: ObservedUndo,
+): string {
+  return [
+    `Taking restore ${of} of ${topology.name} back: ${source === undefined ? `cluster ${clusterId} again` : `the data of cluster ${clusterId} again`}`,
+    ...losses.map((line) => `  ${line}`),
+    ...(goesBack
+      ? [
+          `  warning: the revision goes back to what clients have seen: stop ${watchingClients} before, and start them after`,
+        ]
+      : []),
+    'What is done:',
+    numbered(steps),
+  ].join('\n');
+}
+
+/** What is so now, and how it is taken back. */
+export function restoredView(
+  { nodeAddresses }: Cluster,
+  { operation, record, seen, missed }: OperationResult,
+): View {
+  const shown = nodeAddresses.filter(({ name }) => seen.endpoints.some((endpoint) => endpoint.name === name));
+  const rows = memberRows(shown, seen);
+  const unhealthy = seen.endpoints
+    .filter(({ health }) => health.kind === 'unhealthy')
+    .map(({ name }) => name);
+  return {
+    document: {
+      kind: 'Restore',
+      outcome: 'done',
+      clusterId: record.clusterId,
+      generation: record.generation,
+      members: rows,
+      missed: missed.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what })),
+    },
+    table: [memberTable(rows), '', ...seen.endpoints.map(healthLine)].join('\n'),
+    exit: missed.length + unhealthy.length === 0 ? 'ok' : 'degraded',
+    notes: [
+      ...unhealthy.map(
+        (name) =>
+          `${name} is what it was before, and not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
+      ),
+      ...silentNotes(missed, 'was not told and still acts by what it was told before'),
+      ...(record.revisions?.repeated === true
+        ? [`the revision went back: start ${watchingClients} again now, those that ran on too`]
+        : []),
+      ...(missed.length === 0
+        ? []
+        : [`when they are back: ${storedCommand(operation.command)}; they rejoin by themselves then`]),
+      canTakeBack(operation, record)
+        ? `the data that was there before is kept on every node; to take this back: ${coordinator()} restore undo`
+        : `the data that was there before is kept on every node, beside its data dir`,
+    ],
+  };
+}
+
+/** `begin` is the command that starts a new operation. */
+export function nothingUnderWayView({ record: now, updated: told, missed }: Published, begin: string): View {
+  return {
+    document: { kind: 'Restore', outcome: 'nothingUnderWay', generation: now.generation, told },
+    table:
+      told.length === 0
+        ? `no restore is under way; every agent that answers has generation ${now.generation}`
+        : `no restore is under way; ${told.join(', ')} now ${told.length === 1 ? 'has' : 'have'} generation ${now.generation}`,
+    exit: missed.length === 0 ? 'ok' : 'degraded',
+    notes: [
+      ...silentNotes(missed, 'still acts by what it was told before'),
+      told.length === 0 ? `to begin one: ${begin}` : `next: ${coordinator()} explain ${told[0]}`,
+    ],
+  };
+}

@@ -1,0 +1,106 @@
+/**
+ * Decides whether a cluster without a quorum can be rebuilt at new addresses without losing an acknowledged write. Pure.
+ *
+ * Preconditions: only addresses, ports and names change; every node that moves answers; no member serves a linearizable read;
+ * a majority of the voters has intact data; all hosts have the same etcd minor version; the restore itself is possible.
+ */
+import { type EtcdVersion, minorOf, quorum } from '@etcd-agent/etcd';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import { changeLine, type Difference } from '../../../store/topology/differences.js';
+import { isPlace } from '../../../store/topology/may-apply.js';
+import type { Move } from '../../../store/topology/moves.js';
+import type { RecoveryInputs } from '../../recover/plan/inputs.js';
+import { planRecover } from '../../recover/plan/plan-recover.js';
+import type { RestoreFacts } from '../../restore/plan/plan-restore.js';
+import { requireRestorable } from '../../restore/plan/plan-restore.js';
+
+export interface ReaddressFacts {
+  readonly changes: readonly Difference[];
+  readonly moves: readonly Move[];
+  readonly disks: RecoveryInputs;
+  readonly restore: RestoreFacts;
+  readonly installed: ReadonlyMap<string, EtcdVersion>;
+}
+
+export interface ReaddressPlan {
+  /** The initial members of the rebuilt cluster. */
+  readonly nodes: readonly string[];
+  /** The voters with intact data, of which `quorum` are required. */
+  readonly sources: readonly string[];
+  readonly quorum: number;
+  readonly steps: readonly string[];
+}
+
+/** The snapshot and its test restore need space next to the quarantined data. */
+const databaseCopies = 2;
+
+export function planReaddress({ changes, moves, disks, restore, installed }: ReaddressFacts): ReaddressPlan {
+  const others = changes.filter((change) => !isPlace(change)).map(changeLine);
+  if (others.length > 0)
+    throw refusal(
+      'without a quorum, addresses cannot change together with other settings',
+      others,
+      refusals.addressesOnly(),
+    );
+  const silent = disks.nodes.filter((node) => node.kind === 'silent');
+  const lost = silent.filter(({ name }) => moves.some(({ after }) => after.name === name));
+  if (lost.length > 0)
+    throw new Failure({
+      exit: 'unreachable',
+      what: `cannot reach ${lost.map(({ name }) => name).join(', ')} at the new address`,
+      where: lost.map(({ why }) => why),
+      ...refusals.newAddressSilent(),
+    });
+  const found = planRecover(disks);
+  if (found.kind === 'quorum')
+    throw refusal(
+      'the cluster has a quorum, so it is not rebuilt',
+      found.through.map((node) => `${node} serves reads`),
+      refusals.clusterUnhealthy(),
+    );
+  if (found.kind !== 'start')
+    throw refusal(
+      'no majority of the voters has intact data, so acknowledged writes could be lost',
+      silent.map(({ why }) => why),
+      refusals.recoverBeforeMove(),
+    );
+  if (new Set([...installed.values()].map(minorOf)).size > 1)
+    throw refusal(
+      'the hosts have different etcd minor versions',
+      [...installed].map(([node, { text }]) => `${node} has ${text}`),
+      refusals.oldAddressesFirst(),
+    );
+  const sizes = found.candidates.map(
+    ({
+      survivor: {
+        report: { data },
+      },
+    }) => (data.kind === 'wal' && data.database.kind === 'read' ? data.database.bytes : 0),
+  );
+  const without = silent.map(({ name }) => name);
+  const snapshot = { ...restore.snapshot, bytes: databaseCopies * Math.max(...sizes) };
+  const { nodes } = requireRestorable(
+    { ...restore, without, snapshot, leaveOut: undefined },
+    'the cluster cannot be rebuilt',
+  );
+  return {
+    nodes,
+    sources: found.intact.map(({ node }) => node).sort(),
+    quorum: quorum(found.voters.length),
+    steps: [
+      ...moves.map(
+        ({ before, after }) => `issue certificates for ${after.name}: ${before.peerURL} -> ${after.peerURL}`,
+      ),
+      `stop etcd on ${nodes.join(', ')} and move its data aside`,
+      'take a snapshot of the most advanced log, which holds every acknowledged write',
+      `restore it at the new addresses, as a cluster of ${nodes.length} with new ids and the same revision`,
+      'start all members, write through each and compare their keys',
+      ...without.map((name) => `leave out ${name}, which is unreachable; it can rejoin later`),
+    ],
+  };
+}
+
+function refusal(what: string, where: readonly string[], advice: { readonly next: string }): Failure {
+  return new Failure({ exit: 'refused', what, where, ...advice });
+}

@@ -1,0 +1,126 @@
+/**
+ * Moves a cluster that has no quorum to new addresses. Its member list cannot be edited without a quorum, so it is rebuilt by
+ * a restore whose snapshot is taken after all members have stopped.
+ */
+import { parseEtcdVersion } from '@etcd-agent/etcd';
+import type { CommandContext } from '../../base/context.js';
+import { installedEtcds } from '../../cluster/core/etcd-versions.js';
+import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { oldestOf } from '../../cluster/core/plan/versions.js';
+import { refuseOlderState } from '../../cluster/core/publish-specs.js';
+import { differences } from '../../store/topology/differences.js';
+import { atBothPlaces, movesOf } from '../../store/topology/moves.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import type { Topology, TopologyReading } from '../../store/topology/read.js';
+import { install, issue } from '../certificates/certify-nodes.js';
+import { observeForRecovery } from '../recover/observe.js';
+import { rehearse } from '../rehearsal/rehearse.js';
+import { linksOf, observeForRestore } from '../restore/observe.js';
+import { hasMovedSince, recordBefore } from '../restore/record.js';
+import { restoreCluster } from '../restore/restore-cluster.js';
+import type { OperationResult } from '../restore/run-operation.js';
+import { auditOperation, recoverCommand } from '../restore/run-operation.js';
+import type { Change, Scope } from '../runner/change.js';
+import type { ReaddressPlan } from './plan/plan-readdress.js';
+import { planReaddress } from './plan/plan-readdress.js';
+
+export interface ReaddressRequest {
+  readonly reading: TopologyReading;
+  /** The command that repeats this request. */
+  readonly resume: string;
+  readonly timeoutMs: number;
+}
+
+type Observed = Awaited<ReturnType<typeof observe>>;
+
+/** Matches no file, so agents can restore nothing until the real snapshot is announced. The history continues, so the revision stays. */
+const pendingSnapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
+
+export function readdressChange(
+  context: CommandContext,
+  { reading, resume, timeoutMs }: ReaddressRequest,
+): Change<Observed, ReaddressPlan, OperationResult> {
+  const { stateDir, progress } = context;
+  const { topology } = reading;
+  const { name } = topology;
+  return {
+    action: 'apply',
+    observe: (scope) =>
+      progress.phase('Ask every agent what its disk holds', () => observe(scope, stateDir, topology)),
+    plan: planReaddress,
+    outline: ({ nodes, steps }, { record: { clusterId, generation } }) => ({
+      nodes,
+      steps,
+      resume,
+      before: { clusterId, generation },
+      confirmation: {
+        name,
+        question: `${name} has no quorum. This stops all members and rebuilds the cluster at the new addresses.`,
+      },
+    }),
+    rehearse: ({ nodes }, { reached }) =>
+      rehearse(context, { reached: { links: linksOf(reached, nodes), failures: [] }, topology }),
+    async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
+      // The certificates cover both addresses, so an interruption after this step leaves the old cluster intact.
+      const moving = moves.flatMap((move) =>
+        linksOf(reached, [move.after.name]).map((link) => ({ ...link, nodeAddress: atBothPlaces(move) })),
+      );
+      const title = 'Issue certificates for the new addresses';
+      await audited.step(title, () =>
+        progress.phase(title, async (report) => install(await issue(cluster, moving, report))),
+      );
+      return restoreCluster(
+        { cluster, reached, progress, audited, timeoutMs },
+        {
+          before: record,
+          etcdVersion: etcd.text,
+          revisions: restore.revisions,
+          readdressing: { topology: reading.sources.get('cluster.yaml')!, sources: [...sources], quorum },
+          operation: {
+            kind: 'restore',
+            id: audited.id,
+            command: recoverCommand,
+            nodes: [...nodes],
+            snapshot: pendingSnapshot,
+          },
+        },
+      );
+    },
+    audit: auditOperation,
+  };
+}
+
+/** Whether a readdressing to exactly this topology was interrupted. */
+export async function isReaddressingTo(stateDir: string, topology: Topology): Promise<boolean> {
+  const { state, topology: stored } = await openCluster(stateDir);
+  const record = await readClusterRecord(state);
+  if (record?.underWay?.command !== recoverCommand || differences(stored, topology).length > 0) return false;
+  return hasMovedSince(await recordBefore(state, record.underWay.id), nodeAddressesOf(topology));
+}
+
+async function observe(scope: Scope, stateDir: string, topology: Topology) {
+  const stored = await openCluster(stateDir);
+  const record = await finishedRecord(stored);
+  const cluster = { ...stored, topology, nodeAddresses: nodeAddressesOf(topology) };
+  const wanted = wantedNodes(cluster.nodeAddresses, record);
+  const reached = await scope.agents(cluster, wanted);
+  refuseOlderState(record, reached);
+  const installed = await installedEtcds(reached);
+  const etcd = oldestOf([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
+  const [disks, restore] = await Promise.all([
+    observeForRecovery(cluster, record, wanted, reached),
+    observeForRestore(cluster, record, reached, etcd),
+  ]);
+  return {
+    cluster,
+    record,
+    reached,
+    etcd,
+    installed,
+    restore,
+    changes: differences(stored.topology, topology),
+    moves: movesOf(stored.nodeAddresses, wanted),
+    disks: { ...disks, givenUp: [], from: undefined },
+  };
+}

@@ -1,0 +1,102 @@
+/** Rebuilds a cluster that has lost its quorum and most of its data from one survivor. */
+import type { CommandContext } from '../../base/context.js';
+import { oldestInstalled } from '../../cluster/core/etcd-versions.js';
+import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { observeForRestore } from '../restore/observe.js';
+import type { RestoreFacts } from '../restore/plan/plan-restore.js';
+import { stopWatchersFirst } from '../restore/plan/revisions.js';
+import type { OperationResult } from '../restore/run-operation.js';
+import { auditOperation, recoverCommand } from '../restore/run-operation.js';
+import type { Change } from '../runner/change.js';
+import type { SavedSnapshot } from '../snapshots/save-snapshot.js';
+import type { RecoveryInputs } from './plan/inputs.js';
+import { lossSentences } from './plan/losses.js';
+import type { Recovery } from './plan/plan-recover.js';
+import { planRecover } from './plan/plan-recover.js';
+import type { RecoveryReport } from './plan/refuse-recovery.js';
+import { requireReport, requireUnchanged } from './plan/refuse-recovery.js';
+import { stepsOf } from './plan/steps.js';
+import type { RecoveryContext } from './run-recovery.js';
+import { observeDisks, planRecoveryRestore, restoreFrom, saveSurvivors } from './run-recovery.js';
+
+interface Observed extends RecoveryContext {
+  /** The first observation. Equal survivors change places by themselves, so later ones only check that its plan still holds. */
+  readonly shown: RecoveryInputs;
+  readonly disks: RecoveryInputs;
+  readonly facts: RestoreFacts;
+}
+
+const reasons = {
+  start: 'a majority still has its data',
+  silent: 'some nodes are unreachable',
+  noData: 'no node has data',
+};
+
+/** Appends the survivors' snapshots to `saved`, even if the recovery fails later. */
+export function recoverChange(
+  { stateDir, progress }: CommandContext,
+  options: RecoveryContext['options'],
+  saved: SavedSnapshot[],
+): Change<Observed, RecoveryReport, OperationResult> {
+  let shown: RecoveryInputs | undefined;
+  return {
+    action: 'recover',
+    async observe(scope) {
+      const cluster = await openCluster(stateDir);
+      for (const node of options.giveUp) nodeAddressOf(cluster, node, 'recover --give-up');
+      if (options.from !== undefined) nodeAddressOf(cluster, options.from, 'recover --from');
+      const record = await finishedRecord(cluster);
+      const reached = await scope.agents(cluster, cluster.nodeAddresses);
+      const nodes = wantedNodes(cluster.nodeAddresses, record).map(({ name }) => name);
+      const etcd = await oldestInstalled(reached, nodes, record);
+      const work = { cluster, progress, record, reached, etcd, options };
+      const [disks, facts] = await Promise.all([
+        observeDisks(work),
+        observeForRestore(cluster, record, reached, etcd),
+      ]);
+      shown ??= disks;
+      return { ...work, shown, disks, facts };
+    },
+    plan(observed) {
+      const plan = requireReport(observed.cluster.topology.name, planRecover(observed.shown));
+      if (plan.kind === 'recover')
+        planRecoveryRestore(requireUnchanged(plan, observed.disks), observed.facts);
+      return plan;
+    },
+    outline(plan, { cluster, record, facts }) {
+      if (plan.kind !== 'recover') return { steps: [], refusal: reasons[plan.kind] };
+      const question = `${facts.canBump ? '' : stopWatchersFirst}This creates a new cluster from the data of ${plan.chosen.survivor.node}.`;
+      return {
+        nodes: plan.takePart,
+        steps: stepsOf(plan),
+        before: beforeOf(record, plan),
+        resume: recoverCommand,
+        confirmation: { question, name: cluster.topology.name },
+      };
+    },
+    async execute(plan, work, audited) {
+      if (plan.kind !== 'recover') throw new RangeError(`a plan of kind ${plan.kind} has no steps`);
+      return restoreFrom(work, plan, audited, await saveSurvivors(work, plan, audited, saved));
+    },
+    audit: auditOperation,
+  };
+}
+
+function beforeOf({ clusterId, generation }: ClusterRecord, plan: Recovery) {
+  const survivors = plan.candidates.map(({ survivor: { node, committed, revision } }) => ({
+    node,
+    committed,
+    revision,
+  }));
+  const { chosen, givenUp } = plan;
+  return {
+    clusterId,
+    generation,
+    survivors,
+    chosen: chosen.survivor.node,
+    losses: lossSentences(chosen),
+    givenUp,
+  };
+}

@@ -1,0 +1,20 @@
+import { parseEtcdVersion } from '@etcd-agent/etcd';
+import { expect, it } from 'vitest';
+import { chooseEtcd } from './choose-etcd.js';
+
+const binary = (text: string) => ({ program: `file of ${text}`, version: parseEtcdVersion(text)! });
+
+it.each([
+  [['3.5.30', '3.5.30'], '3.4.23', '3.4.23', true],
+  [['3.5.30', '3.4.23'], '3.4.23', '3.4.23', true],
+  [['3.5.30', '3.4.23'], '3.5.30', '3.4.23', false],
+  [['3.4.23', '3.4.23'], '3.6.17', '3.4.23', false],
+  [['3.4.23', '3.4.23'], '3.4.23', '3.4.23', false],
+])('with %j installed and %s in the topology, a restore runs %s', (versions, named, expected, switches) => {
+  const installed = versions.map((text, at) => ({ node: `n${at}`, ...binary(text) }));
+  const { version, change } = chooseEtcd(installed, binary(named), binary('3.3.25').version);
+  expect(version.text).toBe(expected);
+  expect(change?.from.nodes.map(({ program }) => program)).toEqual(
+    switches ? installed.map(({ program }) => program) : undefined,
+  );
+});

@@ -1,0 +1,40 @@
+/** Decides which etcd a restored cluster runs. Pure. */
+import { compareVersions, type EtcdVersion } from '@etcd-agent/etcd';
+import { oldestOf } from '../../../cluster/core/plan/versions.js';
+import type { EtcdPrograms } from '../../../store/state/records.js';
+
+export interface EtcdBinary {
+  /** The SHA-256 of its file, or `package`. */
+  readonly program: string;
+  readonly version: EtcdVersion;
+}
+
+export interface RestoreEtcd {
+  /** The oldest version in the restored cluster. */
+  readonly version: EtcdVersion;
+  /** Omitted if the nodes keep their etcd. */
+  readonly change?: { readonly program: string; readonly from: EtcdPrograms; readonly to: EtcdPrograms };
+}
+
+/** A restore switches to the topology's etcd only if that is a downgrade: an upgrade has to pass the checks of `upgrade`. */
+export function chooseEtcd(
+  installed: readonly (EtcdBinary & { readonly node: string })[],
+  named: EtcdBinary | undefined,
+  recorded: EtcdVersion,
+): RestoreEtcd {
+  const oldest = oldestOf(installed.map(({ version }) => version)) ?? recorded;
+  if (named === undefined || compareVersions(named.version, oldest) > 0) return { version: oldest };
+  const { program, version } = named;
+  if (installed.every((each) => compareVersions(each.version, version) === 0)) return { version: oldest };
+  return {
+    version,
+    change: {
+      program,
+      from: {
+        version: oldest.text,
+        nodes: installed.map((each) => ({ node: each.node, program: each.program })),
+      },
+      to: { version: version.text, nodes: installed.map(({ node }) => ({ node, program })) },
+    },
+  };
+}

@@ -1,0 +1,78 @@
+/** Snapshots of the data that an operation has quarantined, including the uncommitted tail of its log. */
+import { comparePositions } from '@etcd-agent/etcd';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { PhaseReport } from '../../base/progress.js';
+import { onEvery } from '../../cluster/link/connect.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { fetchSnapshot } from '../../cluster/link/fetch-file.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import type { RestorableFile } from './restorable-file.js';
+import { readRestorable } from './restorable-file.js';
+import { sendAndTest } from './send-and-test.js';
+
+/** Copying 8 GiB on a slow disk, and replaying its log. */
+const snapshotMsMax = 30 * 60_000;
+
+/** Fetches the snapshot into the state directory for the duration of `use`. */
+export async function withQuarantineSnapshot<T>(
+  state: StateDir,
+  link: NodeLink,
+  operation: string,
+  use: (file: RestorableFile) => Promise<T>,
+): Promise<T> {
+  // Interrupted runs leave files as large as the database.
+  for (const name of await state.names())
+    if (/^\.?undo-.+\.snapshot\.db/.test(name)) await state.remove(name);
+  const name = `undo-${operation}.snapshot.db`;
+  try {
+    const { sha256 } = await link.call('snapshot.ofOperation', { operation }, snapshotMsMax);
+    await fetchSnapshot(link, sha256, state.file(name));
+    return await use(await readRestorable(state.file(name)));
+  } catch (error) {
+    throw error instanceof Failure ? error : nodeFailure(link.nodeAddress, error);
+  } finally {
+    await state.remove(name);
+  }
+}
+
+/**
+ * Sends every node a snapshot with all acknowledged writes. The most advanced log of any quorum has them, so a source that
+ * fails is skipped as long as a quorum remains.
+ */
+export async function shareMostAdvanced(
+  state: StateDir,
+  { bootstrapId: operation, readdressing }: Pick<ClusterRecord, 'bootstrapId' | 'readdressing'>,
+  links: readonly NodeLink[],
+  report: PhaseReport,
+): Promise<RestorableFile> {
+  const { sources, quorum } = readdressing!;
+  const voters = links.filter(({ nodeAddress }) => sources.includes(nodeAddress.name));
+  const views = await onEvery(voters, (link) => link.call('operation.look', { operation }));
+  const logs = views
+    .flatMap(({ quarantine }, at) =>
+      quarantine?.log === undefined ? [] : [{ link: voters[at]!, log: quarantine.log }],
+    )
+    .sort((a, b) => comparePositions(b.log, a.log));
+  const where = [`${logs.length} of ${sources.length} logs are readable, and ${quorum} are required`];
+  for (const { link } of logs.filter((_, skipped) => logs.length - skipped >= quorum)) {
+    report.note(`from ${link.nodeAddress.name}`);
+    try {
+      return await withQuarantineSnapshot(state, link, operation, async (file) => {
+        await sendAndTest(file, links, report);
+        return file;
+      });
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      where.push(error.parts.what);
+    }
+  }
+  throw new Failure({
+    exit: 'failed',
+    what: 'cannot take a snapshot that holds every acknowledged write',
+    where,
+    ...refusals.noCompleteLog(),
+  });
+}

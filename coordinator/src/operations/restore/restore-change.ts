@@ -1,0 +1,164 @@
+/** Replaces the data of a cluster with a snapshot file. */
+import type { SnapshotContent } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import { rehearse } from '../rehearsal/rehearse.js';
+import type { Change, Outline, Scope, Steps } from '../runner/change.js';
+import { isTooOldFor, refuseNewer } from '../snapshots/snapshot-file.js';
+import { linksOf, observeForRestore, observeOrigin } from './observe.js';
+import type { RestoreEtcd } from './plan/choose-etcd.js';
+import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
+import { requireRestorable } from './plan/plan-restore.js';
+import { revisionsAfter, stopWatchersFirst } from './plan/revisions.js';
+import type { RestorableFile } from './restorable-file.js';
+import { restoreCluster } from './restore-cluster.js';
+import { keepEtcdBefore, observeRestoreEtcd } from './restore-etcd.js';
+import type { OperationResult } from './run-operation.js';
+import { auditOperation, restoreCommand } from './run-operation.js';
+import { resendWhereMissing, sendAndTest } from './send-and-test.js';
+
+export interface FileRestore {
+  readonly file: RestorableFile;
+  readonly without: readonly string[];
+  readonly bumpRevision: number | undefined;
+  readonly skipHashCheck: boolean;
+  readonly timeoutMs: number;
+}
+
+export interface ObservedRestore {
+  readonly cluster: Cluster;
+  readonly record: ClusterRecord;
+  readonly reached: Reached;
+  readonly etcd: RestoreEtcd;
+  readonly facts: RestoreFacts;
+  readonly tested: { readonly content: SnapshotContent } & Pick<RestorePlan, 'losses' | 'warnings'>;
+}
+
+const refused = 'this restore must not begin';
+
+export class RestoreChange implements Change<ObservedRestore, RestorePlan, OperationResult> {
+  readonly action = 'restore';
+  readonly audit: (result: OperationResult) => ReturnType<typeof auditOperation> = auditOperation;
+  /** The plan needs the result of the test restore, which is too slow to repeat. */
+  private tested: ObservedRestore['tested'] | undefined;
+
+  constructor(
+    private readonly context: CommandContext,
+    private readonly request: FileRestore,
+  ) {}
+
+  async observe(scope: Scope): Promise<ObservedRestore> {
+    const { stateDir, progress } = this.context;
+    const { file, without, bumpRevision, skipHashCheck } = this.request;
+    const cluster = await openCluster(stateDir);
+    const record = await restorableRecord(cluster);
+    const reached = await scope.agents(cluster, cluster.nodeAddresses);
+    const nodes = wantedNodes(cluster.nodeAddresses, record)
+      .map(({ name }) => name)
+      .filter((name) => !without.includes(name));
+    const links = linksOf(reached, nodes);
+    const etcd = await observeRestoreEtcd(cluster, record, links, progress);
+    refuseSnapshotVersion(file, etcd);
+    const observeFacts = async (): Promise<RestoreFacts> => ({
+      ...(await observeForRestore(cluster, record, reached, etcd.version)),
+      without,
+      bumpRevision,
+      allowNoChecksum: skipHashCheck,
+      switchesTo: etcd.change?.to.version,
+      snapshot: { ...file, content: this.tested?.content },
+    });
+    if (this.tested === undefined) {
+      requireRestorable(await progress.phase('Look at the nodes', observeFacts), refused);
+      const content = await progress.phase(
+        `Send the snapshot to ${nodes.join(', ')} and try it there`,
+        (report) => sendAndTest(file, links, report, etcd.change?.program),
+      );
+      this.tested = { content, ...(await observeOrigin(cluster, file, content)) };
+    } else await resendWhereMissing(file, links, progress);
+    return { cluster, record, reached, etcd, facts: await observeFacts(), tested: this.tested };
+  }
+
+  plan({ facts, tested }: ObservedRestore): RestorePlan {
+    const plan = requireRestorable(facts, refused);
+    return {
+      ...plan,
+      losses: [...plan.losses, ...tested.losses],
+      warnings: [...plan.warnings, ...tested.warnings],
+    };
+  }
+
+  outline(
+    { nodes, steps, losses, goesBack }: RestorePlan,
+    { cluster, record, etcd }: ObservedRestore,
+  ): Outline {
+    const { name } = cluster.topology;
+    const { clusterId, generation } = record;
+    const question = `${goesBack ? stopWatchersFirst : ''}This replaces all data of ${name} with the snapshot, on etcd ${etcd.version.text}.`;
+    return {
+      nodes,
+      steps,
+      before: { clusterId, generation, losses, snapshot: this.request.file.sha256 },
+      resume: restoreCommand,
+      confirmation: { question, name },
+    };
+  }
+
+  async rehearse(
+    { nodes }: RestorePlan,
+    { cluster: { topology }, reached, etcd }: ObservedRestore,
+  ): Promise<string[]> {
+    if (etcd.change === undefined) return [];
+    const { program } = etcd.change;
+    return rehearse(this.context, {
+      reached: { links: linksOf(reached, nodes), failures: [] },
+      topology,
+      program,
+    });
+  }
+
+  async execute(
+    { nodes, bumpRevision }: RestorePlan,
+    observed: ObservedRestore,
+    audited: Steps,
+  ): Promise<OperationResult> {
+    const { cluster, record, reached, etcd, facts, tested } = observed;
+    const { file, timeoutMs } = this.request;
+    const { id } = audited;
+    const { change } = etcd;
+    if (change !== undefined)
+      await audited.step('record the installed etcd', () => keepEtcdBefore(cluster.state, id, change.from));
+    const snapshot = { sha256: file.sha256, bytes: file.bytes, bumpRevision };
+    return restoreCluster(
+      { cluster, reached, progress: this.context.progress, audited, timeoutMs },
+      {
+        before: record,
+        etcdVersion: etcd.version.text,
+        switchTo: change?.to,
+        revisions: revisionsAfter(facts.revisions, tested.content.revision, bumpRevision),
+        operation: { kind: 'restore', id, command: restoreCommand, nodes: [...nodes], snapshot },
+      },
+    );
+  }
+}
+
+/** Throws Failure while another operation is under way, except for a readdressing that may have found no usable data. */
+export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
+  const record = await readClusterRecord(cluster.state);
+  return record?.readdressing === undefined ? finishedRecord(cluster) : record;
+}
+
+function refuseSnapshotVersion(file: RestorableFile, { version, change }: RestoreEtcd): void {
+  if (change !== undefined && isTooOldFor(file.backend, version))
+    throw new Failure({
+      exit: 'refused',
+      what: `${file.path} was written by a newer etcd than ${version.text}, which the topology names`,
+      ...refusals.snapshotAfterUpgrade(),
+    });
+  refuseNewer(file, version);
+}

@@ -1,0 +1,57 @@
+/** Finds the etcd for a restore, and remembers the previous one for `restore undo`. */
+import { parseEtcdVersion } from '@etcd-agent/etcd';
+import type { Progress } from '../../base/progress.js';
+import { agentLevels } from '../../cluster/core/agent-level.js';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { requireAgents } from '../../cluster/core/plan/require-agents.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import type { ClusterRecord, EtcdPrograms } from '../../store/state/records.js';
+import { etcdProgramsSchema } from '../../store/state/records.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { sendForLater } from '../etcd-install/install-on.js';
+import { chooseEtcd, type EtcdBinary, type RestoreEtcd } from './plan/choose-etcd.js';
+
+/** Stages the topology's etcd file on the hosts if they run another one, because only the binary reports its version. */
+export async function observeRestoreEtcd(
+  { state, topology }: Cluster,
+  record: ClusterRecord,
+  links: readonly NodeLink[],
+  progress: Progress,
+): Promise<RestoreEtcd> {
+  const reached = { links, failures: [] };
+  const { answered } = await askAgents(reached, (link) => link.call('install.look', {}));
+  const installed = answered.flatMap(({ nodeAddress, value: { etcd, installed: file } }) => {
+    const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
+    return version === undefined
+      ? []
+      : [{ node: nodeAddress.name, program: file?.sha256 ?? 'package', version }];
+  });
+  const choose = (named?: EtcdBinary) => chooseEtcd(installed, named, parseEtcdVersion(record.etcdVersion)!);
+  const { install } = topology.etcd;
+  const isPinned = answered.some(({ value }) => value.directory === null);
+  if (install?.from !== 'file' || isPinned || installed.every(({ program }) => program === install.sha256))
+    return choose();
+  const levels = await agentLevels(reached);
+  // Such agents cannot stage a file, so they have never been upgraded from one.
+  if ([...levels.values()].includes(1)) return choose();
+  const version = await progress.phase('Send etcd to the hosts', (report) =>
+    sendForLater(state, links, install.sha256, report),
+  );
+  const etcd = choose({ program: install.sha256, version: parseEtcdVersion(version)! });
+  if (etcd.change !== undefined) requireAgents(levels, 3, `a restore that returns to etcd ${version}`);
+  return etcd;
+}
+
+export function keepEtcdBefore(state: StateDir, operation: string, programs: EtcdPrograms): Promise<void> {
+  return state.writeJson(programs, fileOf(operation));
+}
+
+/** Undefined if that restore did not change the version. */
+export function etcdBefore(state: StateDir, operation: string): Promise<EtcdPrograms | undefined> {
+  return state.json(etcdProgramsSchema, fileOf(operation));
+}
+
+function fileOf(operation: string): string {
+  return `bootstrap.etcd-before-${operation}.json`;
+}

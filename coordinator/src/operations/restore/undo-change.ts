@@ -1,0 +1,114 @@
+/** Undoes the newest restore, using the data that it quarantined. */
+import { featuresOf } from '@etcd-agent/etcd';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { oldestInstalled } from '../../cluster/core/etcd-versions.js';
+import { refuseWhileUnderWay, wantedNodes } from '../../cluster/core/finished-record.js';
+import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
+import type { ClusterRecord } from '../../store/state/records.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { rehearse } from '../rehearsal/rehearse.js';
+import type { Change, Scope } from '../runner/change.js';
+import { linksOf, observeForUndo, observeRevisions } from './observe.js';
+import { combineRefusals } from './plan/plan-restore.js';
+import type { UndoFacts, UndoPlan } from './plan/plan-undo.js';
+import { planUndo } from './plan/plan-undo.js';
+import { stopWatchersFirst } from './plan/revisions.js';
+import { bootstrappedRecord, hasMovedSince, recordBefore } from './record.js';
+import { undoRestore } from './restore-cluster.js';
+import { etcdBefore } from './restore-etcd.js';
+import type { OperationResult } from './run-operation.js';
+import { auditOperation, isUndoing, restoreCommand } from './run-operation.js';
+import { undoByRestoring, undoRefused } from './undo-by-restoring.js';
+
+export type ObservedUndo = Awaited<ReturnType<typeof observe>>;
+export type Undo = Extract<UndoPlan, { kind: 'undo' }>;
+
+export function undoChange(
+  { stateDir, progress }: CommandContext,
+  { without, timeoutMs }: { readonly without: readonly string[]; readonly timeoutMs: number },
+): Change<ObservedUndo, Undo, OperationResult> {
+  return {
+    action: 'restore undo',
+    observe: (scope) => observe(scope, stateDir, without),
+    plan({ facts }) {
+      const plan = planUndo(facts);
+      if (plan.kind === 'undo') return plan;
+      throw new Failure({ exit: 'refused', what: undoRefused, ...combineRefusals(plan.refusals) });
+    },
+    outline({ nodes, steps, losses, goesBack }, { cluster, record, of }) {
+      const { name } = cluster.topology;
+      const question = `${goesBack ? stopWatchersFirst : ''}This undoes the restore: ${name} returns to its previous data.`;
+      const before = { clusterId: record.clusterId, generation: record.generation, losses, undoes: of };
+      return { nodes, steps, before, resume: restoreCommand, confirmation: { question, name } };
+    },
+    async rehearse({ nodes }, { cluster, reached, switchTo }) {
+      const warnings: string[] = [];
+      for (const { node, program } of switchTo?.nodes.filter(({ node }) => nodes.includes(node)) ?? []) {
+        const one = { links: linksOf(reached, [node]), failures: [] };
+        warnings.push(
+          ...(await rehearse({ progress }, { reached: one, topology: cluster.topology, program })),
+        );
+      }
+      return warnings;
+    },
+    execute({ nodes, source, goesBack }, observed, audited) {
+      const { cluster, record, reached, of, former, revisions, etcd, switchTo } = observed;
+      const { id } = audited;
+      const context = { cluster, reached, progress, audited, timeoutMs };
+      if (source !== undefined) return undoByRestoring(context, { id, of, source, without, record, etcd });
+      // Clients cannot have seen the revisions of a restore that never served.
+      const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
+      return undoRestore(
+        context,
+        record,
+        { kind: 'undo', id, command: restoreCommand, nodes: [...nodes], of },
+        {
+          etcdVersion: switchTo?.version ?? etcd.text,
+          switchTo,
+          revisions: { highest, raises: former.revisions?.raises ?? [], repeated: goesBack },
+        },
+      );
+    },
+    audit: auditOperation,
+  };
+}
+
+async function observe(scope: Scope, stateDir: string, without: readonly string[]) {
+  const cluster = await openCluster(stateDir);
+  const { state, nodeAddresses } = cluster;
+  for (const node of without) nodeAddressOf(cluster, node, 'restore undo --without');
+  const record = await bootstrappedRecord(state);
+  // An interrupted undo is resumed; only a different set of nodes needs a new plan.
+  if (isUndoing(record) && without.length === 0) refuseWhileUnderWay(record);
+  const of = await restoreOf(state, record);
+  const former = await recordBefore(state, of);
+  const reached = await scope.agents(cluster, nodeAddresses);
+  const wanted = wantedNodes(nodeAddresses, former);
+  const taking = wanted.map(({ name }) => name).filter((name) => !without.includes(name));
+  const [nodes, revisions, etcd, switchTo] = await Promise.all([
+    observeForUndo(cluster, of, former, reached),
+    observeRevisions(cluster, record, reached),
+    oldestInstalled(reached, taking, record),
+    etcdBefore(state, of),
+  ]);
+  const facts: UndoFacts = {
+    nodes,
+    without,
+    former: { ...former, members: former.members.map(({ name }) => name) },
+    unfinished: record.underWay !== undefined,
+    begun: record.underWay?.kind === 'undo',
+    canBump: featuresOf(etcd).bumpRevision,
+    switchesTo: switchTo?.version,
+    moved: hasMovedSince(former, nodeAddresses),
+  };
+  return { cluster, record, reached, of, former, revisions, etcd, switchTo, facts };
+}
+
+/** The restore that made the cluster of today, or is making it: a restored cluster is named by its operation. */
+async function restoreOf(state: StateDir, record: ClusterRecord): Promise<string> {
+  const { bootstrapId, underWay, undoes } = record;
+  if (underWay !== undefined) return underWay.kind === 'undo' ? underWay.of : (undoes ?? underWay.id);
+  // What was taken back is over: the one before it is next.
+  return undoes === undefined ? bootstrapId : restoreOf(state, await recordBefore(state, undoes));
+}

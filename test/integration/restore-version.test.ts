@@ -1,0 +1,66 @@
+/** The way back from etcd 3.5 to 3.4, with the commands of docs/upgrade.md. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { type EtcdVersion, etcdArchive, expectEnd, type TestCluster } from '../support/index.js';
+import { HealingWorld } from '../worlds/loopback/healing-world.js';
+
+const [older, newer] = ['3.4.23', '3.5.30'] as const;
+const confirmed = ['--yes', '--confirm', 'test'];
+
+test('a restore returns to the older etcd that the topology names, and its undo to the newer one', async ({
+  onTestFinished,
+}) => {
+  const topologies = new Map<EtcdVersion, string>();
+  const arrange = (made: TestCluster) => {
+    for (const node of made.nodes) node.configure({ etcdBinary: 'auto' });
+    for (const version of [older, newer]) {
+      const { file, sha256 } = etcdArchive(made.dir, version);
+      const install = `etcd: { install: { from: file, file: "${file}", sha256: "${sha256}" },`;
+      topologies.set(version, readFileSync(made.topologyFile, 'utf8').replace('etcd: {', install));
+    }
+    made.writeTopology(topologies.get(older)!);
+  };
+  const world = await HealingWorld.start({ version: older, arrange });
+  onTestFinished(() => world.close());
+  const { cluster, nodes } = world;
+  const run = (args: readonly string[]) => cluster.must(args, { timeoutMs: 300_000 });
+  const expectCluster = async (version: string, value: string) => {
+    await world.whole(60_000);
+    for (const node of nodes) expect((await world.status(node))?.version).toBe(version);
+    expect((await cluster.etcdctl(['get', 'key', '--print-value-only'])).stdout.trim()).toBe(value);
+    expect(cluster.record()).toMatchObject({ etcdVersion: version });
+  };
+  const before = join(cluster.dir, 'before.db');
+  expectEnd(await cluster.etcdctl(['put', 'key', 'before']), 0);
+  cluster.writeTopology(topologies.get(newer)!);
+  await run(['apply', '-f', cluster.topologyFile]);
+  await run(['upgrade', '--yes', '--snapshot', before]);
+  expectEnd(await cluster.etcdctl(['put', 'key', 'after']), 0);
+
+  cluster.writeTopology(topologies.get(older)!);
+  const [apply, dryRun, restore] = documentedCommands({ 'cluster.yaml': cluster.topologyFile, FILE: before });
+  await run(apply!);
+  expect((await run(dryRun!)).stdout).toContain(`the cluster will run etcd ${older}`);
+  await expectCluster(newer, 'after');
+
+  const killed = cluster.startCoordinator([...restore!, ...confirmed], { timeoutMs: 300_000 });
+  killed.onLine((line) => {
+    if (line.startsWith('Switch to etcd')) killed.kill('SIGKILL');
+  });
+  expect((await killed.ended).signal, killed.stderr()).toBe('SIGKILL');
+  await run(['restore', '--resume']);
+  await expectCluster(older, 'before');
+  await run(['status']);
+
+  await run(['restore', 'undo', ...confirmed]);
+  await expectCluster(newer, 'after');
+}, 600_000);
+
+function documentedCommands(values: Readonly<Record<string, string>>): string[][] {
+  const page = readFileSync(new URL('../../docs/upgrade.md', import.meta.url), 'utf8');
+  const section = page.split(/^#+ /m).find((text) => text.startsWith('Back to 3.4 or 3.3'))!;
+  return [...section.matchAll(/^ {4}coordinator (.+)$/gm)].map((line) =>
+    line[1]!.split(' ').map((word) => values[word] ?? word),
+  );
+}
