@@ -100,7 +100,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
       // The directory stays when its last key goes, and etcd 3.6 would not start with it.
       const refused = await upgrade();
       expect(refused.code, describeOutcome(refused)).toBe(6);
-      expect(refused.stderr).toContain('etcd0: clients keep 1 key by the API of etcd 2');
+      expect(refused.stderr).toContain('etcd0: clients keep 1 key in the etcd v2 API');
       expect(await ask('DELETE', path)).toBe(200);
     }
   });

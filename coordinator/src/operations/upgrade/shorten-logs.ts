@@ -10,6 +10,7 @@ import { byPercent } from '../../base/progress.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import { healthyMember, type Maintenance } from '../../cluster/core/open-maintenance.js';
 import type { Reached } from '../../cluster/link/connect.js';
+import { failureOf } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
 import { inParallel } from '../install/in-parallel.js';
 
@@ -62,7 +63,8 @@ export async function shortenLogs(
 
 /** Nodes that have such requests, or cannot tell. */
 async function longLogs(reached: Reached): Promise<string[]> {
-  const { answered } = await askAgents(reached, (link) => link.call('etcd.upgradeFacts', {}));
+  const { answered, silent } = await askAgents(reached, (link) => link.call('etcd.upgradeFacts', {}));
+  if (silent.length > 0) throw failureOf(silent);
   return answered.flatMap(({ nodeAddress: { name }, value: { v2Requests } }) =>
     v2Requests === 0 ? [] : [name],
   );

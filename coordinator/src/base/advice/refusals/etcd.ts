@@ -1,5 +1,5 @@
 /** Refusals about the etcd of a host: whether there is one, which, and where it comes from. */
-import { coordinator } from '../coordinator.js';
+import { coordinator, sameCommand } from '../coordinator.js';
 import type { About } from '../row.js';
 
 const inTopology = (install: string) =>
@@ -27,6 +27,15 @@ export const etcdRefusals = {
   }),
   upgradeGate: () => ({
     next: `docs/upgrade.md has the path from each version; what is installed: ${coordinator()} check`,
+  }),
+  upgradeWithoutAuth: () => ({
+    next: [`${coordinator()} auth disable`, sameCommand(), `${coordinator()} auth enable`].join('\n'),
+  }),
+  storedMembersWrong: () => ({
+    next: [
+      `wait a minute for the agents to correct the list, then: ${sameCommand()}`,
+      `if it stays wrong, with etcd 3.5 installed: ${coordinator()} restart`,
+    ].join('\n'),
   }),
   etcdUpgradeUnderWay: ({ version }: { version: string }) => ({
     next: `an upgrade of etcd is under way: when all members are healthy, ${version} there too`,

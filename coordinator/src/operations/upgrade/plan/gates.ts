@@ -1,103 +1,143 @@
 /**
- * What must hold before the first member of a cluster gets another version of etcd: etcd itself checks hardly any of it. Pure. Sources:
- * etcd's upgrade guides, and what was seen with real members of each version.
+ * Conditions for giving a cluster another version of etcd, which checks hardly any of them itself. A fact that could not be read blocks
+ * the upgrade. Sources: etcd's upgrade guides, and tests with real members of each version.
  */
-import { compareVersions, type EtcdVersion, isAtLeast, minorOf, skipsMinor } from '@etcd-agent/etcd';
+import {
+  compareVersions,
+  isAtLeast,
+  isOlderMinor,
+  judgeVersion,
+  minorOf,
+  skipsMinor,
+  upgradeFloors,
+} from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import { oldestOf } from '../../../cluster/core/plan/versions.js';
+import { crosses, type MemberFacts, type MemberRow, remainingMembers, type UpgradeFacts } from './facts.js';
 
-export interface UpgradeFacts {
-  readonly node: string;
-  /** What its etcd runs as now. */
-  readonly running: EtcdVersion;
-  readonly fileBytes: number;
-  readonly freeBytes: number;
-  /** Its database lists other members than the cluster has. */
-  readonly rowsAreWrong: boolean;
-  /** Keys by the API of etcd 2. Where it is not served they are those in etcd's last snapshot of its log. */
-  readonly v2Keys: number;
-  /** Requests by that API in the log since; null where it cannot be read. */
-  readonly v2Requests: number | null;
-}
-
-export interface Blocker {
-  readonly node: string;
+interface Blocker {
   readonly why: string;
+  /** Defaults to the documentation. */
+  readonly next?: string;
 }
 
-/** The oldest patch release of a minor from which etcd's authors let one go on. */
-const floors: Readonly<Record<string, `${number}.${number}.${number}`>> = {
-  '3.5': '3.5.32',
-  '3.6': '3.6.11',
-};
+/** By minor version, the oldest release that is safe on everything that the previous minor version may have written. */
+const firstSafe: typeof upgradeFloors = { '3.6': '3.6.4', '3.7': '3.7.4' };
 
-/** The oldest patch release of a minor that starts on all that the one before may have written. */
-const firstSound: Readonly<Record<string, `${number}.${number}.${number}`>> = {
-  '3.5': '3.5.3',
-  '3.7': '3.7.4',
-};
-
-/** Room for etcd's snapshot, and for the database as the new version writes it. */
+/** Disk space for etcd's snapshot, and for the database as the new version writes it. */
 const freeFactor = 2;
 
-/** Reasons against an upgrade to `to`, of each member that does not run it yet; none: it may begin. */
-export function upgradeBlockers(members: readonly UpgradeFacts[], to: EtcdVersion): Blocker[] {
-  const running = [...members].sort((a, b) => compareVersions(a.running, b.running));
-  const oldest = running[0]?.running;
-  return members
-    .filter(({ running: from }) => compareVersions(from, to) !== 0)
-    .flatMap((member) => reasonsOf(member, to, oldest ?? to).map((why) => ({ node: member.node, why })));
+/** Throws one Failure that lists every closed gate. */
+export function checkGates(facts: UpgradeFacts): void {
+  const { version } = facts.target;
+  const judgement = judgeVersion(version);
+  const blockers: Blocker[] =
+    judgement.kind === 'refuse'
+      ? [judgement]
+      : [
+          ...authGate(facts),
+          ...remainingMembers(facts).flatMap((member) =>
+            [pathGate, floorGate, diskGate, memberListGate, v2Gate]
+              .flatMap((gate) => gate(member, facts) ?? [])
+              .map((blocker) => ({ ...blocker, why: `${member.node}: ${blocker.why}` })),
+          ),
+        ];
+  if (blockers.length === 0) return;
+  throw new Failure({
+    exit: 'refused',
+    what: `the cluster cannot be upgraded to etcd ${version.text}`,
+    where: blockers.map(({ why }) => why),
+    next: [...new Set(blockers.map(({ next = refusals.upgradeGate().next }) => next))].join('\n'),
+  });
 }
 
-function reasonsOf(member: UpgradeFacts, to: EtcdVersion, oldest: EtcdVersion): string[] {
-  const { running: from, fileBytes, freeBytes, rowsAreWrong, v2Keys, v2Requests } = member;
-  const reasons: string[] = [];
-  const isBack = isOlderMinor(to, from);
-  // While one member has the older minor version, the cluster has it too, and so has what the others write.
-  const isGivenUp = minorOf(oldest) === minorOf(to);
-  if (isBack && !isGivenUp && !(isAtLeast(from, '3.6.0') && from.minor === to.minor + 1))
-    reasons.push(
-      `it runs etcd ${from.text}: a running cluster does not go back to ${minorOf(to)}, only from 3.6 on, and by one minor version`,
-    );
-  else if (skipsMinor(oldest, to))
-    reasons.push(
-      `from ${oldest.text} etcd goes to ${oldest.major}.${oldest.minor + 1} first: no minor version may be skipped`,
-    );
-  if (freeBytes < freeFactor * fileBytes)
-    reasons.push(
-      `its disk has ${sizeText(freeBytes)} free; ${sizeText(freeFactor * fileBytes)} are needed, twice the database`,
-    );
-  if (minorOf(from) === minorOf(to) || isBack) return reasons;
-  const floor = floors[minorOf(from)];
-  if (floor !== undefined && !isAtLeast(from, floor))
-    reasons.push(`it runs etcd ${from.text}: upgrade to ${floor} or later of ${minorOf(from)} first`);
-  const sound = firstSound[minorOf(to)];
-  if (sound !== undefined && !isAtLeast(to, sound))
-    reasons.push(`etcd ${to.text} may not start on its data, or lose some: take ${sound} or later`);
-  if (rowsAreWrong)
-    reasons.push('the member list in its database is wrong, and etcd 3.6 and later go by that list');
-  const keys = `${v2Keys} ${v2Keys === 1 ? 'key' : 'keys'} by the API of etcd 2`;
-  if (v2Keys > 0 && minorOf(from) === '3.3')
-    reasons.push(`clients keep ${keys}, which ${minorOf(to)} does not serve`);
-  // With requests in the log they may be deleted already.
-  else if (v2Keys > 0 && isAtLeast(to, '3.6.0') && v2Requests === 0)
-    reasons.push(
-      `it has ${keys}, with which ${minorOf(to)} does not start: delete them by that API, which etcd.options: { ETCD_ENABLE_V2: true } serves`,
-    );
-  return reasons;
+/** Applies before the first member only: once versions are mixed, finishing is the way out. */
+function authGate({ members, target, authEnabled }: UpgradeFacts): Blocker[] {
+  if (authEnabled === false || !members.every(({ running }) => crosses(running, target.version, '3.5.0')))
+    return [];
+  const why = 'etcd does not support a rolling upgrade from 3.4 to 3.5 with authentication enabled';
+  return [{ why, ...refusals.upgradeWithoutAuth() }];
 }
 
-/** Whether members of `from` go back for it; a patch release is taken back like any other. */
-export function isOlderMinor(to: EtcdVersion, from: EtcdVersion): boolean {
-  return compareVersions(from, to) > 0 && minorOf(from) !== minorOf(to);
+function pathGate(
+  { running: from }: MemberFacts,
+  { members, target: { version: to } }: UpgradeFacts,
+): Blocker | undefined {
+  const oldest = oldestOf(members.map(({ running }) => running))!;
+  if (skipsMinor(oldest, to))
+    return {
+      why: `from ${oldest.text} etcd goes to ${oldest.major}.${oldest.minor + 1} first: no minor version may be skipped`,
+    };
+  // While one member runs the older minor version, the cluster version has not been raised.
+  if (!isOlderMinor(to, oldest) || (isAtLeast(from, '3.6.0') && !skipsMinor(to, from))) return undefined;
+  return {
+    why: `it runs etcd ${from.text}: a running cluster does not go back to ${minorOf(to)}, only from 3.6 on, and by one minor version`,
+  };
 }
 
-/** Requests by the API of etcd 2 have to leave the log first, with which etcd 3.6 and later do not start, long after the last of them. */
-export function needsShorterLogs(
-  members: readonly Pick<UpgradeFacts, 'running' | 'v2Requests'>[],
-  to: EtcdVersion,
-): boolean {
-  return (
-    isAtLeast(to, '3.6.0') &&
-    members.some(({ running, v2Requests }) => !isAtLeast(running, '3.6.0') && v2Requests !== 0)
-  );
+function floorGate(
+  { running: from }: MemberFacts,
+  { members, target: { version: to } }: UpgradeFacts,
+): Blocker | undefined {
+  const isBack = compareVersions(to, from) < 0;
+  // An unfinished upgrade can always return to the version that other members still run.
+  if (isBack && members.some(({ running }) => compareVersions(running, to) === 0)) return undefined;
+  const fromFloor = upgradeFloors[minorOf(from)];
+  if (isOlderMinor(from, to) && fromFloor !== undefined && !isAtLeast(from, fromFloor))
+    return { why: `it runs etcd ${from.text}: upgrade to ${fromFloor} or later of ${minorOf(from)} first` };
+  const floor = (isOlderMinor(to, from) ? upgradeFloors : firstSafe)[minorOf(to)];
+  const isNewerPatch = !isBack && !isOlderMinor(from, to);
+  if (isNewerPatch || floor === undefined || isAtLeast(to, floor)) return undefined;
+  return { why: `etcd ${to.text} may not start on its data, or lose some: use ${floor} or later` };
+}
+
+function diskGate({ freeBytes, fileBytes }: MemberFacts): Blocker | undefined {
+  const needed = freeFactor * fileBytes;
+  if (freeBytes >= needed) return undefined;
+  return {
+    why: `its disk has ${sizeText(freeBytes)} free; ${sizeText(needed)} are needed, twice the database`,
+  };
+}
+
+function memberListGate(
+  { node, running, storedMembers }: MemberFacts,
+  { state, target }: UpgradeFacts,
+): Blocker | undefined {
+  if (!crosses(running, target.version, '3.6.0')) return undefined;
+  if (storedMembers.kind === 'unknown')
+    return {
+      why: `cannot read the member list in its database: ${storedMembers.why}`,
+      ...refusals.memberUnhealthy({ node }),
+    };
+  if (fingerprint(storedMembers.rows) === fingerprint(state.listed)) return undefined;
+  return {
+    why: 'the member list in its database is wrong, and etcd 3.6 starts from that list',
+    // Older releases do not correct the list; the floor gate sends them to a newer one first.
+    ...(isAtLeast(running, upgradeFloors['3.5']!) ? refusals.storedMembersWrong() : {}),
+  };
+}
+
+function fingerprint(rows: readonly MemberRow[]): string {
+  return rows
+    .map(({ id, role, peerURLs }) => `${id} ${role} ${[...peerURLs].sort()}`)
+    .sort()
+    .join();
+}
+
+function v2Gate(
+  { running: from, v2Keys, v2Requests }: MemberFacts,
+  { target: { version: to } }: UpgradeFacts,
+): Blocker | undefined {
+  // With requests in the log the count is out of date. It is checked again once the log has been shortened.
+  const reaches36 = crosses(from, to, '3.6.0') && v2Requests === 0;
+  if (v2Keys === 0 || !(reaches36 || crosses(from, to, '3.4.0'))) return undefined;
+  if (v2Keys === null) return { why: 'cannot count its keys in the etcd v2 API' };
+  const keys = `${v2Keys} ${v2Keys === 1 ? 'key' : 'keys'} in the etcd v2 API`;
+  return {
+    why: reaches36
+      ? `it has ${keys}, with which ${minorOf(to)} does not start: enable that API with etcd.options: { ETCD_ENABLE_V2: true } and delete them`
+      : `clients keep ${keys}, which ${minorOf(to)} does not serve`,
+  };
 }

@@ -1,0 +1,102 @@
+/** etcd's downgrade mode, in which members of 3.6 or later store their data so that the previous minor version can read it. */
+import {
+  cancelDowngrade,
+  connectDowngrade,
+  type DowngradeClient,
+  EtcdError,
+  isAtLeast,
+  minorOf,
+  parseEtcdVersion,
+} from '@etcd-agent/etcd';
+import { observeUntil, openGrpc, systemClock } from '@etcd-agent/platform';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { Maintenance } from '../../cluster/core/open-maintenance.js';
+import type { ClusterState } from '../../cluster/core/plan/member-states.js';
+import { runningVersions } from '../../cluster/core/plan/versions.js';
+import type { AdminCredentials } from '../../cluster/core/probe-members.js';
+
+const deadlineMs = 10_000;
+/** The format changes within three seconds; before that, the leader checks the members' versions every four. */
+const convertedMsMax = 60_000;
+const pollMs = 500;
+
+/** The minor version that the mode is enabled for, if any. */
+export async function downgradeTarget(
+  state: ClusterState,
+  credentials: AdminCredentials,
+): Promise<string | undefined> {
+  const [endpoint] = capableEndpoints(state);
+  return endpoint && (await withClient(endpoint, credentials, (member) => member.state())).target;
+}
+
+/** Does nothing if the mode is off. */
+export async function disableDowngrade({ observe, credentials }: Maintenance): Promise<void> {
+  const [endpoint] = capableEndpoints(await observe());
+  if (endpoint !== undefined) await cancelDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
+}
+
+/** Returns once every member stores its data as `minor`. */
+export async function enableDowngrade(
+  maintenance: Maintenance,
+  minor: string,
+  resume: string,
+): Promise<void> {
+  const where = await observeUntil(
+    () =>
+      convert(maintenance, minor).catch((error: unknown) => {
+        if (error instanceof EtcdError && error.kind === 'notReady') return [error.message];
+        throw error;
+      }),
+    (waiting) => waiting.length === 0,
+    { clock: systemClock, everyMs: pollMs, untilMs: systemClock.monotonicMs() + convertedMsMax },
+  );
+  if (where.length > 0)
+    throw new Failure({
+      exit: 'failed',
+      what: `the members did not convert their data to etcd ${minor}`,
+      where,
+      ...refusals.onlyWhenHealthy({ command: resume }),
+    });
+}
+
+/** Enables the mode if necessary, and returns what is still to wait for. */
+async function convert({ observe, credentials }: Maintenance, minor: string): Promise<string[]> {
+  const state = await observe();
+  const [endpoint] = capableEndpoints(state);
+  // While a member runs the older version, that is already the cluster version.
+  if (endpoint !== undefined && !runningVersions(state.members).map(minorOf).includes(minor))
+    await withClient(endpoint, credentials, async (member) => {
+      const { target } = await member.state();
+      if (target === minor) return;
+      // A completed downgrade stays enabled for some seconds.
+      if (target !== undefined) await member.cancel();
+      await member.enable(minor);
+    });
+  const waiting = await Promise.all(
+    state.members.map(async ({ node, endpoint }) => {
+      const { writtenAs } = await withClient(endpoint, credentials, (member) => member.state());
+      return writtenAs === '' || writtenAs === minor ? [] : [`${node} stores its data as ${writtenAs}`];
+    }),
+  );
+  return waiting.flat();
+}
+
+function capableEndpoints({ members }: ClusterState): string[] {
+  return members
+    .filter(({ healthy, version = '0.0.0' }) => healthy && isAtLeast(parseEtcdVersion(version)!, '3.6.0'))
+    .map(({ endpoint }) => endpoint);
+}
+
+async function withClient<T>(
+  endpoint: string,
+  credentials: AdminCredentials,
+  act: (member: DowngradeClient) => Promise<T>,
+): Promise<T> {
+  const member = connectDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
+  try {
+    return await act(member);
+  } finally {
+    member.close();
+  }
+}

@@ -1,0 +1,177 @@
+import { memberId, parseEtcdVersion } from '@etcd-agent/etcd';
+import { describe, expect, it } from 'vitest';
+import { Failure } from '../../../base/failure.js';
+import type { MemberFacts, UpgradeFacts } from './facts.js';
+import { describeStep, planUpgrade } from './plan-upgrade.js';
+
+const GiB = 1024 ** 3;
+const listed = [0, 1, 2].map((at) => ({
+  id: memberId(`a${at}`),
+  name: `n${at}`,
+  peerURLs: [`https://n${at}:2380`],
+  clientURLs: [],
+  role: 'voter' as const,
+  started: true,
+}));
+const previousAgents = new Map([['n0', 2]]);
+
+/** `from` is one version for all three members, or one for each; a trailing `!` marks a member that is down. */
+function cluster(from: string, to: string, change: Partial<MemberFacts> = {}): UpgradeFacts {
+  const members = listed.map(({ name }, at): MemberFacts => {
+    const text = from.split(' ')[at] ?? from;
+    return {
+      node: name,
+      running: parseEtcdVersion(text.replace('!', ''))!,
+      program: 'package',
+      isDown: text.endsWith('!'),
+      fileBytes: GiB,
+      freeBytes: 10 * GiB,
+      storedMembers: { kind: 'read', rows: listed },
+      v2Keys: 0,
+      v2Requests: 0,
+      ...(at === 0 ? change : {}),
+    };
+  });
+  const hasQuorum = members.filter(({ isDown }) => isDown).length < 2;
+  const states = members.map(({ node, isDown }, at) => ({
+    node,
+    endpoint: '',
+    answers: !isDown,
+    healthy: hasQuorum && !isDown,
+    why: '',
+    memberId: listed[at]!.id,
+    isLeader: hasQuorum && at === 0,
+  }));
+  return {
+    target: { version: parseEtcdVersion(to)!, sha256: undefined },
+    state: { members: states, listed, alarms: [] },
+    members,
+    agentLevels: new Map([['n0', 3]]),
+    options: {},
+    authEnabled: false,
+    downgradeTarget: undefined,
+    recorded: to,
+    snapshotExists: false,
+  };
+}
+
+const kinds = (facts: UpgradeFacts) =>
+  planUpgrade(facts, undefined)
+    .steps.map(({ kind }) => kind)
+    .join(' ');
+
+function refusal(facts: UpgradeFacts): string {
+  try {
+    return `accepted: ${kinds(facts)}`;
+  } catch (error) {
+    if (!(error instanceof Failure) || error.parts.exit !== 'refused') throw error;
+    return JSON.stringify(error.parts);
+  }
+}
+
+it.each([
+  ['3.3.25', '3.4.23', 'snapshot restart record'],
+  ['3.4.23', '3.5.36', 'snapshot restart record'],
+  ['3.5.32', '3.6.4', 'snapshot restart record'],
+  ['3.6.11', '3.7.4', 'snapshot restart record'],
+  ['3.6.0', '3.6.2', 'snapshot restart record'],
+  ['3.5.36', '3.5.30', 'snapshot restart record'],
+  ['3.7.4', '3.6.11', 'enableDowngrade snapshot restart record'],
+  ['3.6.17', '3.5.32', 'enableDowngrade snapshot restart record'],
+  ['3.4.23 3.3.25 3.3.25', '3.3.25', 'snapshot restart record'],
+  ['3.6.17 3.5.16 3.5.16', '3.5.16', 'enableDowngrade snapshot restart record'],
+  ['3.5.36 3.4.23! 3.4.23', '3.5.36', 'snapshot start restart record'],
+  ['3.4.23 3.5.36! 3.4.23', '3.4.23', 'snapshot start record'],
+  ['3.6.17', '3.6.17', ''],
+])('from %s to %s the steps are: %s', (from, to, steps) => {
+  expect(kinds({ ...cluster(from, to), agentLevels: previousAgents })).toBe(steps);
+});
+
+const stored = (rows: object[]) => ({ storedMembers: { kind: 'read', rows } }) as Partial<MemberFacts>;
+
+it.each<[string, string, string, Partial<MemberFacts>?]>([
+  ['3.4.23', '3.6.17', 'goes to 3.5 first'],
+  ['3.5.36 3.4.23 3.5.36', '3.6.17', 'goes to 3.5 first'],
+  ['3.5.36', '3.4.23', 'does not go back to 3.4'],
+  ['3.7.4', '3.5.36', 'does not go back to 3.5'],
+  ['3.5.30', '3.6.17', 'upgrade to 3.5.32'],
+  ['3.6.10', '3.7.4', 'upgrade to 3.6.11'],
+  ['3.4.23', '3.5.2', 'install 3.5.3'],
+  ['3.5.16', '3.5.2', 'install 3.5.3'],
+  ['3.6.17', '3.5.1', 'install 3.5.3'],
+  ['3.6.17', '3.5.30', 'use 3.5.32'],
+  ['3.7.4', '3.6.0', 'use 3.6.11'],
+  ['3.5.36', '3.6.0', 'use 3.6.4'],
+  ['3.6.17', '3.6.3', 'use 3.6.4'],
+  ['3.6.17', '3.7.3', 'use 3.7.4'],
+  ['3.7.4', '4.0.0', 'major version'],
+  ['3.4.23 3.4.23! 3.4.23', '3.5.36', 'requires a healthy cluster'],
+  ['3.5.36 3.5.36! 3.4.23!', '3.4.23', 'requires a healthy cluster'],
+  ['3.5.36', '3.5.37', '1.00 GiB free; 2.00 GiB are needed', { freeBytes: GiB }],
+  ['3.3.25', '3.4.23', 'clients keep 3 keys', { v2Keys: 3 }],
+  ['3.3.25', '3.4.23', 'cannot count its keys', { v2Keys: null }],
+  ['3.5.36', '3.6.17', 'has 1 key in the etcd v2 API', { v2Keys: 1 }],
+  ['3.5.36', '3.6.17', 'cannot read the member list', { storedMembers: { kind: 'unknown', why: 'EIO' } }],
+  ['3.5.36', '3.6.17', 'database is wrong', stored(listed.map((row) => ({ ...row, role: 'learner' })))],
+  ['3.5.36', '3.6.17', 'database is wrong', stored(listed.map((row) => ({ ...row, peerURLs: ['old'] })))],
+  ['3.5.36', '3.6.17', 'database is wrong', stored([...listed, { ...listed[0], id: 'ff' }])],
+])('from %s to %s is refused: %s', (from, to, why, change = {}) => {
+  expect(refusal(cluster(from, to, change))).toContain(why);
+});
+
+it('refuses a canary that is not a member', () => {
+  expect(() => planUpgrade(cluster('3.5.16', '3.5.36'), { node: 'n9', soakMs: 0 })).toThrow('--canary n9');
+});
+
+it.each([
+  ['3.4.23', '3.5.36', true],
+  ['3.5.16', '3.5.36', false],
+  ['3.5.36', '3.6.17', false],
+])('from %s to %s is marked irreversible: %s', (from, to, marked) => {
+  const facts = cluster(from, to);
+  const steps = planUpgrade(facts, undefined).steps.map((step) => describeStep(step, facts.target));
+  expect(steps.join().includes('IRREVERSIBLE')).toBe(marked);
+});
+
+it.each([3, null])('shortens a log with %s v2 requests before etcd 3.6 reads it', (v2Requests) => {
+  expect(kinds(cluster('3.5.36', '3.6.17', { v2Requests }))).toContain('shortenLogs');
+  expect(kinds(cluster('3.6.17', '3.7.4', { v2Requests }))).not.toContain('shortenLogs');
+});
+
+it('refuses a renamed option only if an agent cannot translate it', () => {
+  const facts = {
+    ...cluster('3.5.36', '3.6.17'),
+    options: { ETCD_EXPERIMENTAL_COMPACT_HASH_CHECK_ENABLED: 'true' },
+  };
+  expect(kinds(facts)).toContain('restart');
+  expect(refusal({ ...facts, agentLevels: previousAgents })).toContain('newer etcd-agent on n0');
+});
+
+describe('from 3.4 to 3.5', () => {
+  it.each([true, undefined])('authentication (%s) blocks the start, but not the end', (authEnabled) => {
+    expect(refusal({ ...cluster('3.4.23', '3.5.36'), authEnabled })).toContain('auth disable');
+    expect(kinds({ ...cluster('3.5.36 3.4.23 3.4.23', '3.5.36'), authEnabled })).toContain('restart');
+  });
+
+  it('crashing members move forward without a quorum, if their agents can do that', () => {
+    const facts = cluster('3.5.36 3.4.23! 3.4.23!', '3.5.36');
+    expect(planUpgrade(facts, undefined).steps[0]).toEqual({
+      kind: 'start',
+      nodes: ['n1', 'n2'],
+      irreversible: true,
+    });
+    expect(refusal({ ...facts, agentLevels: previousAgents })).toContain('newer etcd-agent');
+  });
+});
+
+describe('an interrupted run', () => {
+  it('continues with the remaining members and keeps its snapshot', () => {
+    const facts = { ...cluster('3.6.17 3.5.36 3.5.36', '3.6.17', { freeBytes: 0 }), snapshotExists: true };
+    expect(planUpgrade(facts, undefined).steps[0]).toMatchObject({ kind: 'restart', nodes: ['n1', 'n2'] });
+  });
+
+  it('is cleaned up even if no member is left', () => {
+    expect(kinds({ ...cluster('3.7.4', '3.7.4'), downgradeTarget: '3.6' })).toBe('cancelDowngrade');
+    expect(kinds({ ...cluster('3.7.4', '3.7.4'), recorded: '3.6.17' })).toBe('record');
+  });
+});

@@ -1,0 +1,168 @@
+/** Validates an upgrade and lists its steps. Progress follows from the members' versions, so planning again resumes an interrupted run. */
+import {
+  compareVersions,
+  isAtLeast,
+  isOlderMinor,
+  judgeVersion,
+  minorOf,
+  optionsFor,
+  parseEtcdVersion,
+} from '@etcd-agent/etcd';
+import { timeText } from '@etcd-agent/protocol';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
+import { blockers } from '../../rolling/plan/next-member.js';
+import { crosses, type MemberFacts, remainingMembers, type Target, type UpgradeFacts } from './facts.js';
+import { checkGates } from './gates.js';
+
+interface Canary {
+  readonly node: string;
+  readonly soakMs: number;
+}
+
+export type UpgradeStep =
+  | { readonly kind: 'enableDowngrade' | 'cancelDowngrade' | 'snapshot' | 'shortenLogs' | 'record' }
+  | {
+      /** `start` is for members that are down. */
+      readonly kind: 'start' | 'restart';
+      readonly nodes: readonly string[];
+      readonly canary?: Canary | undefined;
+      /** Its last member raises the cluster version to one that etcd cannot downgrade. */
+      readonly irreversible: boolean;
+    };
+
+export interface UpgradePlan {
+  /** The members that get the target version. */
+  readonly members: readonly MemberFacts[];
+  readonly steps: readonly UpgradeStep[];
+  readonly warnings: readonly string[];
+}
+
+/** Throws Failure if any part of the request cannot be carried out. */
+export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): UpgradePlan {
+  const { state, target, agentLevels, options } = facts;
+  if (canary !== undefined && !facts.members.some(({ node }) => node === canary.node))
+    throw new Failure({
+      exit: 'usage',
+      what: `--canary ${canary.node}: the members are ${facts.members.map(({ node }) => node).join(', ')}`,
+    });
+  const members = remainingMembers(facts);
+  const down = strandedMembers(facts, members);
+  if (down.length === 0) requireHealthy(facts);
+  if (members.length === 0) return { members, steps: leftovers(facts), warnings: [] };
+
+  checkGates(facts);
+  const hasQuorum = state.members.some(({ healthy }) => healthy);
+  if (!hasQuorum) requireAgents(agentLevels, 3, 'an upgrade without a quorum');
+  const accepted = optionsFor(options, target.version);
+  const renamed = Object.keys(options).filter((name) => !(name in accepted));
+  if (renamed.length > 0)
+    requireAgents(agentLevels, 3, `renaming ${renamed.join(', ')} for etcd ${minorOf(target.version)}`);
+
+  const isResumed = members.length < facts.members.length;
+  const up = members.map(({ node }) => node).filter((node) => !down.includes(node));
+  const irreversible =
+    !isAtLeast(target.version, '3.6.0') &&
+    members.some(({ running }) => isOlderMinor(running, target.version));
+  const steps: UpgradeStep[] = [];
+  // Before the snapshot, so that both versions can restore it.
+  if (down.length === 0 && members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running)))
+    steps.push({ kind: 'enableDowngrade' });
+  // A member may have crashed onto a new package, so only the file proves that an earlier run saved a snapshot.
+  if (hasQuorum && !(isResumed && facts.snapshotExists)) steps.push({ kind: 'snapshot' });
+  if (down.length > 0)
+    steps.push({ kind: 'start', nodes: down, irreversible: irreversible && up.length === 0 });
+  if (members.some((member) => hasV2Requests(member, target))) steps.push({ kind: 'shortenLogs' });
+  if (up.length > 0) steps.push({ kind: 'restart', nodes: up, canary, irreversible });
+  return { members, steps: [...steps, { kind: 'record' }], warnings: warningsOf(members, target, hasQuorum) };
+}
+
+export function describeStep(step: UpgradeStep, { version }: Target): string {
+  const minor = minorOf(version);
+  switch (step.kind) {
+    case 'enableDowngrade':
+      return `have every member store its data in the format of etcd ${minor}`;
+    case 'cancelDowngrade':
+      return 'cancel the downgrade that an earlier run enabled';
+    case 'snapshot':
+      return 'save a snapshot and test it';
+    case 'shortenLogs':
+      return 'write a key until no etcd v2 request is left in the raft logs, then check for v2 keys';
+    case 'record':
+      return `record etcd ${version.text} and notify the agents`;
+    case 'start':
+    case 'restart': {
+      const { kind, nodes, canary, irreversible } = step;
+      return [
+        `${kind} ${nodes.join(', ')} with etcd ${version.text}`,
+        kind === 'start' ? ' (down now)' : ', one at a time, the leader last',
+        canary === undefined
+          ? ''
+          : `; watch the canary ${canary.node} for ${timeText(canary.soakMs)} before the others`,
+        irreversible
+          ? `; IRREVERSIBLE: the last member raises the cluster version to ${minor}, and only a restore goes back`
+          : '',
+      ].join('');
+    }
+  }
+}
+
+/** Members that are down in the middle of an upgrade. They may be crashing on what the other version wrote, so health cannot be required. */
+function strandedMembers(
+  { members, state, target }: UpgradeFacts,
+  remaining: readonly MemberFacts[],
+): string[] {
+  const done = members.filter((member) => !remaining.includes(member));
+  // Only a running member of the older version proves that the cluster version has not been raised.
+  const canGoBack = state.members.some(
+    ({ node, answers }) => answers && done.some((each) => each.node === node),
+  );
+  if (done.length === 0 || state.alarms.length > 0) return [];
+  return remaining
+    .filter((member) => member.isDown && !hasV2Requests(member, target))
+    .filter(({ running }) => canGoBack || !isOlderMinor(target.version, running))
+    .map(({ node }) => node);
+}
+
+function requireHealthy({ state }: UpgradeFacts): void {
+  const where = [...blockers(state), ...state.alarms.map(({ type }) => `the alarm ${type} is active`)];
+  if (where.length > 0)
+    throw new Failure({
+      exit: 'refused',
+      what: 'an upgrade requires a healthy cluster',
+      where,
+      ...refusals.onlyWhenHealthy(),
+    });
+}
+
+/** The steps that an interrupted run can leave behind although every member runs the target. */
+function leftovers({ downgradeTarget, recorded, target: { version } }: UpgradeFacts): UpgradeStep[] {
+  const steps: UpgradeStep[] = [];
+  // etcd ends a completed downgrade by itself.
+  if (downgradeTarget !== undefined && downgradeTarget !== minorOf(version))
+    steps.push({ kind: 'cancelDowngrade' });
+  if (compareVersions(parseEtcdVersion(recorded)!, version) !== 0) steps.push({ kind: 'record' });
+  return steps;
+}
+
+/** etcd 3.6 does not start while its log contains v2 requests, however old. */
+function hasV2Requests({ running, v2Requests }: MemberFacts, { version }: Target): boolean {
+  return crosses(running, version, '3.6.0') && v2Requests !== 0;
+}
+
+function warningsOf(members: readonly MemberFacts[], { version }: Target, hasQuorum: boolean): string[] {
+  const judgement = judgeVersion(version);
+  const warnings = judgement.kind === 'warn' ? [judgement.why] : [];
+  const from34 = members.filter(({ running }) => crosses(running, version, '3.5.0'));
+  if (from34.some(({ running }) => !isAtLeast(running, '3.4.31')))
+    warnings.push(
+      'do not run "etcdctl auth status" until every member runs 3.5: etcd before 3.4.31 crashes on it until it is upgraded',
+    );
+  if (from34.length > 0)
+    warnings.push(
+      'do not add users or change passwords until every member runs 3.5: 3.4 and 3.5 would store different passwords',
+    );
+  if (!hasQuorum) warnings.push('the cluster has no quorum, so no new snapshot is saved');
+  return warnings;
+}

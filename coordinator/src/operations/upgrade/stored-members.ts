@@ -1,0 +1,43 @@
+/** Reads the member list in one member's database, which etcd 3.5 does not use and may have left wrong. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import type { AdminCredentials } from '../../cluster/core/probe-members.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { saveSnapshot } from '../snapshots/save-snapshot.js';
+import { backendOf } from '../snapshots/snapshot-file.js';
+import type { StoredMembers } from './plan/facts.js';
+
+export async function storedMembers(
+  link: NodeLink,
+  endpoint: string,
+  credentials: AdminCredentials,
+): Promise<StoredMembers> {
+  try {
+    const { members } =
+      (await unlessUnknown(link.call('etcd.storedMembers', {}))) ??
+      (await fromSnapshot(link.nodeAddress.name, endpoint, credentials));
+    return { kind: 'read', rows: members };
+  } catch (error) {
+    return { kind: 'unknown', why: (error as Error).message };
+  }
+}
+
+/** Older agents cannot read the list on request, but a snapshot is a copy of the member's database. */
+async function fromSnapshot(node: string, endpoint: string, credentials: AdminCredentials) {
+  const directory = await mkdtemp(join(tmpdir(), 'etcd-upgrade-'));
+  try {
+    const { file } = await saveSnapshot({
+      node,
+      endpoint,
+      credentials,
+      directory,
+      nameOf: () => 'db',
+      onProgress: () => {},
+    });
+    return await backendOf(file);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}

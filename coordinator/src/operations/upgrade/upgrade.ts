@@ -1,0 +1,121 @@
+/** Moves the members to the etcd that the topology names as a file, or that the package manager has installed on their hosts. */
+import { minorOf } from '@etcd-agent/etcd';
+import type { CommandContext } from '../../base/context.js';
+import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import { publish, publishToAll } from '../../cluster/core/publish-specs.js';
+import { rehearse } from '../rehearsal/rehearse.js';
+import { type Canary, outageText, restartMembers } from '../rolling/restart-members.js';
+import type { Change, Steps } from '../runner/change.js';
+import { snapshotTarget, takeSnapshot, verifyTaken, type WhatToTake } from '../snapshots/take-snapshot.js';
+import { disableDowngrade, enableDowngrade } from './downgrade.js';
+import { type ObservedUpgrade, observeUpgrade, readMembers } from './observe.js';
+import type { Target } from './plan/facts.js';
+import { checkGates } from './plan/gates.js';
+import { describeStep, planUpgrade, type UpgradePlan, type UpgradeStep } from './plan/plan-upgrade.js';
+import { shortenLogs } from './shorten-logs.js';
+
+export interface UpgradeRequest {
+  readonly canary: Canary | undefined;
+  readonly snapshot: WhatToTake;
+  /** The command that continues an interrupted run. */
+  readonly resume: string;
+}
+
+export function upgradeChange(
+  context: CommandContext,
+  request: UpgradeRequest,
+): Change<ObservedUpgrade, UpgradePlan, void> {
+  let known: Target | undefined;
+  return {
+    action: 'upgrade',
+    async observe(scope) {
+      const observed = await observeUpgrade(context, scope, request.snapshot.file, known);
+      known = observed.target;
+      return observed;
+    },
+    plan: (observed) => planUpgrade(observed, request.canary),
+    outline({ members, steps }, { maintenance: { cluster, nodeAddresses }, target }) {
+      const nodes = members.map(({ node }) => node);
+      const question = `${outageText(nodeAddresses)}Restart ${nodes.join(', ')} of ${cluster.topology.name} with etcd ${target.version.text}?`;
+      return {
+        nodes,
+        steps: steps.map((step) => describeStep(step, target)),
+        confirmation: nodes.length === 0 ? undefined : { question },
+        before: Object.fromEntries(members.map(({ node, running }) => [node, running.text])),
+        resume: request.resume,
+      };
+    },
+    async rehearse({ members, steps, warnings }, { maintenance: { cluster }, reached, target }) {
+      if (members.length === 0) return [];
+      if (steps.some(({ kind }) => kind === 'snapshot')) await snapshotTarget(cluster, request.snapshot);
+      const nodes = members.map(({ node }) => node);
+      const rehearsed = await rehearse(context, {
+        reached,
+        topology: cluster.topology,
+        nodes,
+        program: target.sha256,
+      });
+      return [...warnings.map((warning) => `warning: ${warning}`), ...rehearsed];
+    },
+    async execute({ members, steps }, observed, operation) {
+      const { downgradeTarget, target } = observed;
+      // Not in the plan, because etcd can end the mode by itself at any moment.
+      if (members.length > 0 && downgradeTarget !== undefined && downgradeTarget !== minorOf(target.version))
+        await executeStep(context, request, observed, operation, { kind: 'cancelDowngrade' });
+      for (const step of steps) await executeStep(context, request, observed, operation, step);
+    },
+  };
+}
+
+async function executeStep(
+  context: CommandContext,
+  { snapshot, resume }: UpgradeRequest,
+  observed: ObservedUpgrade,
+  operation: Steps,
+  step: UpgradeStep,
+): Promise<unknown> {
+  const { progress } = context;
+  const { reached, target, members } = observed;
+  // Earlier steps may have advanced the generation.
+  const maintenance = await openMaintenance(context.stateDir);
+  const { cluster, record } = maintenance;
+  const audited = (act: () => Promise<unknown>) => operation.step(describeStep(step, target), act);
+  switch (step.kind) {
+    case 'enableDowngrade': {
+      const minor = minorOf(target.version);
+      return audited(() =>
+        progress.phase(`Convert the data to etcd ${minor}`, () =>
+          enableDowngrade(maintenance, minor, resume),
+        ),
+      );
+    }
+    case 'cancelDowngrade':
+      return audited(() => disableDowngrade(maintenance));
+    case 'snapshot':
+      return audited(async () =>
+        verifyTaken(cluster, await takeSnapshot(cluster, snapshot, progress), progress),
+      );
+    case 'shortenLogs':
+      await shortenLogs(context, { maintenance, reached, operation, resume });
+      return checkGates({ ...observed, ...(await readMembers(observed)) });
+    case 'record':
+      return audited(() => publish(cluster, record, reached));
+    case 'start':
+    case 'restart': {
+      const { generation } = await operation.step('update the agents', () =>
+        publishToAll(cluster, record, reached),
+      );
+      const former = new Map(members.map(({ node, program }) => [node, program]));
+      return restartMembers(context, {
+        maintenance,
+        reached,
+        generation,
+        operation,
+        nodes: step.nodes,
+        canary: step.canary,
+        resume: () => resume,
+        program: target.sha256 === undefined ? undefined : { sha256: target.sha256, former },
+      });
+    }
+  }
+}
