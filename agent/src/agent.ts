@@ -9,6 +9,7 @@ import { refreshUnit } from './member/refresh-unit.js';
 import { Preflight } from './preflight/preflight.js';
 import type { AgentSelf } from './reconciler/observe.js';
 import { startReconciler } from './reconciler/reconciler.js';
+import { removeInterruptedRehearsals } from './rehearsal/throwaway-etcd.js';
 import type { CallContext } from './rpc/call-context.js';
 import { handlers } from './rpc/handlers.js';
 import { type AgentListener, type Caller, openListener } from './rpc/listener.js';
@@ -39,6 +40,7 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
   await store.dataDirRecord();
   await host.heal.read();
   await host.heal.journal();
+  await removeInterruptedRehearsals(host);
   await refreshUnit(host);
   const reconciler = await startReconciler(host, () => identity);
   const listener = await openListener(host, identity, reconciler.mutex, {

@@ -6,7 +6,7 @@ import { flagOf, optionsFor, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describeResult, runProgram } from '@etcd-agent/platform';
 import { versionAt } from './etcd-program.js';
 
-const answerMsMax = 10_000;
+const answerMsMax = 30_000;
 
 /** One sentence for each option that it does not take. */
 export async function optionProblems(
@@ -14,18 +14,22 @@ export async function optionProblems(
   options: Readonly<Record<string, string>>,
 ): Promise<string[]> {
   const version = parseEtcdVersion((await versionAt(program)) ?? '');
+  const entries = Object.entries(version === undefined ? options : optionsFor(options, version));
+  const flags = entries.map(([name, value]) => flagOf(name, value));
+  // One process suffices if all are valid. etcd reports only the first invalid flag.
+  if (flags.length > 1) {
+    const together = await runProgram(program, [...flags, '--version'], { timeoutMs: answerMsMax });
+    if (together.kind === 'exited' && together.code === 0) return [];
+  }
   const answers = await Promise.all(
-    Object.entries(version === undefined ? options : optionsFor(options, version)).map(
-      async ([name, value]) => {
-        const result = await runProgram(program, [flagOf(name, value), '--version'], {
-          timeoutMs: answerMsMax,
-        });
-        if (result.kind === 'exited' && result.code === 0) return [];
-        const said =
-          result.kind === 'exited' ? result.stderr.split('\n')[0]! : describeResult(program, result);
-        return [`${name}: ${said}`.slice(0, 500)];
-      },
-    ),
+    entries.map(async ([name, value]) => {
+      const result = await runProgram(program, [flagOf(name, value), '--version'], {
+        timeoutMs: answerMsMax,
+      });
+      if (result.kind === 'exited' && result.code === 0) return [];
+      const said = result.kind === 'exited' ? result.stderr.split('\n')[0]! : describeResult(program, result);
+      return [`${name}: ${said}`.slice(0, 500)];
+    }),
   );
   return answers.flat();
 }

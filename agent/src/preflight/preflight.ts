@@ -103,7 +103,8 @@ export class Preflight {
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   }
 
-  private async listen(at: EndpointAddress, nonce: string, etcdRuns: boolean): Promise<PortState> {
+  /** Answers probes at this endpoint until `end`. */
+  async listen(at: EndpointAddress, nonce: string, etcdRuns: boolean): Promise<PortState> {
     const server = createServer((socket) => {
       const greeting: ProbeGreeting = { nonce, sourceAddress: withoutIpv4Prefix(socket.remoteAddress ?? '') };
       socket.on('error', () => socket.destroy());

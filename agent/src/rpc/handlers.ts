@@ -26,6 +26,7 @@ import { healHandlers } from './heal-handlers.js';
 import { maintenanceHandlers } from './maintenance-handlers.js';
 import { operationHandlers } from './operation-handlers.js';
 import { recordRefusals } from './refusals.js';
+import { rehearsalHandlers } from './rehearsal-handlers.js';
 import { snapshotHandlers } from './snapshot-handlers.js';
 
 const agentUnit = 'etcd-agent.service';
@@ -161,6 +162,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
 
   ...healHandlers,
   ...maintenanceHandlers,
+  ...rehearsalHandlers,
   ...snapshotHandlers,
   ...operationHandlers,
 };

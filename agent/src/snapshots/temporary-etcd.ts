@@ -7,7 +7,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createAuthority, createRequest, generateKey, issue, readRequest } from '@etcd-agent/pki';
-import { type Clock, type Files, freeLoopbackPorts, plainEnvironment } from '@etcd-agent/platform';
+import {
+  type Clock,
+  type Files,
+  freeLoopbackPorts,
+  plainEnvironment,
+  type WriteOptions,
+} from '@etcd-agent/platform';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
 /** Longer than any trial takes. */
@@ -26,6 +32,7 @@ export async function createCredentials(
   files: Files,
   clock: Clock,
   directory: string,
+  access: WriteOptions = { mode: 0o600 },
 ): Promise<TemporaryCredentials> {
   const now = clock.now();
   const authority = await createAuthority({
@@ -49,7 +56,7 @@ export async function createCredentials(
   });
   const papers = { ca: authority.certificate, cert, key: own };
   for (const [name, text] of Object.entries(papers))
-    await files.writeAtomic(join(directory, `${name}.pem`), text, { mode: 0o600 });
+    await files.writeAtomic(join(directory, `${name}.pem`), text, { ...access, volatile: true });
   return papers;
 }
 

@@ -283,6 +283,12 @@ async function readMeta(readAt: ReadAt): Promise<Meta> {
   return newest;
 }
 
+/** The size that etcd compares with its quota. The file itself is larger, because bbolt grows it in advance. */
+export async function allocatedBytes(readAt: ReadAt): Promise<number> {
+  const { end, pageBytes } = await readMeta(readAt);
+  return end * pageBytes;
+}
+
 /** 1 KiB to 64 KiB: of every machine that there is. */
 const pageSizes = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 

@@ -2,7 +2,6 @@
  * What an etcd member is told to run with, as values, and the rules that etcd would only enforce by exiting. How it is
  * written to /etc/etcd/etcd.conf is in conf-render.ts; what belongs to a topology or to a host is not known here.
  */
-
 import { optionPattern, whyReserved } from './options.js';
 
 /** Everything that this product sets for a member. Field names are etcd's own. */
@@ -179,7 +178,12 @@ function checkNumbers(settings: EtcdConfSettings): string[] {
 }
 
 function countsOf({ quotaBackendBytes, snapshotCount, maxRequestBytes }: EtcdConfSettings) {
-  return { quotaBackendBytes, snapshotCount, maxRequestBytes };
+  // 0 selects etcd's default quota.
+  return {
+    quotaBackendBytes: quotaBackendBytes === 0 ? undefined : quotaBackendBytes,
+    snapshotCount,
+    maxRequestBytes,
+  };
 }
 
 function checkCompaction({ autoCompactionMode, autoCompactionRetention }: EtcdConfSettings): string[] {

@@ -25,6 +25,15 @@ export function readLine(line: string): LogLine {
   return { text: text.length > textCharsMax ? `${text.slice(0, textCharsMax)}…` : text, last, ended, stage };
 }
 
+/** Why etcd exited, from the log of a single run: its first fatal line, or else its last line. */
+export function exitMessage(log: string): string | undefined {
+  const lines = log
+    .split('\n')
+    .filter((line) => line.trim() !== '')
+    .map(readLine);
+  return (lines.find(({ last }) => last) ?? lines.at(-1))?.text;
+}
+
 /** What is said in every start, in this order; no version says all of it. The first is systemd's, in its journal. */
 const stages: readonly RegExp[] = [
   /^Starting .+\.\.\.$/,

@@ -13,7 +13,7 @@ export { EtcdError } from './admin.js';
 export type { Backend, BackendSum } from './backend.js';
 export { readBackend, sumBackend } from './backend.js';
 export type { ReadAt } from './bolt.js';
-export { BoltError, lastTransaction } from './bolt.js';
+export { allocatedBytes, BoltError, lastTransaction } from './bolt.js';
 export type { ParsedEtcdConf } from './conf-parse.js';
 export { parseEtcdConf, parseInitialCluster } from './conf-parse.js';
 export { alwaysInConf, renderEtcdConf, renderInitialCluster } from './conf-render.js';
@@ -26,6 +26,7 @@ export {
 } from './conf-settings.js';
 export { databaseDamage } from './database-damage.js';
 export { cancelDowngrade, connectDowngrade, type DowngradeClient } from './downgrade-client.js';
+export { exitMessage } from './end-lines.js';
 export type { EnvAssignment, EnvFile, EnvLine, EnvProblem } from './env-file.js';
 export { parseEnvFile, quoteEnvValue, replaceValues } from './env-file.js';
 export { connectEtcd } from './etcd3-admin.js';
@@ -37,6 +38,7 @@ export { connectMaintenance } from './etcd3-maintenance.js';
 export { connectSnapshots } from './etcd3-snapshots.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './exit-patterns.js';
 export { isCorruption, meaningOf } from './exit-patterns.js';
+export { effectiveQuota, harmfulSettings, isOptionEnabled, typicalValueBytes } from './harmful-settings.js';
 export { hashAt } from './hash-at.js';
 export type { ClusterId, MemberId } from './ids.js';
 export {

@@ -19,6 +19,7 @@ export { observeUntil } from './host/observe-until.js';
 export {
   currentBootId,
   isSameProcess,
+  lockableBytes,
   type ProcessIdentity,
   type ProcessLookup,
   processesWithArgument,
@@ -50,11 +51,13 @@ export {
 } from './services/service-manager.js';
 export { diskVerifiedText, readDiskVerified, startCondition } from './services/start-condition.js';
 export { readStartedWith, recordStart, wouldStartWith } from './services/started-with.js';
+export type { Throwaway, ThrowawayUnit } from './services/throwaway.js';
 export { WalChecksum } from './services/wal-checksum.js';
 export { hasWalMark, isMarked, isUndamaged, readWalMark, type WalMark } from './services/wal-mark.js';
 
 export { openProcessServices } from './supervisor/services-process.js';
 export { supervisedProcess } from './supervisor/supervision-record.js';
+export { startThrowawayProcess } from './supervisor/throwaway-process.js';
 export {
   type Notify,
   type NotifySettings,
@@ -67,6 +70,7 @@ export {
   systemdServices,
 } from './systemd/services-systemd.js';
 export { rebootHost } from './systemd/systemctl.js';
+export { removeThrowawayUnit, startThrowawayUnit } from './systemd/throwaway-unit.js';
 export {
   type TransientResult,
   type TransientUnit,

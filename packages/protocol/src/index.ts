@@ -88,6 +88,7 @@ export type {
   ProbeResult,
   ProbeTarget,
 } from './schemas/preflight.js';
+export type { HostCheck, RehearsalResult, RehearsedSettings } from './schemas/rehearsal.js';
 export { type SnapshotPolicy, snapshotPolicySchema, snapshotsToPrune } from './schemas/snapshot-policy.js';
 export {
   type SnapshotContent,

@@ -20,6 +20,8 @@ describe('the methods of an agent', () => {
       'preflight.begin': 'coordinator',
       'preflight.probe': 'coordinator',
       'preflight.end': 'coordinator',
+      'rehearsal.checkHost': 'coordinator',
+      'rehearsal.run': 'coordinator',
       'install.look': 'coordinator',
       'install.begin': 'coordinator',
       'install.piece': 'coordinator',

@@ -27,6 +27,7 @@ import {
   probeResultSchema,
   probeTargetSchema,
 } from './schemas/preflight.js';
+import { hostCheckSchema, rehearsalResultSchema, rehearsedSettingsSchema } from './schemas/rehearsal.js';
 import {
   snapshotBytesMax,
   snapshotScheduleSchema,
@@ -107,6 +108,18 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ results: z.array(probeResultSchema).max(64) }),
   },
   'preflight.end': { roles: ['coordinator'], params: z.strictObject({}), result: z.strictObject({}) },
+  /** Checks the settings against this host. Listens on the new addresses until `preflight.end`, so that peers can probe them. */
+  'rehearsal.checkHost': {
+    roles: ['coordinator'],
+    params: z.strictObject({ settings: rehearsedSettingsSchema, nonce: probeNonce }),
+    result: hostCheckSchema,
+  },
+  /** Tries the settings on a throwaway etcd. `program` defaults to the installed etcd. */
+  'rehearsal.run': {
+    roles: ['coordinator'],
+    params: z.strictObject({ settings: rehearsedSettingsSchema, program: etcdChoiceSchema.optional() }),
+    result: rehearsalResultSchema,
+  },
   /** The etcd that is there, and which could be installed by what. */
   'install.look': { roles: ['coordinator'], params: z.strictObject({}), result: etcdInstallationSchema },
   /**

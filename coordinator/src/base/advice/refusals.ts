@@ -18,6 +18,7 @@ import { linkRefusals } from './refusals/link.js';
 import { memberRefusals } from './refusals/members.js';
 import { playgroundRefusals } from './refusals/playground.js';
 import { recoveryRefusals } from './refusals/recovery.js';
+import { rehearsalRefusals } from './refusals/rehearsal.js';
 import { restoreRefusals } from './refusals/restore.js';
 import { snapshotRefusals } from './refusals/snapshots.js';
 import { spaceRefusals } from './refusals/space.js';
@@ -37,6 +38,7 @@ export const refusals = {
   ...memberRefusals,
   ...playgroundRefusals,
   ...recoveryRefusals,
+  ...rehearsalRefusals,
   ...restoreRefusals,
   ...snapshotRefusals,
   ...spaceRefusals,

@@ -1,8 +1,19 @@
-/** Tries settings, addresses and binaries on the hosts before any member gets them. */
+/** Tries settings, addresses and binaries on the hosts before any member gets them. Needs the agents, but no running member. */
+import { effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
+import { sizeText } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
-import type { Reached } from '../../cluster/link/connect.js';
+import { Failure } from '../../base/failure.js';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { etcdSettingsOf } from '../../cluster/core/etcd-settings.js';
+import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
-import { refuseOptions } from './try-options.js';
+import { checkHosts, type HostFindings } from './check-hosts.js';
+
+/** Well above the agent's own deadline, whose answer says more than a timeout. */
+const answerMsMax = 180_000;
 
 export interface Rehearsal {
   readonly reached: Reached;
@@ -16,9 +27,73 @@ export interface Rehearsal {
 
 /** Returns warnings. Throws Failure if a member would not serve. */
 export async function rehearse(
-  _context: Pick<CommandContext, 'progress'>,
-  { reached, topology, program }: Rehearsal,
+  { progress }: Pick<CommandContext, 'progress'>,
+  { reached, topology, nodes, program }: Rehearsal,
 ): Promise<string[]> {
-  await refuseOptions(reached, topology.etcd.options, program);
-  return [];
+  const missing = reached.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
+  if (missing.length > 0) throw failureOf(missing);
+  // The links may have been opened with the addresses of the current topology.
+  const peers = nodeAddressesOf(topology).flatMap((nodeAddress) =>
+    reached.links
+      .filter((link) => link.nodeAddress.name === nodeAddress.name)
+      .map((link) => ({ ...link, nodeAddress })),
+  );
+  const links = peers.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name) ?? true);
+  const names = links.map(({ nodeAddress }) => nodeAddress.name);
+  if (names.length === 0) return [];
+  refuseHarmfulSettings(topology, names);
+  return progress.phase(`Rehearse on ${names.join(', ')}`, async () => {
+    refuseHostFindings(await checkHosts(links, peers, topology), topology);
+    const results = await onEvery(links, (link) => runThrowaway(link, topology, program));
+    const problems = results.flatMap((result, at) =>
+      result.problems.map((problem) => `${names[at]}: ${problem}`),
+    );
+    refuse('the rehearsal on a throwaway etcd failed', problems, refusals.rehearsalFailed());
+    return [...new Set(results.flatMap(({ skipped }) => skipped ?? []))].map((why) => {
+      const affected = names.filter((_, at) => results[at]!.skipped === why);
+      return `warning: the change is not rehearsed on ${affected.join(', ')}: ${why}`;
+    });
+  });
+}
+
+/** The part of a rehearsal that needs no agent. */
+export function refuseHarmfulSettings({ etcd }: Topology, nodes: readonly string[]): void {
+  const problems = harmfulSettings(etcd).map((problem) => `${nodes.join(', ')}: ${problem}`);
+  refuse('these etcd settings would break the cluster', problems, refusals.rehearsalFailed());
+}
+
+function refuseHostFindings({ unbindable, unreachable, databases }: HostFindings, { etcd }: Topology): void {
+  refuse('etcd could not listen on its addresses', unbindable, refusals.cannotListen());
+  refuse('a new peer address is unreachable', unreachable, refusals.peerUnreachable());
+  const quota = effectiveQuota(etcd.quotaBackendBytes);
+  refuse(
+    `the database does not fit ${etcd.quotaBackendBytes ? 'the' : "etcd's default"} quota of ${sizeText(quota)}`,
+    databases
+      .filter(({ bytes }) => bytes + typicalValueBytes >= quota)
+      .map(({ node, bytes }) => `${node}: the database size is ${sizeText(bytes)}`),
+    refusals.databaseOverQuota(),
+  );
+}
+
+async function runThrowaway(
+  { call, nodeAddress }: NodeLink,
+  { etcd }: Topology,
+  program: string | undefined,
+): Promise<{ readonly problems: readonly string[]; readonly skipped?: string }> {
+  const choice = program === undefined ? {} : { program };
+  const result = await unlessUnknown(
+    call('rehearsal.run', { settings: etcdSettingsOf(etcd, nodeAddress), ...choice }, answerMsMax),
+  );
+  if (result?.kind === 'failed') return result;
+  if (result?.kind === 'served') return { problems: [] };
+  if (result?.kind === 'skipped') return { problems: [], skipped: result.why };
+  const tried = await unlessUnknown(call('etcd.tryOptions', { options: etcd.options ?? {}, ...choice }));
+  return {
+    problems: tried?.problems ?? [],
+    skipped: 'the agent is too old, and a failed change is not rolled back automatically either',
+  };
+}
+
+function refuse(what: string, where: readonly string[], advice: { readonly next: string }): void {
+  if (where.length > 0) throw new Failure({ exit: 'refused', what, where, ...advice });
 }

@@ -120,3 +120,13 @@ export function parseStat(text: string): ProcessStat | undefined {
   }
   return { sessionId, startTicks, frozen: state === 'T' || state === 't' };
 }
+
+const capIpcLock = 1n << 14n;
+
+/** How much memory the process may lock. Infinity if it has no limit, or if the limit cannot be read. */
+export async function lockableBytes(pid: number): Promise<number> {
+  const read = (name: string) => readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
+  const capabilities = BigInt(`0x${/^CapEff:\s+(\w+)/m.exec(await read('status'))?.[1] ?? 0}`);
+  const limit = /^Max locked memory\s+(\d+)/m.exec(await read('limits'))?.[1];
+  return limit === undefined || (capabilities & capIpcLock) !== 0n ? Number.POSITIVE_INFINITY : Number(limit);
+}

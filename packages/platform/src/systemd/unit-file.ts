@@ -11,7 +11,7 @@ import { dataOrFirstStartPermit, isDiskVerified, recordOfStart } from './start-s
 export const unitFileHead =
   '# Written by etcd-agent, which replaces it. Put your own settings into a drop-in that sorts before it.';
 
-const openFilesMax = 65_536;
+export const openFilesMax = 65_536;
 const startLimitSeconds = 60;
 /** Starts by hand count too; the agent's own begin the count anew. */
 const startLimitBurst = 3;
@@ -189,7 +189,7 @@ function optional(
  * A path as systemd reads it back: `%` starts a specifier and is doubled. Glob characters, quotes, `$`, backslashes,
  * control characters and relative parts are refused rather than escaped in five different ways.
  */
-function path(name: string, value: string): string {
+export function path(name: string, value: string): string {
   return plainPath(name, value).replaceAll('%', '%%');
 }
 
@@ -213,6 +213,6 @@ function account(name: string, value: string): string {
 }
 
 /** A command word; only spaces need the quotes, since `path` refuses the rest. */
-function quoted(word: string): string {
+export function quoted(word: string): string {
   return word.includes(' ') ? `"${word}"` : word;
 }

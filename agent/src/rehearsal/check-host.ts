@@ -1,0 +1,72 @@
+/** Checks what a throwaway etcd cannot show: the real addresses and the real database. No member has to be running. */
+import { allocatedBytes, parseEnvFile } from '@etcd-agent/etcd';
+import { acceptsConnections, probeListen, readStartedWith } from '@etcd-agent/platform';
+import type { EndpointAddress, HostCheck, PortState, RehearsedSettings } from '@etcd-agent/protocol';
+import type { AgentHost } from '../host/agent-host.js';
+import { optionalText } from '../host/optional-text.js';
+import { databaseOf } from '../member/read-database.js';
+import { endpointOf, isUnixSocket, isWildcard, metricsOption, overlap, splitURLs } from './plan/listeners.js';
+
+const connectMsMax = 1_000;
+/** An etcd in a crash loop holds its ports only for moments, unlike another program. */
+const confirmations = 3;
+const confirmAgainMs = 50;
+
+/** @param listen opens a temporary listener, which the caller closes */
+export async function checkHost(
+  host: AgentHost,
+  settings: RehearsedSettings,
+  listen: (endpoint: EndpointAddress) => Promise<PortState>,
+): Promise<HostCheck> {
+  const own = await ownEndpoints(host);
+  const metrics = new Set(splitURLs(settings.options?.[metricsOption]).filter((url) => !isUnixSocket(url)));
+  const checked: EndpointAddress[] = [];
+  const stateOf = async (endpoint: EndpointAddress | undefined): Promise<PortState> => {
+    if (endpoint === undefined) return { kind: 'failed', why: 'expected http://IP:PORT or https://IP:PORT' };
+    if (checked.some((other) => overlap(other, endpoint)))
+      return { kind: 'failed', why: 'another URL of this member uses the same port' };
+    checked.push(endpoint);
+    return own.some((other) => overlap(other, endpoint)) ? ownPortState(host, endpoint) : listen(endpoint);
+  };
+  const problems: string[] = [];
+  let awaitsProbe = false;
+  for (const url of [...settings.listenPeerURLs, ...settings.listenClientURLs, ...metrics]) {
+    const state = await stateOf(endpointOf(url));
+    if (state.kind === 'listening') awaitsProbe ||= settings.listenPeerURLs.includes(url);
+    else if (state.kind !== 'ownEtcd')
+      problems.push(`cannot listen on ${url}: ${state.kind === 'failed' ? state.why : reasons[state.kind]}`);
+  }
+  const database = databaseOf(settings.dataDir);
+  const databaseBytes = await allocatedBytes((offset, length) =>
+    host.files.readRange(database, offset, length),
+  ).catch(() => null);
+  return { problems, awaitsProbe, databaseBytes };
+}
+
+const reasons = { inUse: 'another program uses the port', notLocal: 'the address is not on this host' };
+
+/** The endpoints that the member holds, or may bind at any moment. */
+async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
+  const { files, paths } = host;
+  const running = (await isRunning(host)) ? await readStartedWith(files, paths.startedWith) : undefined;
+  const { values } = parseEnvFile(running?.settings ?? (await optionalText(files, paths.etcdConf)) ?? '');
+  return ['ETCD_LISTEN_PEER_URLS', 'ETCD_LISTEN_CLIENT_URLS', metricsOption]
+    .flatMap((name) => splitURLs(values.get(name)))
+    .flatMap((url) => endpointOf(url) ?? []);
+}
+
+/** Never binds the port, because that would crash a member that is just starting. */
+async function ownPortState(host: AgentHost, endpoint: EndpointAddress): Promise<PortState> {
+  if ((await probeListen(endpoint.host, 0)).kind === 'notLocal') return { kind: 'notLocal' };
+  const address = isWildcard(endpoint) ? '127.0.0.1' : endpoint.host;
+  for (let count = 0; count < confirmations; count++) {
+    if ((await isRunning(host)) || !(await acceptsConnections(address, endpoint.port, connectMsMax)))
+      return { kind: 'ownEtcd' };
+    await host.clock.sleep(confirmAgainMs);
+  }
+  return { kind: 'inUse' };
+}
+
+async function isRunning({ services }: AgentHost): Promise<boolean> {
+  return ['active', 'activating', 'deactivating', 'unknown'].includes((await services.observeCached()).kind);
+}

@@ -1,0 +1,91 @@
+/** Sends a throwaway etcd the requests that clients and agents depend on. */
+import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, typicalValueBytes } from '@etcd-agent/etcd';
+import { acceptsConnections } from '@etcd-agent/platform';
+import { timeText } from '@etcd-agent/protocol';
+import { membershipLock } from '../heal/cluster-lock.js';
+import type { AgentHost } from '../host/agent-host.js';
+import type { ThrowawayEtcd } from './throwaway-etcd.js';
+
+/** Good settings need about 0.2 s. The margin is for overloaded hosts: only an etcd that runs without answering uses it up. */
+const serveMsMax = 60_000;
+const callMsMax = 15_000;
+const pollMs = 15;
+const retryMs = 100;
+/** A rejection must repeat before it counts, which also gives an etcd that is crashing time to exit. */
+const rejectionsMax = 3;
+
+type Host = Pick<AgentHost, 'clock' | 'connectEtcd'>;
+
+/** Returns the problem, or undefined if etcd serves. */
+export async function exercise(
+  host: Host,
+  etcd: ThrowawayEtcd,
+  version: EtcdVersion,
+  cancelled: Promise<void>,
+): Promise<string | undefined> {
+  const { clock } = host;
+  const endpoint = `https://127.0.0.1:${etcd.clientPort}`;
+  const admin = await host.connectEtcd({ endpoint, ...etcd.credentials, deadlineMs: callMsMax });
+  const finished = new AbortController();
+  const sleep = (ms: number) => clock.sleep(ms, finished.signal);
+  let current = 'start';
+
+  async function sendRequests(): Promise<string | undefined> {
+    // gRPC would back off for 100 ms after a refused connection.
+    while (!(await acceptsConnections('127.0.0.1', etcd.clientPort, callMsMax))) await sleep(pollMs);
+    for (const [action, send] of requests(admin, version)) {
+      current = action;
+      const rejection = await retry(send, sleep);
+      if (rejection !== undefined) return `cannot ${action}: ${rejection}`;
+    }
+    return undefined;
+  }
+
+  try {
+    const outcome = await Promise.race([
+      sendRequests(),
+      etcd.exited.then((exit) => ({ exit })),
+      sleep(serveMsMax).then(() => `did not ${current} within ${timeText(serveMsMax)}`),
+      cancelled.then(() => 'was stopped because the coordinator disconnected'),
+    ]);
+    return typeof outcome === 'object' ? `exited: ${(await etcd.exitMessage()) ?? outcome.exit}` : outcome;
+  } finally {
+    finished.abort();
+    admin.close();
+  }
+}
+
+/** Each request may be repeated. */
+function requests(admin: EtcdAdmin, version: EtcdVersion): [action: string, send: () => Promise<unknown>][] {
+  const addLearner = async () => {
+    if (!featuresOf(version).learners || (await admin.memberList({ linearizable: false })).length > 1) return;
+    // etcd dials its learner, so the URL is a port that the throwaway itself holds.
+    await admin.memberAdd([admin.endpoint], 'learner');
+  };
+  const expectNoAlarm = async () => {
+    const [alarm] = await admin.alarms();
+    if (alarm !== undefined) throw new EtcdError('alarmed', admin.endpoint, `${alarm.type} is active`);
+  };
+  return [
+    ['write a key', () => admin.put('rehearsal', 'x'.repeat(typicalValueBytes))],
+    ["grant the agents' lock", () => admin.lock(membershipLock.key, 'rehearsal', serveMsMax / 1000)],
+    ['add a learner', addLearner],
+    ['run without an alarm', expectNoAlarm],
+  ];
+}
+
+/** Returns etcd's reason for rejecting the request. Timeouts are retried until `sleep` rejects. */
+async function retry(
+  send: () => Promise<unknown>,
+  sleep: (ms: number) => Promise<void>,
+): Promise<string | undefined> {
+  for (let rejections = 0; ; await sleep(retryMs)) {
+    try {
+      await send();
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof EtcdError)) throw error;
+      if (!error.retryable && ++rejections === rejectionsMax) return error.reason;
+    }
+  }
+}

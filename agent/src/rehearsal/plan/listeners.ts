@@ -1,0 +1,29 @@
+/** The sockets that etcd opens for its listen URLs. */
+import type { EndpointAddress } from '@etcd-agent/protocol';
+
+export const metricsOption = 'ETCD_LISTEN_METRICS_URLS';
+
+export function splitURLs(list = ''): string[] {
+  return list === '' ? [] : list.split(',').map((url) => url.trim());
+}
+
+export function isUnixSocket(url: string): boolean {
+  return /^unixs?:./.test(url);
+}
+
+/** Undefined unless etcd can bind the URL as a TCP socket: it needs an IP address or localhost, a port and no path. */
+export function endpointOf(url: string): EndpointAddress | undefined {
+  const [, host, port] = /^https?:\/\/(localhost|\d+(?:\.\d+){3}|\[[\da-fA-F:.]+\]):(\d+)$/.exec(url) ?? [];
+  if (host === undefined || !URL.canParse(url)) return undefined;
+  const canonical = new URL(url).hostname.replace(/^\[|\]$/g, '');
+  return { host: host === 'localhost' ? '127.0.0.1' : canonical, port: Number(port) };
+}
+
+/** Whether only one of the two can be bound at a time. Go binds either wildcard for both address families. */
+export function overlap(a: EndpointAddress, b: EndpointAddress): boolean {
+  return a.port !== 0 && a.port === b.port && (a.host === b.host || isWildcard(a) || isWildcard(b));
+}
+
+export function isWildcard({ host }: EndpointAddress): boolean {
+  return host === '0.0.0.0' || host === '::';
+}

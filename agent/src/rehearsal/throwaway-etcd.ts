@@ -1,0 +1,120 @@
+/** The files and the process of a throwaway etcd, from creation to removal. */
+import { type FileHandle, open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type EtcdVersion, exitMessage, parseEnvFile } from '@etcd-agent/etcd';
+import {
+  freeLoopbackPorts,
+  removeThrowawayUnit,
+  startThrowawayProcess,
+  startThrowawayUnit,
+  type Throwaway,
+  type ThrowawayUnit,
+} from '@etcd-agent/platform';
+import type { RehearsedSettings } from '@etcd-agent/protocol';
+import { type AgentHost, etcdAccount } from '../host/agent-host.js';
+import { accessOf } from '../member/etcd-access.js';
+import { createCredentials, type TemporaryCredentials } from '../snapshots/temporary-etcd.js';
+import { throwawayConf } from './plan/throwaway-settings.js';
+
+const prefix = 'etcd-rehearsal-';
+const logBytesMax = 256 * 1024;
+
+export interface Candidate {
+  readonly binary: string;
+  readonly version: EtcdVersion;
+  readonly settings: RehearsedSettings;
+}
+
+export interface ThrowawayEtcd extends Omit<Throwaway, 'stop'> {
+  readonly clientPort: number;
+  readonly credentials: TemporaryCredentials;
+  /** The reason that etcd logged for its exit. */
+  exitMessage(): Promise<string | undefined>;
+}
+
+/** The parent of the data directory. Under systemd, /run is a small tmpfs, and the unit's /var/tmp is private. */
+export function scratchDirectory({ services, paths }: AgentHost): string {
+  return services.kind === 'systemd' ? '/var/tmp' : paths.runDir;
+}
+
+/** Calls `use` as soon as etcd is starting, and removes everything afterwards. Throws EtcdConfError for invalid settings. */
+export async function withThrowawayEtcd<T>(
+  host: AgentHost,
+  { binary, version, settings }: Candidate,
+  use: (etcd: ThrowawayEtcd) => Promise<T>,
+): Promise<T> {
+  const { files } = host;
+  const name = `${prefix}${host.chance.uuid().slice(0, 8)}`;
+  const directory = join(host.paths.runDir, name);
+  const dataDir = join(scratchDirectory(host), name, 'data');
+  const file = (base: string) => join(directory, base);
+  const tls = { certFile: file('cert.pem'), keyFile: file('key.pem'), trustedCaFile: file('ca.pem') };
+  const [clientPort, peerPort] = (await freeLoopbackPorts(2)) as [number, number];
+  const conf = throwawayConf(
+    settings,
+    { name, dataDir, clientPort, peerPort, client: tls, peer: tls },
+    version,
+  );
+  const environment = Object.fromEntries(parseEnvFile(conf).values);
+  const unit = {
+    name,
+    binary,
+    directory,
+    environment,
+    environmentFile: file('etcd.conf'),
+    logFile: file('etcd.log'),
+  };
+  const access = await accessOf(host);
+  let log: FileHandle | undefined;
+  let etcd: Throwaway | undefined;
+  try {
+    await files.makeDirectory(directory, access.directory);
+    const credentials = await createCredentials(files, host.clock, directory, access.secret);
+    await files.writeAtomic(unit.environmentFile, conf, { ...access.secret, volatile: true });
+    // Kept open, because the directory is removed when etcd exits.
+    log = await open(unit.logFile, 'w+', 0o600);
+    etcd = await start(host, unit, dataDir, settings.dataDir);
+    return await use({
+      ...etcd,
+      clientPort,
+      credentials,
+      exitMessage: async () => exitMessage(await tailOf(log!)),
+    });
+  } finally {
+    await etcd?.stop();
+    await log?.close();
+    await files.removeTree(directory);
+  }
+}
+
+/** Cleans up after a previous agent process. Must finish before the first rehearsal starts. Never rejects. */
+export async function removeInterruptedRehearsals({ files, paths, services, log }: AgentHost): Promise<void> {
+  try {
+    for (const name of (await files.list(paths.runDir)).filter((each) => each.startsWith(prefix))) {
+      if (services.kind === 'systemd') await removeThrowawayUnit(name);
+      await files.removeTree(join(paths.runDir, name));
+    }
+  } catch (error) {
+    log.warn({ err: error }, 'cannot clean up an interrupted rehearsal');
+  }
+}
+
+async function start(
+  host: AgentHost,
+  unit: ThrowawayUnit,
+  dataDir: string,
+  realDataDir: string,
+): Promise<Throwaway> {
+  const account = await etcdAccount(host);
+  const runAs = account.kind === 'account' ? account : undefined;
+  if (host.services.kind === 'systemd')
+    return startThrowawayUnit(unit, { dataDir: realDataDir, ...(runAs && { user: runAs.name }) });
+  if (runAs !== undefined) await host.files.makeDirectory(dataDir, { mode: 0o700, owner: runAs.owner });
+  return startThrowawayProcess(unit, runAs?.owner);
+}
+
+async function tailOf(log: FileHandle): Promise<string> {
+  const position = Math.max(0, (await log.stat()).size - logBytesMax);
+  const { buffer, bytesRead } = await log.read({ buffer: Buffer.alloc(logBytesMax), position });
+  return buffer.toString('utf8', 0, bytesRead);
+}

@@ -1,0 +1,16 @@
+/** Refusals of settings that were tried before any member got them. */
+import { coordinator } from '../coordinator.js';
+
+const edit = (what: string) => `edit your topology file to ${what}, then ${coordinator()} apply -f FILE`;
+
+export const rehearsalRefusals = {
+  rehearsalFailed: () => ({ next: edit('correct the etcd settings') }),
+  cannotListen: () => ({ next: edit('use addresses of the host and free ports') }),
+  peerUnreachable: () => ({
+    next: `open the port in the firewalls between the hosts; or ${edit('correct the address')}`,
+  }),
+  databaseOverQuota: () => ({
+    cause: 'etcd would raise a NOSPACE alarm and reject every write',
+    next: `${edit('raise etcd.quotaBackendBytes')}; or shrink the database: ${coordinator()} compact, then ${coordinator()} defrag`,
+  }),
+};

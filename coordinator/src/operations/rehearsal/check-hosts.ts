@@ -1,0 +1,71 @@
+/** Checks new addresses and ports against the real hosts. */
+import { randomBytes } from 'node:crypto';
+import type { ProbeTarget } from '@etcd-agent/protocol';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { etcdSettingsOf } from '../../cluster/core/etcd-settings.js';
+import { onEvery } from '../../cluster/link/connect.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import type { Topology } from '../../store/topology/read.js';
+
+/** A probe times out after seconds, which an overloaded host can exceed. */
+const probesMax = 3;
+
+export interface HostFindings {
+  readonly unbindable: readonly string[];
+  readonly unreachable: readonly string[];
+  readonly databases: readonly { readonly node: string; readonly bytes: number }[];
+}
+
+/** Skips older agents. `peers` probe the new peer addresses of `links`. */
+export async function checkHosts(
+  links: readonly NodeLink[],
+  peers: readonly NodeLink[],
+  { etcd }: Topology,
+): Promise<HostFindings> {
+  const nonce = randomBytes(16).toString('hex');
+  try {
+    const answers = await onEvery(links, async ({ call, nodeAddress }) => {
+      const check = await unlessUnknown(
+        call('rehearsal.checkHost', { settings: etcdSettingsOf(etcd, nodeAddress), nonce }),
+      );
+      return check === undefined ? [] : [{ ...nodeAddress, ...check }];
+    });
+    const checks = answers.flat();
+    const targets = checks
+      .filter(({ awaitsProbe }) => awaitsProbe)
+      .map(
+        ({ name, address, peerPort }): ProbeTarget => ({
+          node: name,
+          door: 'peer',
+          endpoint: { host: address, port: peerPort },
+        }),
+      );
+    return {
+      unbindable: checks.flatMap(({ name, problems }) => problems.map((problem) => `${name}: ${problem}`)),
+      unreachable: (await onEvery(peers, (peer) => probe(peer, nonce, targets))).flat(),
+      databases: checks.flatMap(({ name, databaseBytes: bytes }) =>
+        bytes === null ? [] : [{ node: name, bytes }],
+      ),
+    };
+  } finally {
+    await Promise.allSettled(links.map((link) => link.call('preflight.end', {})));
+  }
+}
+
+async function probe(
+  { call, nodeAddress: { name } }: NodeLink,
+  nonce: string,
+  all: readonly ProbeTarget[],
+): Promise<string[]> {
+  const targets = all.filter(({ node }) => node !== name);
+  if (targets.length === 0) return [];
+  for (let probes = 1; ; probes++) {
+    const { results } = await call('preflight.probe', { nonce, targets });
+    const problems = results.flatMap(({ target: { node, endpoint }, outcome }) =>
+      outcome.kind === 'failed'
+        ? [`${name}: cannot reach ${node} at ${endpoint.host} port ${endpoint.port}: ${outcome.why}`]
+        : [],
+    );
+    if (problems.length === 0 || probes === probesMax) return problems;
+  }
+}

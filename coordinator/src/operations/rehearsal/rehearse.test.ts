@@ -1,0 +1,59 @@
+import { Fault } from '@etcd-agent/protocol';
+import { expect, test } from 'vitest';
+import { silentContext } from '../../base/context.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { parseTopology } from '../../store/topology/read.js';
+import { rehearse } from './rehearse.js';
+
+const host = { problems: [], awaitsProbe: false, databaseBytes: null };
+const current = { 'rehearsal.checkHost': host, 'rehearsal.run': { kind: 'served' } };
+
+/** Each agent is a table of answers by method. */
+function rehearseOn(agents: readonly Record<string, unknown>[], etcd = '{}'): Promise<string[]> {
+  const nodes = agents.map((_, at) => ({
+    name: `n${at}`,
+    address: `127.0.0.${at + 1}`,
+    dataDir: `/data/n${at}`,
+  }));
+  const { topology } = parseTopology(
+    `name: test\nnodes: ${JSON.stringify(nodes)}\netcd: ${etcd}\n`,
+    'cluster.yaml',
+    () => '',
+  );
+  const links = nodeAddressesOf(topology).map((nodeAddress, at) => ({
+    nodeAddress,
+    call: async (method: string) => agents[at]![method] ?? Promise.reject(new Fault('unknownMethod', method)),
+  })) as unknown as NodeLink[];
+  return rehearse(silentContext(''), { reached: { links, failures: [] }, topology });
+}
+
+const refusal = (where: string) => ({ parts: { exit: 'refused', where: [expect.stringContaining(where)] } });
+
+test('older agents proceed with a warning that names them', async () => {
+  expect(await rehearseOn([current, { 'etcd.tryOptions': { problems: [] } }, {}])).toEqual([
+    expect.stringMatching(/not rehearsed on n1, n2: .*not rolled back/),
+  ]);
+});
+
+test('an older agent still refuses an unknown option', async () => {
+  await expect(rehearseOn([{ 'etcd.tryOptions': { problems: ['not defined'] } }])).rejects.toMatchObject(
+    refusal('n0: not defined'),
+  );
+});
+
+test('a database above 2 GiB needs an explicit quota', async () => {
+  const agents = [{ ...current, 'rehearsal.checkHost': { ...host, databaseBytes: 2.3 * 1024 ** 3 } }];
+  for (const etcd of ['{}', '{ quotaBackendBytes: 0 }'])
+    await expect(rehearseOn(agents, etcd)).rejects.toMatchObject(refusal('n0: the database size'));
+  expect(await rehearseOn(agents, '{ quotaBackendBytes: 4294967296 }')).toEqual([]);
+});
+
+test('a new peer address is refused if one peer cannot reach it', async () => {
+  const target = { node: 'n0', endpoint: { host: '127.0.0.1', port: 2380 } };
+  const peer = (outcome: object) => ({ ...current, 'preflight.probe': { results: [{ target, outcome }] } });
+  const moved = { ...current, 'rehearsal.checkHost': { ...host, awaitsProbe: true } };
+  await expect(
+    rehearseOn([moved, peer({ kind: 'reached' }), peer({ kind: 'failed', why: 'timeout' })]),
+  ).rejects.toMatchObject(refusal('n2: cannot reach n0'));
+});

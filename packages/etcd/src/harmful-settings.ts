@@ -1,0 +1,115 @@
+/**
+ * Values that etcd accepts but that break agents or clients. Unlike the reserved options in options.ts, they are checked when members
+ * are about to get them and not when a topology is read, so a stored topology that has one still opens and can be corrected.
+ */
+
+/** Every cluster must accept a value of this size, which is that of an ordinary Kubernetes object. */
+export const typicalValueBytes = 16 * 1024;
+const requestBytesMin = 2 * typicalValueBytes;
+
+/** The quota that etcd enforces: a missing setting and 0 both select its default. */
+export function effectiveQuota(quotaBackendBytes: number | undefined): number {
+  return quotaBackendBytes || 2 * 1024 ** 3;
+}
+
+interface Settings {
+  readonly maxRequestBytes?: number | undefined;
+  readonly options?: Readonly<Record<string, string>> | undefined;
+}
+
+/** One sentence per harmful value. Malformed values are left for etcd to reject. */
+export function harmfulSettings({ maxRequestBytes = requestBytesMin, options = {} }: Settings): string[] {
+  const problems = Object.entries(options).flatMap(([variable, value]) => {
+    const rule = rules[variable.replace(/^ETCD_(EXPERIMENTAL_)?/, '')];
+    return rule?.matches(value) === true ? [`${variable}=${value} ${rule.harm}`] : [];
+  });
+  if (maxRequestBytes < requestBytesMin)
+    problems.push(
+      `maxRequestBytes ${maxRequestBytes} rejects ordinary writes; the minimum is ${requestBytesMin} bytes`,
+    );
+  return problems;
+}
+
+interface Rule {
+  matches(value: string): boolean;
+  readonly harm: string;
+}
+
+const periodicCheck: Rule = {
+  matches: (value) => isSetBelow(durationMs(value), 1_000),
+  harm: 'keeps the leader busy with checks; the minimum is 1s',
+};
+
+const rules: Readonly<Record<string, Rule>> = {
+  FEATURE_GATES: {
+    matches: (value) => enablesAlphaGate(value, 'InitialCorruptCheck'),
+    harm: 'enables InitialCorruptCheck, which prevents every member from starting while one is corrupt; set InitialCorruptCheck=false',
+  },
+  MAX_LEARNERS: {
+    matches: (value) => integer(value) < 1,
+    harm: 'prevents repairs, which re-add a member as a learner; the minimum is 1',
+  },
+  MAX_CONCURRENT_STREAMS: {
+    matches: (value) => isSetBelow(integer(value), 100),
+    harm: "lets a client's watches block its other requests; the minimum is 100",
+  },
+  GRPC_KEEPALIVE_MIN_TIME: {
+    matches: (value) => durationMs(value) > 10_000,
+    harm: 'disconnects agents, which send a keepalive ping every 10 s; the maximum is 10s',
+  },
+  GRPC_KEEPALIVE_TIMEOUT: {
+    matches: (value) => isSetBelow(durationMs(value), 1_000),
+    harm: 'disconnects clients after a brief delay; the minimum is 1s',
+  },
+  BCRYPT_COST: {
+    matches: (value) => integer(value) > 15,
+    harm: 'makes password authentication time out; the maximum is 15',
+  },
+  COMPACTION_BATCH_LIMIT: {
+    matches: (value) => integer(value) < 0,
+    harm: 'breaks compaction; it must not be negative',
+  },
+  BACKEND_BATCH_INTERVAL: {
+    matches: (value) => isSetBelow(durationMs(value), 1),
+    harm: 'keeps etcd busy with commits; the minimum is 1ms',
+  },
+  CORRUPT_CHECK_TIME: periodicCheck,
+  COMPACT_HASH_CHECK_TIME: periodicCheck,
+  DOWNGRADE_CHECK_TIME: periodicCheck,
+};
+
+/** Whether a boolean option is on, under its current or its experimental name. `name` omits `ETCD_`. */
+export function isOptionEnabled(options: Settings['options'], name: string): boolean {
+  return isTrue(options?.[`ETCD_${name}`]) || isTrue(options?.[`ETCD_EXPERIMENTAL_${name}`]);
+}
+
+/** A gate's last assignment wins, and AllAlpha applies only to gates without one. */
+function enablesAlphaGate(list: string, gate: string): boolean {
+  const pairs = list.split(',').map((pair) => pair.split('=').map((part) => part.trim()));
+  const gates = new Map(pairs.map(([name, value]) => [name, value]));
+  return isTrue(gates.get(gate) ?? gates.get('AllAlpha'));
+}
+
+/** The spellings of Go's strconv.ParseBool. */
+function isTrue(value = ''): boolean {
+  return /^(1|t|T|true|True|TRUE)$/.test(value);
+}
+
+/** Zero selects etcd's default or disables the feature. */
+function isSetBelow(value: number, minimum: number): boolean {
+  return value !== 0 && value < minimum;
+}
+
+/** NaN if malformed. */
+function integer(value: string): number {
+  return value === '' ? Number.NaN : Number(value.replaceAll('_', ''));
+}
+
+const unitMs: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, ms: 1, s: 1e3, m: 60e3, h: 3_600e3 };
+
+/** Parses a Go duration such as `1m30s`. 0 if it has no unit. */
+function durationMs(value: string): number {
+  const parts = [...value.matchAll(/([\d.]+)(ns|us|ms|s|m|h)/g)];
+  const ms = parts.reduce((sum, [, count, unit]) => sum + Number(count) * unitMs[unit!]!, 0);
+  return value.startsWith('-') ? -ms : ms;
+}

@@ -1,0 +1,44 @@
+/** A throwaway etcd on a host without systemd. */
+import { spawn } from 'node:child_process';
+import { open } from 'node:fs/promises';
+import type { Owner } from '../files/files.js';
+import { plainEnvironment } from '../host/run-program.js';
+import type { Throwaway, ThrowawayUnit } from '../services/throwaway.js';
+
+/** Runs $1 until stdin is closed, then removes $2. The kernel closes stdin when the parent dies, even by SIGKILL. */
+const script = `exec 3<&0
+"$1" 3<&- & etcd=$!
+{ read -r line <&3; kill -9 $etcd; } & watcher=$!
+wait $etcd; code=$?
+exec 2>/dev/null
+kill $watcher; wait; rm -rf -- "$2"; exit $code`;
+
+export async function startThrowawayProcess(
+  { binary, directory, logFile, environment }: ThrowawayUnit,
+  owner: Owner | undefined,
+): Promise<Throwaway> {
+  const log = await open(logFile, 'a');
+  try {
+    const child = spawn('/bin/sh', ['-c', script, 'sh', binary, directory], {
+      env: { ...plainEnvironment, ...environment },
+      cwd: '/',
+      stdio: ['pipe', log.fd, log.fd],
+      detached: true,
+      ...owner,
+    });
+    const exited = new Promise<string>((resolve) => {
+      child.once('error', (error) => resolve(error.message));
+      child.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
+    });
+    return {
+      exited,
+      pid: async () => child.pid,
+      async stop() {
+        child.stdin?.destroy();
+        await exited;
+      },
+    };
+  } finally {
+    await log.close();
+  }
+}
