@@ -2,15 +2,16 @@
 import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
 import { type ClusterView, viewCluster } from '../../cluster/core/probe-members.js';
 import { memberRows } from '../../cluster/status/members.js';
+import type { Observed } from '../../operations/bootstrap/observe-and-plan.js';
 import type { BootstrapStep } from '../../operations/bootstrap/plan/plan.js';
 import { bootstrap } from '../../operations/bootstrap/run.js';
+import { numbered } from '../../operations/runner/run-change.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { healthLine } from '../output/health-line.js';
 import { memberTable } from '../output/members.js';
-import { ask } from './ask.js';
 import { endParting } from './leaving-nodes.js';
 
 export interface BootstrapFlags {
@@ -21,41 +22,30 @@ export interface BootstrapFlags {
 }
 
 export async function bootstrapCommand(context: CommandContext, flags: BootstrapFlags): Promise<View> {
-  const { stateDir, progress } = context;
-  const cluster = await openCluster(stateDir);
-  const { leaving = [] } = (await readClusterRecord(cluster.state)) ?? {};
-  const last = leaving.length === 0 ? '' : `\nthen remove ${leaving.join(', ')} from the cluster`;
-  const outcome = await bootstrap({
-    cluster,
-    progress,
-    ...flags,
-    confirm: async (steps, lock) => {
-      if (flags.yes) return true;
-      process.stderr.write(`${describeSteps(cluster, steps)}${last}\n`);
-      return ask(`Bootstrap ${cluster.topology.name} on ${cluster.nodeAddresses.length} nodes?`, lock);
-    },
-  });
+  const outcome = await bootstrap(context, { ...flags, preview: describeSteps });
+  const { cluster } = outcome.observed;
   switch (outcome.kind) {
+    case 'nothingToDo':
     case 'planned':
       return {
-        document: { kind: 'BootstrapPlan', cluster: cluster.topology.name, steps: outcome.steps },
-        table: `${describeSteps(cluster, outcome.steps)}${last}`,
-        notes: [`nothing was changed; next: ${sameCommand()}`],
+        document: { kind: 'BootstrapPlan', cluster: cluster.topology.name, steps: outcome.plan },
+        table: describeSteps(outcome.plan, outcome.observed),
+        notes: [...outcome.notes, `next: ${sameCommand()}`],
       };
     case 'declined':
       return {
         document: { kind: 'Bootstrap', outcome: 'declined' },
         table: undefined,
         exit: 'failed',
-        notes: ['nothing was changed'],
+        notes: outcome.notes,
       };
     case 'done': {
       const { left, refused, notes } = await endParting(context);
       if (refused !== undefined) return refused;
-      if (left.length === 0) return summary(cluster, outcome.seen, outcome.findings);
-      const now = await openCluster(stateDir);
+      if (left.length === 0) return summary(cluster, outcome.result.seen, outcome.result.findings);
+      const now = await openCluster(context.stateDir);
       const seen = await viewCluster(now.nodeAddresses, await readAdminCredentials(now.state));
-      const view = summary(now, seen, outcome.findings);
+      const view = summary(now, seen, outcome.result.findings);
       return { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
     }
   }
@@ -86,10 +76,12 @@ function summary(
 }
 
 /** The plan in words, a line a step. */
-function describeSteps({ topology, nodeAddresses }: Cluster, steps: readonly BootstrapStep[]): string {
-  const lines = steps.map((step, index) => `${String(index + 1).padStart(2)}. ${describe(step)}`);
+function describeSteps(steps: readonly BootstrapStep[], { cluster, record }: Observed): string {
+  const { topology, nodeAddresses } = cluster;
+  const { leaving = [] } = record ?? {};
+  const last = leaving.length === 0 ? [] : [`then remove ${leaving.join(', ')} from the cluster`];
   const nodes = nodeAddresses.map(({ name, clientURL }) => `${name} ${clientURL}`).join(', ');
-  return [`Cluster ${topology.name}: ${nodes}`, ...lines].join('\n');
+  return [`Cluster ${topology.name}: ${nodes}`, numbered(steps.map(describe)), ...last].join('\n');
 }
 
 function describe(step: BootstrapStep): string {
@@ -102,7 +94,7 @@ function describe(step: BootstrapStep): string {
     case 'install':
       return `install etcd on ${nodes}, where it is missing or not the one of the topology`;
     case 'preflight':
-      return `check ${nodes}; go on only if nothing fails`;
+      return `check ${nodes} and rehearse the etcd settings; continue only if nothing fails`;
     case 'certify':
       return `make keys on ${nodes}, certify and install them`;
     case 'record':

@@ -78,14 +78,7 @@ export async function up(options: UpOptions): Promise<Cluster> {
   const cluster = await openCluster(at.state);
   await progress.phase(`Start ${cluster.nodeAddresses.length} agents`, () => startAgents(at, mark, cluster));
   await awaitRepairs(cluster, progress);
-  await bootstrap({
-    cluster,
-    progress,
-    dryRun: false,
-    reset: false,
-    timeoutMs: 120_000,
-    confirm: () => Promise.resolve(true),
-  });
+  await bootstrap({ ...silentContext(at.state), progress }, { yes: true, reset: false, timeoutMs: 120_000 });
   return cluster;
 }
 

@@ -2,47 +2,42 @@
  * Carries out the steps of a bootstrap. Each is idempotent, and what must be remembered is on disk before any node hears of it: the run
  * can be killed anywhere and begun again.
  */
-import { refusals } from '../../base/advice/refusals.js';
-import { Failure } from '../../base/failure.js';
-import type { PhaseReport, Progress } from '../../base/progress.js';
+import type { CommandContext } from '../../base/context.js';
+import type { PhaseReport } from '../../base/progress.js';
 import { keepRecord, newRecord } from '../../cluster/core/cluster-record.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
-import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { failureOf } from '../../cluster/link/connect.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
-import { judge } from '../../cluster/preflight/judge.js';
-import { runPreflight } from '../../cluster/preflight/run.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { type IssuedNode, install, issue } from '../certificates/certify-nodes.js';
 import { makeRevocationLists, sendRevocationLists } from '../certificates/revocation.js';
 import { decideInstalls, installOn, refusalOf } from '../etcd-install/install-on.js';
-import type { BootstrapLinks } from './links.js';
+import type { BootstrapChecks } from './checks.js';
+import type { Observed } from './observe-and-plan.js';
 import type { BootstrapStep } from './plan/plan.js';
 import { startMembers } from './start.js';
 import { verify } from './verify.js';
 
-export interface ExecutionParts {
-  readonly cluster: Cluster;
-  readonly progress: Progress;
-  readonly links: BootstrapLinks;
+export interface ExecutionParts extends Observed {
+  readonly context: CommandContext;
+  readonly checks: BootstrapChecks;
   /** How long the members may take to become healthy after their start. */
   readonly timeoutMs: number;
 }
 
 export class BootstrapExecution {
-  findings: readonly Finding[] = [];
+  record: ClusterRecord | undefined;
+  warnings: readonly Finding[] = [];
   /** The cluster as the last check saw it. */
   seen: ClusterView | undefined;
   private issued: Promise<readonly IssuedNode[]> | undefined;
   private etcdVersion = '';
 
-  constructor(
-    private readonly parts: ExecutionParts,
-    public record: ClusterRecord | undefined,
-    private reset: boolean,
-  ) {}
+  constructor(private readonly parts: ExecutionParts) {
+    this.record = parts.record;
+  }
 
   /**
    * Certificates are made while the checks wait for disks and the network; they are installed when the checks have passed.
@@ -58,7 +53,8 @@ export class BootstrapExecution {
   }
 
   execute(step: BootstrapStep): Promise<void> {
-    const { progress, cluster, links } = this.parts;
+    const { cluster, links } = this.parts;
+    const { progress } = this.parts.context;
     switch (step.kind) {
       case 'enrol':
         return Promise.resolve();
@@ -75,7 +71,7 @@ export class BootstrapExecution {
           this.install(step.nodes, report),
         );
       case 'preflight':
-        return progress.phase(`Check ${list(step.nodes)}`, () => this.preflight(step.nodes));
+        return this.preflight(step.nodes);
       case 'certify':
         return progress.phase(`Certify ${list(step.nodes)}`, async (report) => {
           const certified = links.named(step.nodes);
@@ -120,20 +116,11 @@ export class BootstrapExecution {
   }
 
   private async preflight(nodes: readonly string[]): Promise<void> {
-    const reports = await runPreflight(this.parts.links.named(nodes), this.parts.cluster.topology);
-    this.findings = judge(reports, this.reset ? undefined : this.record);
-    const failed = this.findings.filter(({ result }) => result === 'fail');
-    if (failed.length > 0) {
-      const nexts = [...new Set(failed.flatMap(({ next }) => next ?? []))];
-      throw new Failure({
-        exit: 'refused',
-        what: `${failed.length} check${failed.length === 1 ? '' : 's'} failed; nothing was started`,
-        where: failed.map(({ node, check, message }) => `${node} ${check}: ${message}`),
-        next: [...nexts, refusals.checksFailed().next].join('\n'),
-      });
-    }
-    const [first] = reports;
-    if (first!.facts.etcd.kind === 'found') this.etcdVersion = first!.facts.etcd.version;
+    const { checks, context } = this.parts;
+    const { warnings, etcdVersion } = await checks.preflight(nodes, this.parts);
+    this.warnings = warnings;
+    this.etcdVersion = etcdVersion;
+    for (const warning of await checks.rehearse(this.parts)) context.terminal.show(warning);
   }
 
   /** Written before any node hears of it: every later resume starts from here. */
@@ -144,7 +131,6 @@ export class BootstrapExecution {
       Math.max(this.record?.generation ?? 0, ...links.all.map(({ hello }) => hello.generation)) + 1;
     this.record = { ...base, generation, ...links.digests(base) };
     await keepRecord(cluster.state, this.record, what);
-    this.reset = false;
   }
 
   private async configure(nodes: readonly string[]): Promise<void> {

@@ -8,17 +8,20 @@ import { isToInstall } from '../etcd-install/plan/plan-install.js';
 import { everStarted, quorumAnswers } from './ever-started.js';
 import type { BootstrapLinks } from './links.js';
 import { type BootstrapStep, planBootstrap } from './plan/plan.js';
-import type { NodeSituation } from './plan/situation.js';
+import type { NodeSituation, Situation } from './plan/situation.js';
 
-export interface Observed {
+interface Connected {
   readonly cluster: Cluster;
   readonly links: BootstrapLinks;
   readonly record: ClusterRecord | undefined;
   readonly reset: boolean;
 }
 
-/** Throws Failure with every reason against this bootstrap. */
-export async function observeAndPlan(observed: Observed): Promise<readonly BootstrapStep[]> {
+export interface Observed extends Connected {
+  readonly situation: Situation;
+}
+
+export async function observeNodes(observed: Connected): Promise<Observed> {
   const { cluster, links, record, reset } = observed;
   const before = await situations(observed);
   const started = record === undefined || reset ? [] : await everStarted(cluster, before);
@@ -26,7 +29,7 @@ export async function observeAndPlan(observed: Observed): Promise<readonly Boots
   const nodes = started.length === 0 ? before : await situations(observed);
   // Digests need every node's certificate: before everybody is enrolled nothing can have been sent to everybody.
   const digests = record === undefined || links.toEnrol.size > 0 ? undefined : links.digests(record);
-  const plan = planBootstrap({
+  const situation = {
     nodes,
     record,
     reset,
@@ -38,7 +41,13 @@ export async function observeAndPlan(observed: Observed): Promise<readonly Boots
     quorumAnswers: reset && (await quorumAnswers(cluster)),
     everStarted: started,
     toInstall: await nodesToInstall(observed),
-  });
+  };
+  return { ...observed, situation };
+}
+
+/** Throws Failure with every reason against this bootstrap. */
+export function stepsFor({ situation }: Observed): readonly BootstrapStep[] {
+  const plan = planBootstrap(situation);
   if (plan.kind === 'steps') return plan.steps;
   throw new Failure({
     exit: 'refused',
@@ -48,7 +57,7 @@ export async function observeAndPlan(observed: Observed): Promise<readonly Boots
   });
 }
 
-async function situations({ cluster, links, record }: Observed): Promise<NodeSituation[]> {
+async function situations({ cluster, links, record }: Connected): Promise<NodeSituation[]> {
   return Promise.all(
     cluster.nodeAddresses.map(async (nodeAddress): Promise<NodeSituation> => {
       const { name } = nodeAddress;
@@ -66,7 +75,7 @@ async function situations({ cluster, links, record }: Observed): Promise<NodeSit
 }
 
 /** A reset ends what holds a node now, so there they count as well: each is looked at again before anything is done. */
-async function nodesToInstall({ cluster, links, reset }: Observed): Promise<readonly string[] | undefined> {
+async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {
   const source = cluster.topology.etcd.install;
   if (source === undefined) return undefined;
   const decisions = await decideInstalls(links.all, source);

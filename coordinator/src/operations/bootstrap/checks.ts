@@ -1,0 +1,70 @@
+/** The checks that precede the start of any member: the preflight and the rehearsal. */
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import type { Finding } from '../../cluster/preflight/findings.js';
+import { judge } from '../../cluster/preflight/judge.js';
+import { runPreflight } from '../../cluster/preflight/run.js';
+import { refuseHarmfulSettings, rehearse } from '../rehearsal/rehearse.js';
+import type { Observed } from './observe-and-plan.js';
+import type { BootstrapStep } from './plan/plan.js';
+import { hasData, isRunning, wantedNodes } from './plan/situation.js';
+
+export class BootstrapChecks {
+  private readonly rehearsed = new Set<string>();
+
+  constructor(private readonly context: CommandContext) {}
+
+  /** Runs the checks that depend on no earlier step. Returns warnings. */
+  async inAdvance(steps: readonly BootstrapStep[], observed: Observed): Promise<string[]> {
+    const [first] = steps;
+    if (first?.kind === 'preflight') await this.preflight(first.nodes, observed);
+    const unready = steps.flatMap((step) =>
+      step.kind === 'enrol' || step.kind === 'install' ? step.nodes : [],
+    );
+    return this.rehearse(observed, unready);
+  }
+
+  /** Throws Failure if a check fails. */
+  preflight(
+    nodes: readonly string[],
+    { cluster, links, record, reset }: Observed,
+  ): Promise<{ readonly warnings: readonly Finding[]; readonly etcdVersion: string }> {
+    return this.context.progress.phase(`Check ${nodes.join(', ')}`, async () => {
+      const reports = await runPreflight(links.named(nodes), cluster.topology);
+      const findings = judge(reports, reset ? undefined : record);
+      const failed = findings.filter(({ result }) => result === 'fail');
+      if (failed.length > 0)
+        throw new Failure({
+          exit: 'refused',
+          what: `${failed.length} check${failed.length === 1 ? '' : 's'} failed; nothing was started`,
+          where: failed.map(({ node, check, message }) => `${node} ${check}: ${message}`),
+          next: [...new Set(failed.flatMap(({ next }) => next ?? [])), refusals.checksFailed().next].join(
+            '\n',
+          ),
+        });
+      const { etcd } = reports[0]!.facts;
+      return {
+        warnings: findings.filter(({ result }) => result === 'warn'),
+        etcdVersion: etcd.kind === 'found' ? etcd.version : '',
+      };
+    });
+  }
+
+  /** Rehearses once on each node that gets a new member. A member that merely resumes keeps its settings. Returns warnings. */
+  async rehearse(
+    { cluster: { topology }, links, situation }: Observed,
+    unready: readonly string[] = [],
+  ): Promise<string[]> {
+    const pending = wantedNodes(situation)
+      .filter((node) => situation.reset || !(hasData(node) || isRunning(node)))
+      .map(({ nodeAddress }) => nodeAddress.name)
+      .filter((name) => !this.rehearsed.has(name));
+    if (pending.length === 0) return [];
+    refuseHarmfulSettings(topology, pending);
+    const nodes = pending.filter((name) => !unready.includes(name));
+    for (const name of nodes) this.rehearsed.add(name);
+    const peers = links.named(wantedNodes(situation).map(({ nodeAddress }) => nodeAddress.name));
+    return rehearse(this.context, { reached: { links: peers, failures: [] }, topology, nodes });
+  }
+}

@@ -1,0 +1,131 @@
+/** Settings are tried on a throwaway etcd and against the real host before any member gets them. */
+import { once } from 'node:events';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { etcdBinaries } from '../support/etcd-binaries.js';
+import { expectEnd, type TestCluster, type TestNode, testCluster, waitFor } from '../support/index.js';
+import { freePorts } from '../support/ports.js';
+import { processesOf } from '../support/process-table.js';
+
+let cluster: TestCluster;
+let node: TestNode;
+let original: string;
+
+beforeAll(async () => {
+  cluster = await testCluster({ version: '3.6.17', nodes: 1 });
+  node = cluster.node('etcd0');
+  original = readFileSync(cluster.topologyFile, 'utf8');
+  await cluster.prepare();
+  return () => cluster.close();
+});
+
+function apply(settings: string, flag = '--yes') {
+  cluster.writeTopology(original.replace('electionTimeout: 1000', `electionTimeout: 1000, ${settings}`));
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, flag]);
+}
+
+async function useBinary(etcdBinary: string): Promise<void> {
+  await node.endAgent();
+  node.configure({ etcdBinary });
+  await node.startAgent();
+}
+
+const throwaways = () => processesOf(node.runDir).map(({ command }) => command);
+const leftovers = () => [
+  ...throwaways(),
+  ...readdirSync(node.runDir).filter((name) => name.includes('rehearsal')),
+];
+const metricsAt = (port: number) => `options: { ETCD_LISTEN_METRICS_URLS: "http://127.0.0.1:${port}" }`;
+
+describe('bootstrap', () => {
+  test.each([
+    ['options: { ETCD_LOG_LEVEL: verbose }', /etcd0: etcd 3.6.17 exited: .*verbose/],
+    ['options: { ETCD_MAX_TXN_OPS: 0 }', /etcd0: .*lock: .*too many operations/],
+    ['quotaBackendBytes: 8192', /etcd0: .*write a key: .*database space exceeded/],
+    ['maxRequestBytes: 32', /etcd0: maxRequestBytes 32/],
+    [
+      'options: { ETCD_LISTEN_METRICS_URLS: "http://metrics.invalid:2381" }',
+      /etcd0: cannot listen on .*expected http/,
+    ],
+  ])('refuses %s before a member starts, and so does a dry run', async (settings, reason) => {
+    expectEnd(await apply(settings), 0);
+    for (const flags of [[], ['--dry-run']]) {
+      const outcome = await cluster.bootstrap(...flags);
+      expectEnd(outcome, 6);
+      expect(outcome.stderr).toMatch(reason);
+    }
+    expect(cluster.record()).toBeUndefined();
+    expect(leftovers()).toEqual([]);
+  });
+
+  test.each(['3.3.25', '3.4.23', '3.5.36', '3.7.4'] as const)(
+    'rehearses good settings on etcd %s',
+    async (version) => {
+      await useBinary(etcdBinaries(version).etcd);
+      expectEnd(
+        await apply(`quotaBackendBytes: 0, maxRequestBytes: 32768, ${metricsAt((await freePorts(1))[0]!)}`),
+        0,
+      );
+      const outcome = await cluster.bootstrap('--dry-run');
+      expectEnd(outcome, 0, 'Rehearse on etcd0: done');
+      expect(outcome.stderr).not.toContain('not rehearsed');
+      expect(leftovers()).toEqual([]);
+    },
+  );
+
+  test.each(['coordinator', 'agent'])(
+    'leaves nothing behind if the %s is killed during a rehearsal',
+    async (victim) => {
+      const hanging = join(node.dir, 'hanging-etcd');
+      writeFileSync(hanging, `#!/bin/sh\n[ $# = 0 ] && exec sleep 600\nexec ${node.etcd} "$@"\n`, {
+        mode: 0o755,
+      });
+      await useBinary(hanging);
+      const running = cluster.startCoordinator(['bootstrap', '--dry-run']);
+      await waitFor('the throwaway etcd', () => throwaways().includes('sleep 600'), 60_000);
+      if (victim === 'agent') await node.endAgent();
+      else running.kill('SIGKILL');
+      await running.ended;
+      await waitFor('the cleanup', () => leftovers().length === 0, 30_000);
+    },
+  );
+});
+
+describe('a running member', () => {
+  let metrics: string;
+
+  beforeAll(async () => {
+    await useBinary(node.etcd);
+    metrics = metricsAt((await freePorts(1))[0]!);
+    expectEnd(await apply(metrics), 0);
+    expectEnd(await cluster.bootstrap(), 0);
+  });
+
+  test('may keep the ports that it holds, and is not disturbed by the rehearsal', async () => {
+    const before = [node.etcdPid(), node.read('etc', 'etcd.conf')];
+    expectEnd(await apply(`snapshotCount: 5000, ${metrics}`, '--dry-run'), 0, 'Rehearse on etcd0: done');
+    expect([node.etcdPid(), node.read('etc', 'etcd.conf')]).toEqual(before);
+  });
+
+  test('is not given a port that is in use, by another program or by its own clients', async ({
+    onTestFinished,
+  }) => {
+    const [port] = await freePorts(1);
+    const server = createServer().listen(port, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    expectEnd(await apply(metricsAt(port!)), 6, 'another program uses the port');
+    expectEnd(await apply(metricsAt(node.ports.client)), 6, 'uses the same port');
+  });
+
+  test.each([
+    ['listenClient: [192.0.2.1]', 'the address is not on this host'],
+    ['options: { ETCD_MAX_LEARNERS: 0 }', 'learner'],
+    ['options: { ETCD_FEATURE_GATES: AllAlpha=true }', 'InitialCorruptCheck'],
+    ['quotaBackendBytes: 30000', 'quota'],
+  ])('is not given %s', async (settings, reason) => {
+    expectEnd(await apply(settings), 6, reason, 'nothing was changed');
+  });
+});
