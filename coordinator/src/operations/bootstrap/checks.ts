@@ -65,6 +65,11 @@ export class BootstrapChecks {
     const nodes = pending.filter((name) => !unready.includes(name));
     for (const name of nodes) this.rehearsed.add(name);
     const peers = links.named(wantedNodes(situation).map(({ nodeAddress }) => nodeAddress.name));
-    return rehearse(this.context, { reached: { links: peers, failures: [] }, topology, nodes });
+    return rehearse(this.context, {
+      reached: { links: peers, failures: [] },
+      topology,
+      nodes,
+      replacesData: true,
+    });
   }
 }

@@ -23,12 +23,14 @@ export interface Rehearsal {
   readonly nodes?: readonly string[];
   /** The SHA-256 of an etcd file that the hosts already have. Defaults to the installed etcd. */
   readonly program?: string | undefined;
+  /** The members will not start on their current databases, so those need not fit the quota. */
+  readonly replacesData?: boolean;
 }
 
 /** Returns warnings. Throws Failure if a member would not serve. */
 export async function rehearse(
   { progress }: Pick<CommandContext, 'progress'>,
-  { reached, topology, nodes, program }: Rehearsal,
+  { reached, topology, nodes, program, replacesData = false }: Rehearsal,
 ): Promise<string[]> {
   const missing = reached.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
   if (missing.length > 0) throw failureOf(missing);
@@ -43,7 +45,10 @@ export async function rehearse(
   if (names.length === 0) return [];
   refuseHarmfulSettings(topology, names);
   return progress.phase(`Rehearse on ${names.join(', ')}`, async () => {
-    refuseHostFindings(await checkHosts(links, peers, topology), topology);
+    const { unbindable, unreachable, databases } = await checkHosts(links, peers, topology);
+    refuse('etcd could not listen on its addresses', unbindable, refusals.cannotListen());
+    refuse('a new peer address is unreachable', unreachable, refusals.peerUnreachable());
+    if (!replacesData) refuseOverQuota(databases, topology);
     const results = await onEvery(links, (link) => runThrowaway(link, topology, program));
     const problems = results.flatMap((result, at) =>
       result.problems.map((problem) => `${names[at]}: ${problem}`),
@@ -62,9 +67,7 @@ export function refuseHarmfulSettings({ etcd }: Topology, nodes: readonly string
   refuse('these etcd settings would break the cluster', problems, refusals.rehearsalFailed());
 }
 
-function refuseHostFindings({ unbindable, unreachable, databases }: HostFindings, { etcd }: Topology): void {
-  refuse('etcd could not listen on its addresses', unbindable, refusals.cannotListen());
-  refuse('a new peer address is unreachable', unreachable, refusals.peerUnreachable());
+function refuseOverQuota(databases: HostFindings['databases'], { etcd }: Topology): void {
   const quota = effectiveQuota(etcd.quotaBackendBytes);
   refuse(
     `the database does not fit ${etcd.quotaBackendBytes ? 'the' : "etcd's default"} quota of ${sizeText(quota)}`,
