@@ -6,7 +6,7 @@ import { alwaysInConf, renderEtcdConf } from './conf-render.js';
 import type { EtcdConfSettings } from './conf-settings.js';
 import { checkSettings, EtcdConfError } from './conf-settings.js';
 import { parseEnvFile, replaceValues } from './env-file.js';
-import { differences } from './runbook-differences.js';
+import { differences } from './testing/runbook-differences.js';
 import { parseEtcdVersion } from './versions.js';
 
 const runbook = readFileSync(new URL('./testdata/runbook-etcd0.conf', import.meta.url), 'utf8');

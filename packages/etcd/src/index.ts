@@ -61,8 +61,6 @@ export { hasQuorum, quorum, tolerates } from './quorum.js';
 export type { RaftMembers, RaftRole } from './raft-members.js';
 export { membersAfter, noMembers, readSnapMembers } from './raft-members.js';
 export { optionsFor } from './renamed-options.js';
-export type { RunbookDifference } from './runbook-differences.js';
-export { differences } from './runbook-differences.js';
 export type { SnapshotChunk, SnapshotClient } from './snapshot-client.js';
 export type { SnapshotChecksum, SnapshotSum } from './snapshot-digest.js';
 export { SnapshotDigest } from './snapshot-digest.js';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { readConfigJson, readCsrJson } from './cfssl-json.js';
-import { likeCfssl } from './like-cfssl.js';
 import { readCertificate } from './read-certificate.js';
 import { now } from './testdata/samples.js';
+import { likeCfssl } from './testing/like-cfssl.js';
 
 const config = readConfigJson(
   '{"signing":{"default":{"usages":["signing","server auth"],"expiry":"87600h"}}}',

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { readConfigJson, readCsrJson } from '../cfssl-json.js';
-import { likeCfssl } from '../like-cfssl.js';
 import { readCertificate } from '../read-certificate.js';
+import { likeCfssl } from '../testing/like-cfssl.js';
 import { file, gencert, openssl } from './tools.js';
 
 const minuteMs = 60_000;

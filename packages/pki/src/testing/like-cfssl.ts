@@ -1,16 +1,15 @@
 /**
  * What cfssl makes from three files, made here: `cfssl gencert -initca ca.json`, then
- * `cfssl gencert -ca -ca-key -config config.json csr.json`. For those who have such files and want the same
- * certificates; what the product gives to its nodes is narrower and comes from `issue`.
+ * `cfssl gencert -ca -ca-key -config config.json csr.json`. Tests compare the result with cfssl's own.
  */
 import crypto from 'node:crypto';
-import { type Authority, createAuthority } from './authority.js';
-import type { ConfigJson, CsrJson, SigningProfile } from './cfssl-json.js';
-import { parseExpiry } from './expiry.js';
-import { issueLeaf } from './issue.js';
-import { generateKey, readPrivateKey } from './key.js';
-import { PkiError } from './pki-error.js';
-import { readCertificate } from './read-certificate.js';
+import { type Authority, createAuthority } from '../authority.js';
+import type { ConfigJson, CsrJson, SigningProfile } from '../cfssl-json.js';
+import { parseExpiry } from '../expiry.js';
+import { issueLeaf } from '../issue.js';
+import { generateKey, readPrivateKey } from '../key.js';
+import { PkiError } from '../pki-error.js';
+import { readCertificate } from '../read-certificate.js';
 
 /** What cfssl gives a CA whose file has no `ca.expiry`. */
 const authorityExpiryDefault = '43800h';
