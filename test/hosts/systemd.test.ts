@@ -337,7 +337,7 @@ function tell(lab: Lab): void {
       );
       expect(states).toEqual({
         running: expect.objectContaining({ kind: 'active', pid: expect.any(Number) }),
-        stopped: { kind: 'inactive', result: 'success', enabled: 'yes' },
+        stopped: { kind: 'inactive', result: 'success', stoppedCleanly: true, enabled: 'yes' },
         cleared: false,
         started: expect.objectContaining({ kind: expect.stringMatching(/^(activating|active)$/) }),
       });

@@ -74,9 +74,13 @@ test('an etcd whose port is taken is told with its last words and the next start
     other.listen(node!.ports.client, '127.0.0.1');
     await once(other, 'listening');
     await says(node!, mark, /^waiting etcdCrashes .*next start in .*address already in use/);
-    const { stdout } = await world.cluster.must(['explain', node!.name]);
-    expect(stdout).not.toContain('nothing is to be done');
-    expect(stdout).toMatch(/Likely cause:\n +another program listens on one of etcd's ports/);
+    // The reason for the newest exit may not have been read yet, but no other line is ever quoted.
+    await waitFor('explain to name the port', async () => {
+      const { stdout } = await world.cluster.must(['explain', node!.name]);
+      expect(stdout).not.toContain('nothing is to be done');
+      expect(stdout).not.toMatch(/last words(?!.*address already in use)/);
+      return /Likely cause:\n +another program listens on one of etcd's ports/.test(stdout);
+    });
     await new Promise((resolve) => other.close(resolve));
   });
 });

@@ -1,5 +1,7 @@
 /** Writes down which of this node's certificates come close to their end: not everybody asks for the status of a cluster. */
 import { type Standing, standingOf } from '@etcd-agent/pki';
+import type { CertificateUse } from '@etcd-agent/protocol';
+import { certificateUse } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { EventLog } from '../host/events.js';
 import { certificateViews } from './node-keys.js';
@@ -35,7 +37,7 @@ export class CertificateWatch {
       this.known.set(name, standing);
       if (standing === former || standing === 'good') continue;
       const ends = standing === 'expired' ? 'expired' : 'expires';
-      const what = `the certificate "${name}" of this node ${ends} at ${notAfter}: ${commandFor(name)}`;
+      const what = `the certificate "${name}" of this node ${ends} at ${notAfter}: ${commands[certificateUse(name)]}`;
       await this.events.record('waiting', 'certificateEnds', what);
     }
   }
@@ -50,7 +52,8 @@ export class CertificateWatch {
   }
 }
 
-function commandFor(name: string): string {
-  if (name.endsWith(' in use')) return 'coordinator restart --pending';
-  return name.startsWith('former ') ? 'coordinator certs rotate-ca --finish' : 'coordinator certs renew';
-}
+const commands: Readonly<Record<CertificateUse, string>> = {
+  current: 'coordinator certs renew',
+  previous: 'coordinator certs rotate-ca --finish',
+  loaded: 'coordinator restart --pending',
+};

@@ -13,6 +13,7 @@ import {
   verifyChain,
 } from '@etcd-agent/pki';
 import { localAddresses } from '@etcd-agent/platform';
+import type { TrustedCaName } from '@etcd-agent/protocol';
 import {
   type AgentMethods,
   Fault,
@@ -103,16 +104,22 @@ export async function certificateViews(host: AgentHost): Promise<NodeObservation
   ]);
   const inUse = running?.isFormer === true ? running : undefined;
   const shown = { agent: identity?.certificate, etcd, peer, 'etcd client': client };
-  const trusted = {
-    ...{ 'agent CA': identity?.agentCa, 'etcd CA': etcdCa, 'peer CA': peerCa },
-    ...{ 'etcd CA in use': inUse?.etcd, 'peer CA in use': inUse?.peer },
-  };
+  const trusted = [
+    ['agent CA', identity?.agentCa],
+    ['etcd CA', etcdCa],
+    ['peer CA', peerCa],
+    ['etcd CA in use', inUse?.etcd],
+    ['peer CA in use', inUse?.peer],
+  ] as const;
   return [
     ...Object.entries(shown).flatMap(([name, pem]) => (pem === undefined ? [] : [{ name, ...shownIn(pem) }])),
-    ...Object.entries(trusted).flatMap(([name, pem]) =>
+    ...trusted.flatMap(([name, pem]) =>
       pem === undefined
         ? []
-        : factsIn(pem).map((facts, at) => ({ name: at === 0 ? name : `former ${name}`, ...facts })),
+        : factsIn(pem).map((facts, at) => ({
+            name: (at === 0 ? name : `former ${name}`) satisfies TrustedCaName,
+            ...facts,
+          })),
     ),
   ];
 }

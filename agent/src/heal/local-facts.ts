@@ -2,6 +2,7 @@
  * What healing needs to know of this host: the service, the data dir, the files of etcd, the certificate, the disk. Each
  * part is read on its own; what cannot be read says why.
  */
+import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import {
   BoltError,
@@ -109,6 +110,7 @@ export function serviceFacts(
     // The process manager's word for "stopped by this agent"; nobody disables anything there.
     enabled: services.kind === 'systemd' && 'enabled' in state ? (state.enabled ?? 'unknown') : 'yes',
     detail,
+    stoppedCleanly: state.kind === 'inactive' && state.stoppedCleanly,
     upMs: Math.max(measured.forMs, startedAt === undefined ? 0 : measured.wallMs - startedAt),
     forMs: measured.forMs,
     failedStarts: measured.failedStarts,
@@ -166,6 +168,8 @@ export async function readThrough(
 export interface LoggedExits extends ExitFacts {
   /** Runs at the end that ended in damage, or in nothing that is known: of these only the data itself can tell. */
   readonly unexplained: number;
+  /** Changes whenever the log grows. */
+  readonly logMark: string;
 }
 
 /** How the runs at the end of etcd's log ended. Read only while etcd keeps ending. */
@@ -178,13 +182,15 @@ export async function exitFacts(
   const from = former === '' ? -1 : words.lastIndexOf(former);
   const runs = judgeExits(from < 0 ? words : words.slice(from + former.length)).runs.toReversed();
   const [last] = runs;
-  if (last === undefined) return { ...noExits, unexplained: 0 };
+  if (last === undefined) return { ...noExits, unexplained: 0, logMark: '' };
   const isCorrupt = (run: ProcessExit) => run.kind === 'known' && isCorruption(run.code);
   return {
     corruptInARow: countWhile(runs, isCorrupt),
     unexplained: countWhile(runs, (run) => run.kind === 'unknown' || isCorrupt(run)),
     code: last.kind === 'known' ? last.code : '',
-    text: last.text,
+    // This run was killed or has only just started, so its last line explains no exit.
+    text: last.kind === 'running' ? '' : last.text,
+    logMark: createHash('sha256').update(words).digest('hex'),
   };
 }
 

@@ -18,9 +18,9 @@ const endsOf = (host: ReturnType<typeof hostWith>) => new RecentExits(host as ne
 test('three ends in words that tell nothing: the files are read, and damage in them counts', async () => {
   const unknown = run('panic: runtime error: invalid memory address or nil pointer dereference');
   const twice = endsOf(hostWith(unknown.repeat(2), async () => new Uint8Array(100)));
-  await twice.observe('/data', failed);
+  await twice.observe('/data', failed, '1');
   const ends = endsOf(hostWith(unknown.repeat(3), async () => new Uint8Array(100)));
-  await ends.observe('/data', failed);
+  await ends.observe('/data', failed, '1');
   expect(ends.facts()).toMatchObject({ corruptInARow: 0 });
   await vi.waitFor(() =>
     expect(ends.facts()).toEqual({ corruptInARow: 3, code: 'foundDamaged', text: 'its WAL is empty' }),
@@ -33,7 +33,7 @@ test('three ends in words that tell nothing: the files are read, and damage in t
 test('an address fault counts once the whole database could be read, and never on a disk that fails', async () => {
   const fault = run('unexpected fault address 0x7f00\nfatal error: fault').repeat(3);
   const whole = endsOf(hostWith(fault, async () => new Uint8Array(100)));
-  await whole.observe('/data', failed);
+  await whole.observe('/data', failed, '1');
   expect(whole.facts()).toMatchObject({ corruptInARow: 2, code: 'boltFault' });
   await vi.waitFor(() => expect(whole.facts()).toMatchObject({ corruptInARow: 3, code: 'boltFault' }));
   const failing = endsOf(
@@ -41,6 +41,50 @@ test('an address fault counts once the whole database could be read, and never o
       throw new FileError('read', path, 'EIO', 'i/o error');
     }),
   );
-  await failing.observe('/data', failed);
+  await failing.observe('/data', failed, '1');
   await vi.waitFor(() => expect(failing.facts()).toMatchObject({ corruptInARow: 0, code: 'ioError' }));
+});
+
+const starting = '2026-01-02 03:04:05.000000 I | etcdmain: etcd Version: 3.4.0\n';
+const fatal = (text: string) => `${starting}2026-01-02 03:04:05.100000 C | etcdmain: ${text}\n`;
+const portTaken = fatal('listen tcp 127.0.0.1:2379: bind: address already in use');
+const earlier = fatal('an earlier failure');
+
+/** Returns a function that appends to the log, advances the clock and observes the given exit. */
+function crashLoop() {
+  let [log, nowMs] = ['', 0];
+  const exits = endsOf({
+    ...hostWith('', async () => new Uint8Array()),
+    services: { logTail: async () => log },
+    clock: { monotonicMs: () => nowMs },
+  });
+  return async (exitId: string, appended: string, afterMs = 50) => {
+    log += appended;
+    nowMs += afterMs;
+    await exits.observe('/data', { ...failed, kind: 'restarting' }, exitId);
+    return exits.facts();
+  };
+}
+
+test('an exit right after another is explained by its own log line', async () => {
+  const observe = crashLoop();
+  await observe('1', earlier);
+  expect(await observe('2', portTaken)).toMatchObject({ code: 'portInUse' });
+});
+
+test('an exit has no reason until its lines reach the log', async () => {
+  const observe = crashLoop();
+  await observe('1', earlier);
+  expect(await observe('2', '')).toMatchObject({ code: '', text: '' });
+  expect(await observe('2', portTaken, 1_000)).toMatchObject({ code: 'portInUse' });
+});
+
+test('the last line of a killed etcd is not quoted as a reason', async () => {
+  expect(await crashLoop()('1', earlier + starting)).toMatchObject({ code: '', text: '' });
+});
+
+test('the first lines of the next start do not replace the reason', async () => {
+  const observe = crashLoop();
+  await observe('1', portTaken);
+  expect(await observe('1', starting, 1_000)).toMatchObject({ code: 'portInUse' });
 });

@@ -27,6 +27,9 @@ interface Reading {
 export class RecentExits {
   private said: LoggedExits = nothingSaid;
   private atMs = Number.NEGATIVE_INFINITY;
+  /** The newest exit, and the exit that `said` explains. */
+  private exitId = '';
+  private explainedId = '';
   private startedMs = Number.NEGATIVE_INFINITY;
   /** Where etcd's log ended when data was last moved aside, or a repair ended. */
   private formerTail = '';
@@ -36,15 +39,15 @@ export class RecentExits {
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'clock' | 'services' | 'log'>) {}
 
-  async observe(dataDir: string, { kind, forMs }: ServiceFacts): Promise<void> {
+  /** `exitId` differs from one exit to the next. */
+  async observe(dataDir: string, { kind, forMs }: ServiceFacts, exitId: string): Promise<void> {
     const ageMs = this.nowMs - this.atMs;
     // Nothing new comes to the log of one that stays down.
     const endedMs = Math.max(this.nowMs - forMs, this.startedMs);
     const isNew = kind === 'failed' && this.atMs < endedMs + lastWordsMs;
-    if ((kind === 'restarting' && ageMs >= exitsMs) || (isNew && ageMs >= lastExitMs)) {
-      this.atMs = this.nowMs;
-      this.said = await exitFacts(this.host, this.formerTail);
-    }
+    const isNextExit = (kind === 'restarting' || kind === 'failed') && exitId !== this.exitId;
+    if (isNextExit || (kind === 'restarting' && ageMs >= exitsMs) || (isNew && ageMs >= lastExitMs))
+      await this.readLog(exitId);
     const { code, corruptInARow, unexplained } = this.said;
     if (code === 'boltFault') this.disk ??= this.read(() => readThrough(this.host.files, dataDir));
     if (corruptInARow >= corruptExitsMin || unexplained < corruptExitsMin) return;
@@ -53,7 +56,9 @@ export class RecentExits {
   }
 
   facts(): ExitFacts {
-    const { unexplained, ...ends } = this.said;
+    const { unexplained, logMark: _, ...logged } = this.said;
+    // Evidence of corruption describes the data, so it stays valid across exits.
+    const ends = this.explainedId === this.exitId || logged.corruptInARow > 0 ? logged : noExits;
     const failing = ends.code === 'boltFault' ? this.disk?.result?.found : undefined;
     // A disk that fails is not one to come back onto, and no damage of the data.
     if (failing !== undefined) return { corruptInARow: 0, code: 'ioError', text: failing };
@@ -83,6 +88,19 @@ export class RecentExits {
     this.forget();
   }
 
+  private async readLog(exitId: string): Promise<void> {
+    const isFirstRead = exitId !== this.exitId;
+    this.exitId = exitId;
+    this.atMs = this.nowMs;
+    const logged = await exitFacts(this.host, this.formerTail);
+    // The journal can lag behind the exit, and the next start can overtake this read.
+    const isBehind = isFirstRead && logged.logMark === this.said.logMark;
+    const isAhead = exitId === this.explainedId && logged.text === '' && this.said.corruptInARow === 0;
+    if (isBehind || isAhead || exitId !== this.exitId) return;
+    this.said = logged;
+    this.explainedId = exitId;
+  }
+
   private read(search: () => Promise<string | undefined>): Reading {
     const reading: Reading = { atMs: this.nowMs };
     search()
@@ -101,4 +119,4 @@ export class RecentExits {
   }
 }
 
-const nothingSaid: LoggedExits = { ...noExits, unexplained: 0 };
+const nothingSaid: LoggedExits = { ...noExits, unexplained: 0, logMark: '' };

@@ -40,8 +40,9 @@ export class ServiceHistory {
       hasAnswered: this.answeredAs === memberId,
       wallMs: clock.now().getTime(),
     });
-    await this.recentExits.observe(etcd.dataDir, service);
-    this.crashes = crashFacts(state, clock.now()) ?? { ...this.crashes, againInMs: undefined };
+    const crashes = crashFacts(state, clock.now());
+    await this.recentExits.observe(etcd.dataDir, service, `${this.state.sinceMs}/${crashes?.inARow}`);
+    this.crashes = crashes ?? { ...this.crashes, againInMs: undefined };
     return service;
   }
 

@@ -126,7 +126,8 @@ function sentences(observed: ObservedState): HealStatus['seen'] {
     ],
     ['certificate', me.certificate.why],
   ];
-  if (exits.text !== '') lines.push(['lastEnd', `the last words of its etcd: ${exits.text.slice(0, 400)}`]);
+  if (exits.text !== '' && observed.crashes.notStarted === undefined)
+    lines.push(['lastEnd', `the last words of its etcd: ${exits.text.slice(0, 400)}`]);
   if (observed.journal !== undefined)
     lines.push([
       'repair',

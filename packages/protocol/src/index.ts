@@ -26,6 +26,7 @@ export {
   type ResultOf,
 } from './rpc/method-table.js';
 export { type RpcClient, rpcClient, serveRpc } from './rpc/rpc.js';
+export { type CertificateUse, certificateUse, type TrustedCaName } from './schemas/certificate-names.js';
 export {
   type DiskReport,
   type ReportedMember,

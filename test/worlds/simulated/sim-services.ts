@@ -285,7 +285,12 @@ export class SimService {
       case 'running':
         return { kind: 'activating' };
       case 'stopped':
-        return { kind: 'inactive', result: this.#phase.result, enabled: this.#wanted ? 'yes' : 'no' };
+        return {
+          kind: 'inactive',
+          result: this.#phase.result,
+          stoppedCleanly: this.#phase.result === this.#stoppedResult(),
+          enabled: this.#wanted ? 'yes' : 'no',
+        };
     }
   }
 

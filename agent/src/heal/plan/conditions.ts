@@ -78,7 +78,7 @@ export function formerWords({ data, me }: Pick<ObservedState, 'data' | 'me'>): s
 
 /** Somebody stopped it, and means it for now. */
 export function stoppedByHand({ service }: Pick<ObservedState, 'service'>): boolean {
-  return service.kind === 'inactive' && /^(success|stopped)$/.test(service.detail);
+  return service.kind === 'inactive' && service.stoppedCleanly;
 }
 
 /** Something wanted it to run, and it waits for this agent's word: the unit refused it, or it ended while no agent ran. */

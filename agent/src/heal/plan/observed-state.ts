@@ -85,7 +85,9 @@ export interface ServiceFacts {
     | 'conditionFailed'
     | 'unknown';
   readonly enabled: 'yes' | 'no' | 'unknown';
+  /** For display only. */
   readonly detail: string;
+  readonly stoppedCleanly: boolean;
   /** Since its start, where it runs. */
   readonly upMs: number;
   /** How long it has been of this kind. */

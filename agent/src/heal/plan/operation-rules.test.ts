@@ -90,7 +90,7 @@ describe('data of a cluster that the spec names as a former one', () => {
 
   it('that began on nothing while its peers changed over is of a member that has forgotten what it had', () => {
     const misled = data({ begunForOther: true });
-    const stopped = { service: { ...observed().service, kind: 'inactive', detail: 'stopped' } as const };
+    const stopped = { service: { ...observed().service, kind: 'inactive', stoppedCleanly: true } as const };
     expect(stepOf(observed({ data: misled }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
     expect(stepOf(observed({ data: misled, ...stopped }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
     waits(observed({ data: misled, ...stopped, watchedMs: 0 }), /rejoinMisled: .*watched/);

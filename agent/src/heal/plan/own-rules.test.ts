@@ -166,7 +166,7 @@ describe('etcd down with its data intact', () => {
   it.each<[string, Partial<ObservedState['service']>, RegExp]>([
     [
       'stopped by hand a moment ago',
-      { kind: 'inactive', detail: 'success', forMs: 10_000 },
+      { kind: 'inactive', stoppedCleanly: true, forMs: 10_000 },
       /stopped by hand; started again in 50 s/,
     ],
     ['disabled', { kind: 'inactive', enabled: 'no' }, /disabled/],

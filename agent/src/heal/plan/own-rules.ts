@@ -247,7 +247,7 @@ export function etcdCrashes(observed: ObservedState): HealOutcome {
   const words = (crashes.notStarted ?? exits.text).slice(0, 300);
   return report(
     `etcdCrashes/${cause}`,
-    `etcd has ended ${times}; next start in ${timeText(crashes.againInMs ?? 0)}${words === '' ? '' : `; its last words: ${words}`}`,
+    `etcd has ended ${times}; next start in ${timeText(crashes.againInMs ?? 0)}; ${words === '' ? 'no reason found in its log yet' : `its last words: ${words}`}`,
     { ends: crashes.inARow, ...whereItSays(observed) },
   );
 }

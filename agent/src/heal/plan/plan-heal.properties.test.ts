@@ -200,7 +200,7 @@ const hindrances: readonly ((seen: ObservedState) => Partial<ObservedState>)[] =
   ({ service }) => ({ service: { ...service, kind: 'missing' } }),
   ({ me }) => ({ me: { ...me, versionObjection: 'etcd 3.7.4 is installed, and 3.5.16 ran here last' } }),
   ({ service }) => ({ service: { ...service, kind: 'masked' } }),
-  ({ service }) => ({ service: { ...service, kind: 'inactive', detail: 'success', forMs: 1 } }),
+  ({ service }) => ({ service: { ...service, kind: 'inactive', stoppedCleanly: true, forMs: 1 } }),
   ({ data }) => ({ data: { ...data, kind: 'unknown', why: 'no access', begun: true } }),
   ({ data }) => ({ data: { ...data, begunForOther: true } }),
   ({ me, data }) => ({
@@ -330,8 +330,7 @@ describe('for every picture', () => {
         const { service, disk } = seen;
         if (kind === undefined || kind === 'checkDisk') return true;
         const asked =
-          service.kind === 'conditionFailed' ||
-          (service.kind === 'inactive' && /^(?!success|stopped)/.test(service.detail));
+          service.kind === 'conditionFailed' || (service.kind === 'inactive' && !service.stoppedCleanly);
         // Without these two there is no start.
         if (kind === 'adoptMember' || kind === 'restoreFiles') return asked;
         return kind === 'startEtcd' && asked && disk.kind === 'checked' && !disk.behind;

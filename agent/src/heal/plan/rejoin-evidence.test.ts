@@ -117,7 +117,8 @@ describe('data gone', () => {
     const byHand = {
       kind: 'inactive',
       enabled: 'yes',
-      detail: 'success',
+      detail: '',
+      stoppedCleanly: true,
       upMs: 0,
       forMs: 5_000,
       failedStarts: 0,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { certificateLine } from './certificates.js';
+import { certificateLine, certificateRows } from './certificates.js';
 
 const certificate = (node: string, name: string, notAfter: string) => ({ node, name, notAfter });
 
@@ -19,4 +19,15 @@ it('says so where all expire on one day', () => {
     certificate('etcd1', 'peer', '2036-12-21T09:00:00.000Z'),
   ];
   expect(certificateLine(certificates)).toBe('certificates: all 2 expire on 2036-12-21');
+});
+
+it.each([
+  [{ node: 'client', name: 'peer' }, 'certs renew'],
+  [{ node: 'client', name: 'peer', isClient: true }, 'certs client peer'],
+  [{ node: 'etcd0', name: 'former etcd CA' }, 'certs rotate-ca'],
+  [{ node: 'etcd0', name: 'former etcd CA in use' }, 'restart --pending'],
+] as const)('%j is renewed by %s', (row, renewedBy) => {
+  expect(certificateRows([{ ...row, notAfter: '2036-12-21T08:00:00.000Z' }], new Date())).toMatchObject([
+    { renewedBy },
+  ]);
 });

@@ -1,7 +1,9 @@
 /** Certificates of a cluster: when they end, and who sees to it. Pure. */
 import { type Standing, standingOf } from '@etcd-agent/pki';
+import type { CertificateUse } from '@etcd-agent/protocol';
+import { certificateUse } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
-import { type CertificateRow, clientNode } from '../../store/ca/certificate-row.js';
+import type { CertificateRow } from '../../store/ca/certificate-row.js';
 
 const dayMs = 24 * 3_600_000;
 
@@ -23,11 +25,15 @@ const authorities: Readonly<Record<string, string>> = {
   coordinator: 'agent',
 };
 
-function renewedBy({ node, name }: CertificateRow, own: readonly string[]): string {
-  if (own.includes(name)) return 'apply -f FILE';
-  if (node === clientNode) return `certs client ${name}`;
-  if (name.endsWith(' in use')) return 'restart --pending';
-  return name.startsWith('former ') ? 'certs rotate-ca' : 'certs renew';
+const commands: Readonly<Record<CertificateUse, string>> = {
+  current: 'certs renew',
+  previous: 'certs rotate-ca',
+  loaded: 'restart --pending',
+};
+
+function renewedBy({ name, isClient }: CertificateRow, own: readonly string[]): string {
+  if (isClient) return `certs client ${name}`;
+  return own.includes(name) ? 'apply -f FILE' : commands[certificateUse(name)];
 }
 
 /** The first to end comes first. */
@@ -38,7 +44,7 @@ export function certificateRows(certificates: readonly CertificateRow[], now: Da
     const notBefore = row.notBefore === undefined ? undefined : new Date(row.notBefore);
     return {
       ...row,
-      ca: row.node === clientNode ? 'etcd' : (authorities[row.name] ?? 'itself'),
+      ca: row.isClient ? 'etcd' : (authorities[row.name] ?? 'itself'),
       daysLeft: Math.floor((notAfter.getTime() - now.getTime()) / dayMs),
       standing: standingOf({ notBefore, notAfter }, now),
       renewedBy: renewedBy(row, own),
@@ -55,10 +61,10 @@ export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>
 /** The commands that those need which end soon. An etcd whose CA has ended is restarted by the renewal. */
 export function renewals(rows: readonly CertificateView[]): string[] {
   const ending = rows.filter(({ standing }) => standing !== 'good');
-  const commands = ending.map(({ standing, renewedBy }) =>
-    standing === 'expired' && renewedBy === 'restart --pending' ? 'certs renew' : renewedBy,
+  const needed = ending.map(({ name, standing, renewedBy }) =>
+    standing === 'expired' && certificateUse(name) === 'loaded' ? commands.current : renewedBy,
   );
-  return [...new Set(commands)];
+  return [...new Set(needed)];
 }
 
 /** Those that end soon, a line for each standing; empty where there are none. */

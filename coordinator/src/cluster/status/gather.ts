@@ -173,6 +173,9 @@ export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promis
     ...texts.flatMap(({ name, text, isOwn }) =>
       text === undefined ? [] : [{ ...rowOf('coordinator', name, text), ...(isOwn ? { isOwn } : {}) }],
     ),
-    ...inUse(issued).map(({ name, certificate }) => rowOf(clientNode, name, certificate)),
+    ...inUse(issued).map(({ name, certificate }) => ({
+      ...rowOf(clientNode, name, certificate),
+      isClient: true as const,
+    })),
   ];
 }

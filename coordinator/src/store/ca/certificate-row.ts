@@ -9,6 +9,8 @@ export interface CertificateRow {
   readonly notAfter: string;
   /** A CA that its user has brought, and renews. */
   readonly isOwn?: true;
+  /** Issued to an application. */
+  readonly isClient?: true;
 }
 
 /** Stands in the place of a node for certificates of applications; `name` is the application's. */

@@ -73,7 +73,14 @@ export type ServiceState =
    * `enabled`, whether it is meant to run all the same. systemd: it is started at boot. process: it was started and not
    * stopped since.
    */
-  | { readonly kind: 'inactive'; readonly result: string; readonly enabled: 'yes' | 'no' | 'unknown' }
+  | {
+      readonly kind: 'inactive';
+      /** For display only. */
+      readonly result: string;
+      /** It was stopped on request rather than found dead. systemd also reports this for a unit that has not run yet. */
+      readonly stoppedCleanly: boolean;
+      readonly enabled: 'yes' | 'no' | 'unknown';
+    }
   /** It ended and nobody will start it again. */
   | {
       readonly kind: 'failed';

@@ -112,7 +112,12 @@ test('without a unit nothing can be started; an unchanged unit is no change', as
   await expect(manager.start()).rejects.toMatchObject({ name: 'ServiceError', retryable: false });
   expect(await manager.install(unit)).toEqual({ changed: true });
   expect(await manager.install({ ...unit })).toEqual({ changed: false });
-  expect(await manager.observe()).toEqual({ kind: 'inactive', result: 'not running', enabled: 'no' });
+  expect(await manager.observe()).toEqual({
+    kind: 'inactive',
+    result: 'not running',
+    stoppedCleanly: false,
+    enabled: 'no',
+  });
 });
 
 test('rule one: on an empty data directory etcd is started only with a permit', async () => {
@@ -180,7 +185,12 @@ test('an etcd that ends at once is retried ever more slowly, and says how it end
   expect(starts()).toHaveLength(2);
   await eventually(async () => starts().length === 3);
   await manager.stop(1_000);
-  expect(await manager.observe()).toEqual({ kind: 'inactive', result: 'stopped', enabled: 'no' });
+  expect(await manager.observe()).toEqual({
+    kind: 'inactive',
+    result: 'stopped',
+    stoppedCleanly: true,
+    enabled: 'no',
+  });
 });
 
 test('delays between restarts are 0.1, 1, 2, 4 … and never more than 60 seconds', () => {
@@ -203,7 +213,12 @@ test('a stopped etcd stays stopped, also for the next agent', async () => {
   await manager.close();
   const next = await open();
   await delay(300);
-  expect(await next.observe()).toEqual({ kind: 'inactive', result: 'not running', enabled: 'no' });
+  expect(await next.observe()).toEqual({
+    kind: 'inactive',
+    result: 'not running',
+    stoppedCleanly: false,
+    enabled: 'no',
+  });
   expect(starts()).toHaveLength(1);
 });
 
@@ -392,7 +407,12 @@ test('an agent killed before it spawned etcd: the next one starts nothing by its
   expect(starts()).toHaveLength(1);
 });
 
-const unwatchedEnd = { kind: 'inactive', result: 'ended while nobody watched', enabled: 'yes' };
+const unwatchedEnd = {
+  kind: 'inactive',
+  result: 'ended while nobody watched',
+  stoppedCleanly: false,
+  enabled: 'yes',
+};
 
 test('an etcd that ended while no agent watched is not started by the next one, nor by the one after; it stays wanted', async () => {
   const { unit, open, running, starts } = world();
@@ -411,7 +431,12 @@ test('an etcd that ended while no agent watched is not started by the next one, 
   expect(starts()).toHaveLength(1);
   const last = await open();
   await last.stop(1_000);
-  expect(await last.observe()).toEqual({ kind: 'inactive', result: 'stopped', enabled: 'no' });
+  expect(await last.observe()).toEqual({
+    kind: 'inactive',
+    result: 'stopped',
+    stoppedCleanly: true,
+    enabled: 'no',
+  });
 });
 
 test('an etcd that ends while it is watched, by an agent that adopted it, is started again', async () => {

@@ -69,8 +69,10 @@ interface Run {
   stopping: boolean;
 }
 
+type StopReason = 'not running' | 'stopped' | 'ended' | 'ended while nobody watched';
+
 type Phase =
-  | { readonly kind: 'stopped'; readonly result: string }
+  | { readonly kind: 'stopped'; readonly result: StopReason }
   | Run
   | {
       readonly kind: 'waiting';
@@ -145,7 +147,12 @@ class Supervisor implements ServiceManager {
       case 'refused':
         return { kind: 'conditionFailed', why: phase.why };
       case 'stopped':
-        return { kind: 'inactive', result: phase.result, enabled: record.wanted ? 'yes' : 'no' };
+        return {
+          kind: 'inactive',
+          result: phase.result,
+          stoppedCleanly: phase.result === 'stopped',
+          enabled: record.wanted ? 'yes' : 'no',
+        };
     }
   }
 
@@ -361,7 +368,7 @@ class Supervisor implements ServiceManager {
       .catch((error: unknown) => this.logger.error({ err: error }, 'restart of etcd failed'));
   }
 
-  private async setStopped(result: string): Promise<void> {
+  private async setStopped(result: StopReason): Promise<void> {
     this.cancelRestart();
     this.setPhase({ kind: 'stopped', result });
     if (this.record.child.kind !== 'none') {

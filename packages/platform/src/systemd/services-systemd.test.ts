@@ -95,15 +95,15 @@ test.each([
   ],
   [
     `${loaded}ActiveState=inactive\nResult=success\nConditionResult=no\nConditionTimestampMonotonic=0\nUnitFileState=enabled\n`,
-    { kind: 'inactive', result: 'success', enabled: 'yes' },
+    { kind: 'inactive', result: 'success', stoppedCleanly: true, enabled: 'yes' },
   ],
   [
     `${loaded}ActiveState=inactive\nResult=success\nUnitFileState=disabled\n`,
-    { kind: 'inactive', result: 'success', enabled: 'no' },
+    { kind: 'inactive', result: 'success', stoppedCleanly: true, enabled: 'no' },
   ],
   [
     `${loaded}ActiveState=inactive\nResult=success\nUnitFileState=static\n`,
-    { kind: 'inactive', result: 'success', enabled: 'unknown' },
+    { kind: 'inactive', result: 'success', stoppedCleanly: true, enabled: 'unknown' },
   ],
   [
     `${loaded}ActiveState=inactive\nResult=success\nConditionResult=no\nConditionTimestampMonotonic=7\n`,

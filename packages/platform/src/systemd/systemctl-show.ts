@@ -100,7 +100,12 @@ export function stateFromProperties(
             kind: 'conditionFailed',
             why: 'the conditions of the unit were not met (no clearance for this boot, another log than the agent has seen, or no write-ahead log and no permit)',
           }
-        : { kind: 'inactive', result: value('Result'), enabled: enabled(value('UnitFileState')) };
+        : {
+            kind: 'inactive',
+            result: value('Result'),
+            stoppedCleanly: value('Result') === 'success',
+            enabled: enabled(value('UnitFileState')),
+          };
     }
     default:
       return { kind: 'unknown', why: `systemd reports ActiveState=${value('ActiveState')}` };

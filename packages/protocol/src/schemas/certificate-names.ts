@@ -1,0 +1,24 @@
+/** The names under which an agent reports the CAs that it trusts. They are identifiers on the wire and must not change. */
+
+/** `loaded`: the running etcd still uses it, although the file has changed. `previous`: still trusted during a rotation. */
+export type CertificateUse = 'current' | 'previous' | 'loaded';
+
+const uses = {
+  'agent CA': 'current',
+  'etcd CA': 'current',
+  'peer CA': 'current',
+  'former agent CA': 'previous',
+  'former etcd CA': 'previous',
+  'former peer CA': 'previous',
+  'etcd CA in use': 'loaded',
+  'peer CA in use': 'loaded',
+  'former etcd CA in use': 'loaded',
+  'former peer CA in use': 'loaded',
+} as const satisfies Record<string, CertificateUse>;
+
+export type TrustedCaName = keyof typeof uses;
+
+/** Certificates other than CAs are always current. */
+export function certificateUse(name: string): CertificateUse {
+  return Object.hasOwn(uses, name) ? uses[name as TrustedCaName] : 'current';
+}
