@@ -1,6 +1,7 @@
 /**
  * A lock in etcd, so that agents do not collide. It only avoids collisions: who has it observes again inside, and decides by that.
  */
+import type { EtcdErrorKind } from '@etcd-agent/etcd';
 import { type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 
@@ -13,6 +14,9 @@ export interface ClusterLock {
 
 /** For whatever changes the membership or takes a member out of service. */
 export const membershipLock: ClusterLock = { key: `${ownKeyPrefix}lock/membership`, ttlSeconds: 10 };
+
+/** etcd has a quorum and rejects the write itself. Such a cluster must remain repairable. */
+const writeRejections: readonly EtcdErrorKind[] = ['alarmed', 'permissionDenied', 'tooLarge'];
 
 /** An election takes some seconds. */
 const releaseTriesMax = 5;
@@ -51,8 +55,7 @@ export async function underLock(
     if (taken.kind === 'busy') return taken;
     release = () => taken.release();
   } catch (error) {
-    if (!(error instanceof EtcdError) || (error.kind !== 'alarmed' && error.kind !== 'permissionDenied'))
-      throw error;
+    if (!(error instanceof EtcdError) || !writeRejections.includes(error.kind)) throw error;
   }
   const done = new AbortController();
   const renewing = release === undefined ? undefined : renew();

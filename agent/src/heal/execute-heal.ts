@@ -327,7 +327,7 @@ async function forget(act: Act): Promise<void> {
 }
 
 /** From the list that the cluster gave after the entry was added: the topology may know other members. */
-function initialCluster(spec: MemberSpec, members: readonly Member[]): MemberSpec['initialCluster'] {
+export function initialCluster(spec: MemberSpec, members: readonly Member[]): MemberSpec['initialCluster'] {
   return members.map(({ id, name, peerURLs }) => ({
     // One that has not started has no name yet, and needs one here.
     name: nameOf(spec, peerURLs) ?? (name || `member-${id}`),

@@ -311,11 +311,12 @@ export class Healer {
 
   /** The world may be another by now, or a call of the coordinator came between the observation and this turn. */
   private async isOld({ atMs, version, spec }: Assessment): Promise<boolean> {
-    const told = await this.host.store.spec();
+    const current = await this.spec();
     return (
       this.nowMs - atMs > actWithinMs ||
       version !== this.host.heal.version ||
-      told?.generation !== spec.generation
+      current?.generation !== spec.generation ||
+      !isDeepStrictEqual(current.etcd, spec.etcd)
     );
   }
 

@@ -313,7 +313,7 @@ function pidOf(state: ServiceState): number | undefined {
   return 'pid' in state ? state.pid : undefined;
 }
 
-function addressIsHere({ etcd }: MemberSpec, addresses: readonly string[]): boolean {
+export function addressIsHere({ etcd }: Pick<MemberSpec, 'etcd'>, addresses: readonly string[]): boolean {
   return etcd.initialAdvertisePeerURLs.some((url) => {
     const address = addressIn(url);
     // A name cannot be judged here; loopback is on every host.

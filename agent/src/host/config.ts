@@ -125,6 +125,8 @@ export function pathsOf(config: AgentConfig) {
     repair: state('repair.json'),
     /** The version of the etcd that has served last. */
     servedVersion: state('served-version'),
+    /** The last good configuration, while a newer one is on trial or rolled back. */
+    trial: state('trial.json'),
     /** An installation by the package manager that is under way, and what the package manager printed last. */
     packageInstall: state('package-install.json'),
     packageOutput: state('package-manager.log'),

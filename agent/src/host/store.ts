@@ -5,6 +5,7 @@
 import type { Files } from '@etcd-agent/platform';
 import {
   decodeToken,
+  etcdSettingsSchema,
   type JoinToken,
   type MemberSpec,
   memberSpecSchema,
@@ -45,6 +46,18 @@ const dataDirRecordSchema = z.strictObject({
 });
 export type DataDirRecord = z.infer<typeof dataDirRecordSchema>;
 
+const trialSchema = z.strictObject({
+  bootstrapId: z.uuid(),
+  /** The settings that last served. */
+  good: etcdSettingsSchema,
+  /** The binary that last served, if the change replaces it. */
+  program: z.strictObject({ choice: z.string(), version: z.string() }).optional(),
+  /** `pending`: the change has not served yet. The other stages are the steps of its rollback. */
+  stage: z.enum(['pending', 'reverting', 'reverted', 'rolledBack']),
+  why: z.string().optional(),
+});
+export type Trial = z.infer<typeof trialSchema>;
+
 /** A state file that is there but cannot be understood: nothing is guessed from it. */
 export class StateError extends Error {
   override readonly name = 'StateError';
@@ -64,6 +77,7 @@ export class Store {
   private readonly cache: {
     spec?: { readonly value: MemberSpec | undefined };
     record?: { readonly value: DataDirRecord | undefined };
+    trial?: { readonly value: Trial | undefined };
   } = {};
 
   constructor(
@@ -126,6 +140,21 @@ export class Store {
   async saveSpec(spec: MemberSpec): Promise<void> {
     await this.writeJson(this.paths.spec, spec);
     this.cache.spec = { value: spec };
+  }
+
+  /** Undefined if there is none for the current incarnation of the cluster. */
+  async trial(): Promise<Trial | undefined> {
+    this.cache.trial ??= { value: await this.readJson(this.paths.trial, trialSchema) };
+    const { value } = this.cache.trial;
+    return value !== undefined && value.bootstrapId === (await this.spec())?.cluster.bootstrapId
+      ? value
+      : undefined;
+  }
+
+  async saveTrial(trial: Trial | undefined): Promise<void> {
+    if (trial === undefined) await this.files.remove(this.paths.trial);
+    else await this.writeJson(this.paths.trial, trial);
+    this.cache.trial = { value: trial };
   }
 
   async dataDirRecord(): Promise<DataDirRecord | undefined> {

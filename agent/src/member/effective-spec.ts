@@ -1,19 +1,44 @@
 /**
  * The member spec as it holds now. The coordinator's names the member of the bootstrap; after a repair this node's member
- * has another id, which is the agent's own to remember, and while one joins it is the journal's.
+ * has another id, which is the agent's own to remember, and while one joins it is the journal's. After a rollback, the etcd settings are the last good ones.
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Journal } from '../host/journal.js';
+import type { Trial } from '../host/store.js';
 
 /** The spec with the id that this node's data must carry; undefined before there is a spec. */
 export async function effectiveSpec({
   store,
   heal,
 }: Pick<AgentHost, 'store' | 'heal'>): Promise<MemberSpec | undefined> {
-  const [spec, memory, journal] = await Promise.all([store.spec(), heal.read(), heal.journal()]);
-  return spec === undefined ? undefined : withMember(spec, memory.member, journal);
+  const [spec, trial, memory, journal] = await Promise.all([
+    store.spec(),
+    store.trial(),
+    heal.read(),
+    heal.journal(),
+  ]);
+  return spec === undefined ? undefined : withMember(withRollback(spec, trial), memory.member, journal);
 }
+
+function withRollback(spec: MemberSpec, trial: Trial | undefined): MemberSpec {
+  if (trial === undefined || trial.stage === 'pending') return spec;
+  const cached = rolledBack.get(spec);
+  if (cached?.good === trial.good) return cached.spec;
+  const peerURLs = trial.good.initialAdvertisePeerURLs;
+  const reverted = {
+    ...spec,
+    etcd: { ...trial.good, version: spec.etcd.version },
+    initialCluster: spec.initialCluster.map((each) =>
+      each.name === spec.node ? { ...each, peerURLs } : each,
+    ),
+  };
+  rolledBack.set(spec, { good: trial.good, spec: reverted });
+  return reverted;
+}
+
+/** Callers cache by object identity, so the same rollback must yield the same object. */
+const rolledBack = new WeakMap<MemberSpec, { readonly good: Trial['good']; readonly spec: MemberSpec }>();
 
 function withMember(
   spec: MemberSpec,

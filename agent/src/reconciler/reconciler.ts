@@ -12,6 +12,7 @@ import { execute } from '../member/execute.js';
 import { FollowedLog } from '../member/followed-log.js';
 import type { Local } from '../member/plan/local.js';
 import { plan, type Waiting } from '../member/plan/plan.js';
+import { TrialWatch } from '../rollback/trial-watch.js';
 import type { LoopHeartbeat } from '../watchdog/stalled-loops.js';
 import { type LocalView, observeLocal } from './observe.js';
 
@@ -25,6 +26,7 @@ const busyForMs = 60_000;
 export interface Reconciler {
   readonly mutex: Mutex;
   readonly healer: Healer;
+  readonly trial: TrialWatch;
   /** What the rules over local files wait for. */
   waiting(): readonly Waiting[];
   /** An operator has had etcd started: look often for a while. */
@@ -61,16 +63,19 @@ export async function startReconciler(
   await followedLog.takeOver();
   await noteUncheckedDisk(host);
   const healer = await Healer.open(host, identity, mutex, onStart, followedLog, parts);
+  const onOperatorStart = () => {
+    healer.noteStart();
+    onStart();
+  };
+  const trial = new TrialWatch(host, healer, onOperatorStart);
   const looping = loop();
   healer.start();
   return {
     mutex,
     healer,
     waiting: () => waiting,
-    onStart() {
-      healer.noteStart();
-      onStart();
-    },
+    trial,
+    onStart: onOperatorStart,
     heartbeats: () => [
       { loop: 'local files', atMs: turnedMs },
       { loop: 'healing', atMs: healer.roundStartedMs },
@@ -118,7 +123,7 @@ export async function startReconciler(
       await execute(host, step);
       log.info({ step }, 'done');
     }
-    waiting = decided.waiting;
+    waiting = [...decided.waiting, ...(await trial.waiting())];
     await withdrawDiskVerified(view.service.kind);
     const { service, dataDir, spec } = view;
     // Its log is whole once it serves.
@@ -137,6 +142,7 @@ export async function startReconciler(
     const etcdRuns = view.service.kind === 'active' || view.service.kind === 'activating';
     if (etcdRan && !etcdRuns) healer.wake();
     etcdRan = etcdRuns;
+    await trial.advance(async () => healer.lastAssessment());
   }
 }
 

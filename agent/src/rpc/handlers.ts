@@ -21,6 +21,7 @@ import { probeAll } from '../preflight/probe.js';
 import { observeNode } from '../reconciler/observe.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { restartEtcd } from '../reconciler/restart-etcd.js';
+import { beginSettingsTrial } from '../rollback/begin-trial.js';
 import type { CallContext } from './call-context.js';
 import { healHandlers } from './heal-handlers.js';
 import { maintenanceHandlers } from './maintenance-handlers.js';
@@ -86,7 +87,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
     reconciler.mutex.run(async () => {
       await installCertificates(host, issued);
       host.log.info(fingerprints(issued), 'certificates installed');
-      const spec = await host.store.spec();
+      const spec = await effectiveSpec(host);
       // It takes no new connection, of a member or a client, before it has read the renewed CA.
       if (
         (await trustHasEnded(host)) &&
@@ -113,7 +114,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
         peer: Buffer.from(peer, 'base64'),
       });
       // An etcd that was started without them waits for a restart from now on.
-      const [spec, conf] = [await host.store.spec(), await viewConf(host)];
+      const [spec, conf] = [await effectiveSpec(host), await viewConf(host)];
       if (spec !== undefined && conf.kind === 'present')
         await installConf(host, spec, conf.initialClusterState === 'new' ? 'new' : 'existing');
       return {};
@@ -209,6 +210,7 @@ export async function applySpec(
       );
     }
   }
+  if (known !== undefined) await beginSettingsTrial(host, known, spec);
   await host.store.saveSpec(spec);
   const applied = (await effectiveSpec(host))!;
   const record = await host.store.dataDirRecord();

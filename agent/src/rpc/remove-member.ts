@@ -7,7 +7,8 @@ import { Fault, type GuardView } from '@etcd-agent/protocol';
 import { membershipLock, underLock, whyNotLocked } from '../heal/cluster-lock.js';
 import type { Healer } from '../heal/healer.js';
 import { throughAny, votersBut } from '../heal/membership-calls.js';
-import { failing, guardLosing } from '../heal/plan/guards.js';
+import type { Known } from '../heal/plan/guards.js';
+import { countsWithout, failing, guardLosing } from '../heal/plan/guards.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { recordRefusal } from './refusals.js';
 
@@ -75,6 +76,8 @@ type Judgement =
       readonly voters: readonly EtcdAdmin[];
       readonly guards: GuardView[];
       readonly atMs: number;
+      /** Transfers the leadership, if the member to remove has it. */
+      readonly handOver: (() => Promise<void>) | undefined;
     };
 
 async function judge(id: MemberId, healer: Healer): Promise<Judgement> {
@@ -85,8 +88,21 @@ async function judge(id: MemberId, healer: Healer): Promise<Judgement> {
   if (cluster.kind === 'unknown') return cluster;
   if (!cluster.members.some((member) => member.id === id)) return { kind: 'gone' };
   const voters = votersBut(assessment.observation.endpoints, cluster.members, id);
-  const { spec, atMs } = assessment;
-  return { kind: 'listed', node: spec.node, voters, guards: [guardLosing(cluster, id)], atMs };
+  const { spec, atMs, observation } = assessment;
+  const leader = observation.endpoints.find(
+    ({ status }) => cluster.leader === id && status?.memberId === id,
+  )?.admin;
+  const handOver =
+    leader && spec.memberId !== id ? () => leader.moveLeader(spec.memberId as MemberId) : undefined;
+  return { kind: 'listed', node: spec.node, voters, guards: [guardRemoval(cluster, id)], atMs, handOver };
+}
+
+/** Unlike a repair, an operator may shrink two healthy voters to one: both commit the removal. */
+function guardRemoval(cluster: Known, id: MemberId): GuardView {
+  const { n, healthy } = countsWithout(cluster, undefined);
+  return n === 2
+    ? { guard: 'quorum', ok: healthy === 2, reason: `${healthy} of 2 voters healthy, both needed` }
+    : guardLosing(cluster, id);
 }
 
 /** `unsettled`: what stands in the way passes by itself within seconds. */
@@ -125,6 +141,8 @@ async function send(
   if (failing(guards).length > 0) return { guards, removed: false, unsettled: false };
   let old: string | undefined;
   try {
+    // A leader that exits on its own removal may do so before the only other voter learns of the commit.
+    await judged.handOver?.();
     // Another voter is asked after one that refuses, and this agent may have slept in between.
     await throughAny(voters, async (admin) => {
       old = healer.whyOld(judged);

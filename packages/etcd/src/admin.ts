@@ -152,7 +152,7 @@ export type EtcdErrorKind =
   | 'futureRevision'
   /** The revision asked for was compacted away. */
   | 'compacted'
-  /** The answer is longer than this client takes. */
+  /** The request exceeds the limit of the server, or the answer that of this client. */
   | 'tooLarge'
   /** An alarm is active, so that etcd takes no writes. */
   | 'alarmed'

@@ -93,6 +93,7 @@ const serverReplies: readonly (readonly [RegExp, EtcdErrorKind])[] = [
     'conflict',
   ],
   [/etcdserver: not leader/, 'notLeader'],
+  [/etcdserver: request is too large/, 'tooLarge'],
   [/etcdserver: rpc not supported for learner/, 'learner'],
   [/etcdserver: mvcc: required revision is a future revision/, 'futureRevision'],
   [/etcdserver: mvcc: required revision has been compacted/, 'compacted'],

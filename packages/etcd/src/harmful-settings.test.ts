@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { effectiveQuota, harmfulSettings } from './harmful-settings.js';
+import { harmfulSettings } from './harmful-settings.js';
 import { whyReserved } from './options.js';
+import { effectiveQuota } from './quota.js';
 
 test.each([
   ['ETCD_FEATURE_GATES', 'AllAlpha=true', 'InitialCorruptCheck=false,AllAlpha=true'],
@@ -22,5 +23,9 @@ test.each([
 });
 
 test('a missing quota and a quota of 0 both mean 2 GiB', () => {
-  expect([undefined, 0, 5].map(effectiveQuota)).toEqual([2 ** 31, 2 ** 31, 5]);
+  expect([undefined, 0, 5].map((quotaBackendBytes) => effectiveQuota({ quotaBackendBytes }))).toEqual([
+    2 ** 31,
+    2 ** 31,
+    5,
+  ]);
 });

@@ -7,10 +7,6 @@
 export const typicalValueBytes = 16 * 1024;
 const requestBytesMin = 2 * typicalValueBytes;
 
-/** The quota that etcd enforces: a missing setting and 0 both select its default. */
-export function effectiveQuota(quotaBackendBytes: number | undefined): number {
-  return quotaBackendBytes || 2 * 1024 ** 3;
-}
 
 interface Settings {
   readonly maxRequestBytes?: number | undefined;

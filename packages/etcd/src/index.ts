@@ -38,7 +38,7 @@ export { connectMaintenance } from './etcd3-maintenance.js';
 export { connectSnapshots } from './etcd3-snapshots.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './exit-patterns.js';
 export { isCorruption, meaningOf } from './exit-patterns.js';
-export { effectiveQuota, harmfulSettings, isOptionEnabled, typicalValueBytes } from './harmful-settings.js';
+export {  harmfulSettings, isOptionEnabled, typicalValueBytes } from './harmful-settings.js';
 export { hashAt } from './hash-at.js';
 export type { ClusterId, MemberId } from './ids.js';
 export {
@@ -58,6 +58,7 @@ export type { DatabaseSizes, MaintenanceClient } from './maintenance-client.js';
 export { connectReader, type EtcdReader } from './member-reader.js';
 export { flagOf, optionPattern, whyReserved } from './options.js';
 export { hasQuorum, quorum, tolerates } from './quorum.js';
+export { effectiveQuota } from './quota.js';
 export type { RaftMembers, RaftRole } from './raft-members.js';
 export { membersAfter, noMembers, readSnapMembers } from './raft-members.js';
 export { optionsFor } from './renamed-options.js';

@@ -61,7 +61,7 @@ export {
   type Waiting,
 } from './schemas/healing.js';
 export { hexIdSchema, instantSchema, portSchema, sha256Schema, uint64Schema } from './schemas/ids.js';
-export { type MemberSpec, memberSpecSchema } from './schemas/member-spec.js';
+export { etcdSettingsSchema, type MemberSpec, memberSpecSchema } from './schemas/member-spec.js';
 export type {
   DataDirView,
   EtcdView,

@@ -44,6 +44,7 @@ describe('the methods of an agent', () => {
       'spec.apply': 'coordinator',
       'etcd.start': 'coordinator',
       'etcd.restart': 'coordinator',
+      'etcd.trial': 'coordinator',
       'etcd.tryOptions': 'coordinator',
       'etcd.clients': 'coordinator',
       'etcd.storedMembers': 'coordinator',

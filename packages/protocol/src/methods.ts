@@ -286,9 +286,18 @@ export const agentMethods = defineMethods({
       program: etcdChoiceSchema.optional(),
       /** The whole host boots anew. Left out otherwise. */
       host: z.literal(true).optional(),
+      /** The member does not serve, and the restart is meant to repair it. Needs no quorum. Refused if the member is healthy. */
+      repair: z.literal(true).optional(),
     }),
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), restarted: z.boolean() }),
   },
+  /** Whether the newest settings and binary have served a write, are still on trial, or were rolled back. */
+  'etcd.trial': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ state: z.enum(['none', 'pending', 'rolledBack']), why: z.string().max(500) }),
+  },
+
   /** What an upgrade of this member depends on, as only its host can tell. */
   'etcd.upgradeFacts': {
     roles: ['coordinator'],

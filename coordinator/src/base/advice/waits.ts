@@ -147,6 +147,12 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     cause: 'a host is off, or cut off from the network',
     next: () => [`which one, and what to do: ${coordinator()} status`],
   },
+  rolledBack: {
+    cause: 'etcd failed with its new configuration, so its agent restored the previous one',
+    next: () => [
+      `correct the topology file or restore its previous content, then: ${coordinator()} apply -f cluster.yaml`,
+    ],
+  },
   memberRows: {
     cause:
       'etcd keeps a second member list in its database, and this etcd keeps it wrongly; etcd 3.6 would not start on it, or list members that are gone',

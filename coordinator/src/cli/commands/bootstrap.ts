@@ -2,17 +2,15 @@
 import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
-import { type ClusterView, viewCluster } from '../../cluster/core/probe-members.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { memberRows } from '../../cluster/status/members.js';
 import type { Observed } from '../../operations/bootstrap/observe-and-plan.js';
 import type { BootstrapStep } from '../../operations/bootstrap/plan/plan.js';
 import { bootstrap } from '../../operations/bootstrap/run.js';
 import { numbered } from '../../operations/runner/run-change.js';
-import { readAdminCredentials } from '../../store/ca/authority.js';
 import { healthLine } from '../output/health-line.js';
 import { memberTable } from '../output/members.js';
-import { endParting } from './leaving-nodes.js';
 
 export interface BootstrapFlags {
   readonly dryRun: boolean;
@@ -40,13 +38,15 @@ export async function bootstrapCommand(context: CommandContext, flags: Bootstrap
         notes: outcome.notes,
       };
     case 'done': {
-      const { left, refused, notes } = await endParting(context);
-      if (refused !== undefined) return refused;
-      if (left.length === 0) return summary(cluster, outcome.result.seen, outcome.result.findings);
-      const now = await openCluster(context.stateDir);
-      const seen = await viewCluster(now.nodeAddresses, await readAdminCredentials(now.state));
-      const view = summary(now, seen, outcome.result.findings);
-      return { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
+      const { left, notes, seen, findings } = outcome.result;
+      const view = summary(
+        { ...cluster, nodeAddresses: cluster.nodeAddresses.filter(({ name }) => !left.includes(name)) },
+        seen,
+        findings,
+      );
+      return left.length === 0
+        ? view
+        : { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
     }
   }
 }

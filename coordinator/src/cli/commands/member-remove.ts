@@ -1,28 +1,16 @@
 /** `coordinator member remove NODE`: asks, removes, and says what is so then. */
-import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { ExitName } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
-import { silentNotes, withAgents } from '../../cluster/core/ask-agents.js';
-import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
-import { type Cluster, nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
-import { viewCluster } from '../../cluster/core/probe-members.js';
+import { silentNotes } from '../../cluster/core/ask-agents.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
-import { clientNotes, clientsOf, type MemberClient } from '../../operations/members/clients.js';
-import {
-  type RemovalFacts,
-  type RemovalOutcome,
-  removeMember,
-} from '../../operations/members/remove-member.js';
-import { waitForVoter } from '../../operations/members/wait-for-voter.js';
-import { auditFailure } from '../../store/audit/audit.js';
-import { beginOperation, type Operation } from '../../store/audit/operation.js';
-import { readAdminCredentials } from '../../store/ca/authority.js';
-import type { StateLock } from '../../store/state/state-dir.js';
+import { clientNotes } from '../../operations/members/clients.js';
+import { removeChange } from '../../operations/members/remove-change.js';
+import type { RemovalFacts, RemovalOutcome } from '../../operations/members/remove-member.js';
+import { runChange } from '../../operations/runner/run-change.js';
 import { guardTable } from '../output/healing.js';
-import { ask } from './ask.js';
 
 export interface MemberChangeFlags {
   readonly dryRun: boolean;
@@ -30,65 +18,33 @@ export interface MemberChangeFlags {
 }
 
 export async function memberRemove(
-  { stateDir, progress }: CommandContext,
+  context: CommandContext,
   node: string,
-  { dryRun, yes }: MemberChangeFlags,
+  flags: MemberChangeFlags,
 ): Promise<View> {
-  const cluster = await openCluster(stateDir);
-  nodeAddressOf(cluster, node, 'member remove');
-  const lock = dryRun ? undefined : await cluster.state.lock('coordinator member remove');
-  try {
-    const record = await finishedRecord(cluster);
-    const credentials = await readAdminCredentials(cluster.state);
-    const look = () =>
-      progress.phase('Look at the members', ({ note }) =>
-        waitForVoter({
-          observe: () => viewCluster(cluster.nodeAddresses, credentials),
-          nodeAddresses: cluster.nodeAddresses,
-          except: node,
-          note,
-          clock: systemClock,
-        }),
-      );
-    const staying = wantedNodes(cluster.nodeAddresses, record).filter(({ name }) => name !== node);
-    let clients: readonly MemberClient[] = [];
-    let operation: Operation | undefined;
-    const confirm = async (facts: RemovalFacts) => {
-      if (!yes && !(await confirmed(cluster, facts, clientNotes(clients, staying), lock))) return false;
-      operation = await begin(cluster, facts);
-      return true;
-    };
-    const outcome = await withAgents(cluster, cluster.nodeAddresses, async (reached) => {
-      const leaving = reached.links.filter(({ nodeAddress }) => nodeAddress.name === node);
-      clients = await clientsOf(leaving, cluster.nodeAddresses);
-      return removeMember({ cluster, node, record, observe: look, dryRun, confirm }, reached);
-    }).catch(async (error: unknown) => {
-      if (operation !== undefined) await operation.fail(error);
-      else if (!dryRun) await auditFailure(cluster.state, { action: 'member remove', node }, error);
-      throw error;
-    });
-    if (!dryRun) await finish(operation ?? (await begin(cluster, outcome.facts)), outcome);
-    const view = removalView(outcome);
-    const tells = outcome.kind === 'planned' || outcome.kind === 'removed';
-    return {
-      ...view,
-      document: { ...view.document!, clients },
-      notes: [...(tells ? clientNotes(clients, staying) : []), ...(view.notes ?? [])],
-    };
-  } finally {
-    await lock?.release();
-  }
-}
-
-function confirmed(
-  { topology }: Cluster,
-  { node, memberId, guards }: RemovalFacts,
-  notes: readonly string[],
-  lock: StateLock | undefined,
-): Promise<boolean> {
-  process.stderr.write(`${[guardTable(guards), ...notes].join('\n')}\n`);
-  const question = `Remove ${node} (member ${memberId ?? 'gone already'}) from ${topology.name}?`;
-  return ask(question, lock);
+  const outcome = await runChange(context, removeChange(context, node), {
+    ...flags,
+    preview: ({ guards }, { clients, staying }) =>
+      [guardTable(guards), ...clientNotes(clients, staying)].join('\n'),
+  });
+  const { clients, staying, facts } = outcome.observed;
+  const removal: RemovalOutcome =
+    outcome.kind === 'done'
+      ? outcome.result
+      : {
+          kind: outcome.kind === 'nothingToDo' || outcome.steps.length === 0 ? 'refused' : outcome.kind,
+          facts,
+        };
+  const view = removalView(removal);
+  return {
+    ...view,
+    document: { ...view.document!, clients },
+    notes: [
+      ...(view.exit === 'ok' ? clientNotes(clients, staying) : []),
+      ...outcome.notes,
+      ...(view.notes ?? []),
+    ],
+  };
 }
 
 /** What is so now, as far as it is known, and the next command. */
@@ -135,12 +91,12 @@ function notesOf(outcome: RemovalOutcome): string[] {
   switch (outcome.kind) {
     case 'planned':
     case 'declined':
-      return ['nothing was changed'];
+      return [];
     case 'refused':
-      return ['nothing was changed', `next: ${refusals.removalRefused({ node }).next}`];
+      return [`next: ${refusals.removalRefused({ node }).next}`];
     case 'changed':
       return [
-        'nothing was changed: its own repair gave it that member meanwhile',
+        'its own repair gave it that member meanwhile',
         `next: ${refusals.replacedMeanwhile({ node }).next}`,
       ];
     case 'removed':
@@ -184,18 +140,4 @@ function notNotified(node: string, { missed }: Published): string[] {
     missed.filter(({ nodeAddress }) => nodeAddress.name !== node),
     'was not told',
   );
-}
-
-function begin({ state }: Cluster, { node, ...before }: RemovalFacts): Promise<Operation> {
-  return beginOperation(state, {
-    action: 'member remove',
-    nodes: [node],
-    before,
-    resume: `${coordinator()} member remove ${node}`,
-  });
-}
-
-function finish(operation: Operation, { kind, facts: { node: _, ...after } }: RemovalOutcome): Promise<void> {
-  const outcome = kind === 'removed' ? 'ok' : kind === 'unknown' ? 'failed' : 'refused';
-  return operation.finish(outcome, { ...after, outcome: kind });
 }

@@ -2,6 +2,7 @@
  * `coordinator certs rotate-ca`: CAs with other keys, by one restart of each member. The former CA certifies the next one, so that everybody
  * accepts everybody all the while. Run again, it goes on where it stopped.
  */
+import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -22,8 +23,9 @@ import {
   forgetFormer,
 } from '../../operations/certificates/rotation.js';
 import { clientsOf } from '../../operations/members/clients.js';
-import { refuseRestarts } from '../../operations/rolling/refuse-restarts.js';
-import { outageText, restartMembers } from '../../operations/rolling/restart-members.js';
+import { observeRestarts } from '../../operations/rolling/observe-restarts.js';
+import { checkRestarts, outageText } from '../../operations/rolling/plan/check-restarts.js';
+import { restartMembers } from '../../operations/rolling/restart-members.js';
 import { type Operation, runLocked } from '../../store/audit/operation.js';
 import { needFormer } from '../../store/ca/issued.js';
 import { followOwnCas } from '../../store/ca/own-ca.js';
@@ -137,9 +139,12 @@ async function refuse(maintenance: Maintenance, reached: Reached, restarts: bool
       ...refusals.agentsTooOld(),
     });
   const nodes = nodeAddresses.map(({ name }) => name);
+  const quotaBytes = effectiveQuota(cluster.topology.etcd);
   if (restarts)
-    await refuseRestarts(maintenance, await maintenance.observe(), {
-      ...{ nodes, reached, what: 'no CA is exchanged now' },
+    checkRestarts(await observeRestarts(maintenance, reached, quotaBytes), {
+      nodes,
+      quotaBytes,
+      what: 'the CAs cannot be rotated now',
     });
 }
 
@@ -183,13 +188,9 @@ async function carryOut(
   if (ofEtcd.length > 0) {
     await operation.step('certificates of members', () => certifyMembers(context, cluster, reached));
     const waiting = await pendingRestarts(reached);
-    const { generation } = await publishToAll(
-      cluster,
-      (await openMaintenance(context.stateDir)).record,
-      reached,
-    );
+    await publishToAll(cluster, (await openMaintenance(context.stateDir)).record, reached);
     await restartMembers(context, {
-      ...{ maintenance, reached, generation, operation },
+      ...{ maintenance, reached, repairs: [], operation },
       nodes: nodes.filter((node) => waiting.get(node)?.trust !== false),
       resume: () => `${coordinator()} certs rotate-ca --yes`,
     });

@@ -4,26 +4,71 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
 import { exitOfAnswers, silentNotes } from '../../cluster/core/ask-agents.js';
+import { isPending, pendingText } from '../../cluster/core/plan/pending.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
-import type { ClusterRecord } from '../../store/state/records.js';
+import type { ApplyObserved } from '../../operations/apply/apply-change.js';
+import type { ApplyPlan, ApplyRequest, LivePlan } from '../../operations/apply/plan/apply-facts.js';
+import { applySteps } from '../../operations/apply/plan/plan-apply.js';
+import { numbered } from '../../operations/runner/run-change.js';
 import { changeLine, type Difference } from '../../store/topology/differences.js';
 import { changesMembers, isInstall } from '../../store/topology/may-apply.js';
 import { addedNodes } from '../../store/topology/node-changes.js';
 
-/** `restarts`: members that the changes wait for, in order. */
 export function plannedView(
-  changes: readonly Difference[],
-  restarts: readonly string[],
-  remarks: readonly string[],
-  isPendingExit: boolean,
+  plan: ApplyPlan,
+  observed: ApplyObserved,
+  request: ApplyRequest,
+  { notes, exitCode }: { readonly notes: readonly string[]; readonly exitCode: boolean },
 ): View {
-  const restart = restarts.length === 0 ? [] : [restartText(restarts)];
+  const { changes } = plan;
+  const restarts = plan.kind === 'live' ? plan.waiting : [];
+  const steps = applySteps(plan, request);
   return {
-    document: { kind: 'Apply', outcome: 'planned', changes, restarts },
-    table: [changeLines(changes), ...restart].join('\n'),
-    exit: isPendingExit && changes.length + restarts.length > 0 ? 'pending' : 'ok',
-    notes: [...remarks, 'nothing was changed'],
+    document: { kind: 'Apply', outcome: 'planned', changes, restarts, steps },
+    table: [changeLines(changes), ...(steps.length > 1 ? steps : [])].join('\n'),
+    exit: exitCode && changes.length + restarts.length > 0 ? 'pending' : 'ok',
+    notes: [...remarksOf(plan, observed), ...impactOf(plan, observed), ...notes],
   };
+}
+
+/** The plan above the confirmation prompt. */
+export function applyPreview(plan: ApplyPlan, observed: ApplyObserved, request: ApplyRequest): string {
+  return [
+    changeLines(plan.changes),
+    numbered(applySteps(plan, request)),
+    ...observed.clientNotes,
+    ...impactOf(plan, observed),
+  ].join('\n');
+}
+
+function impactOf(plan: ApplyPlan, { live, record }: ApplyObserved): string[] {
+  if (plan.kind !== 'live') return [];
+  const reasons = plan.waiting.flatMap((node) => {
+    const pending = live?.agents.get(node)?.pending;
+    if (pending !== undefined && isPending(pending))
+      return [`${node} still runs without ${pendingText(pending)}`];
+    return record?.rollout?.some((each) => each.node === node)
+      ? [`${node} has the configuration of an unfinished apply`]
+      : [];
+  });
+  return [...reasons, ...quorumNotes(plan.voters, plan.restarts)];
+}
+
+function remarksOf(plan: ApplyPlan, { reading, clientNotes }: ApplyObserved): string[] {
+  const isOtherCa = plan.changes.some(({ path }) => /^pki\.(etcdCa|peerCa|own)\b/.test(path));
+  return [
+    ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
+    ...clientNotes,
+    ...(plan.kind === 'live' && plan.leaving.length > 0
+      ? [`${plan.leaving.join(', ')} stays until the new nodes have joined, and leaves then`]
+      : []),
+    ...(isOtherCa
+      ? [
+          `the CA of the topology signs after: ${coordinator()} certs rotate-ca`,
+          `if members already trust its root: ${coordinator()} certs renew`,
+        ]
+      : []),
+  ];
 }
 
 /** What the changes mean for how many members may fail. `voters`: before and after them. */
@@ -42,15 +87,9 @@ export function quorumNotes(
   ];
 }
 
-export function restartText(restarts: readonly string[]): string {
-  return `restart ${restarts.join(', ')}${restarts.length > 1 ? ', one at a time' : ''}`;
-}
-
-export function keptView(
-  changes: readonly Difference[],
-  record: ClusterRecord | undefined,
-  remarks: readonly string[],
-): View {
+export function keptView(plan: ApplyPlan, observed: ApplyObserved): View {
+  const { changes } = plan;
+  const { record } = observed;
   const next =
     record !== undefined && changesMembers(changes)
       ? `${coordinator()} bootstrap --reset   # gives up the members that the last bootstrap began with`
@@ -58,24 +97,18 @@ export function keptView(
   return {
     document: { kind: 'Apply', outcome: 'kept', changes },
     table: changes.length === 0 ? 'the topology is as it was' : changeLines(changes),
-    notes: [...remarks, `next: ${next}`],
+    notes: [...remarksOf(plan, observed), `next: ${next}`],
   };
 }
 
-export interface Applied {
-  readonly changes: readonly Difference[];
-  readonly published: Published;
-  /** Members that run with all of it since this command. */
-  readonly restarted: readonly string[];
-  /** Members that still run without some of it. */
-  readonly waiting: readonly string[];
-}
-
 export function appliedView(
-  { changes, published, restarted, waiting }: Applied,
-  remarks: readonly string[],
+  plan: ApplyPlan & LivePlan,
+  observed: ApplyObserved,
+  published: Published,
   file: string,
 ): View {
+  const { changes, restarts: restarted } = plan;
+  const waiting = plan.waiting.filter((node) => !restarted.includes(node));
   const { updated: told, missed, record } = published;
   return {
     document: {
@@ -95,12 +128,16 @@ export function appliedView(
     ].join('\n'),
     exit: exitOfAnswers({ answered: told, silent: missed }),
     notes: [
-      ...remarks,
+      ...remarksOf(plan, observed),
       ...silentNotes(missed, 'still goes by the former policies'),
       ...(changes.some(isInstall)
         ? [`next: ${coordinator()} upgrade   # where members are to run the etcd named there`]
         : []),
       ...addedNodes(changes).map((node) => `next: ${refusals.nodeAdded({ node }).next}`),
+      ...plan.rebuilt.map(
+        ({ name: node }) =>
+          `next: ${refusals[record.replaces.some((each) => each.node === node) ? 'nodeAdded' : 'hostReinstalled']({ node }).next}`,
+      ),
       ...(missed.length === 0 ? [] : [`then: ${refusals.notToldToAll({ file }).next}`]),
       ...(waiting.length === 0
         ? []

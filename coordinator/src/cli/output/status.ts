@@ -4,7 +4,7 @@ import { adviceOn, withoutCommand } from '../../base/advice/advice.js';
 import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
-import { isPending, isUpgrade, pendingText } from '../../cluster/core/pending-restarts.js';
+import { isPending, isUpgrade, pendingText } from '../../cluster/core/plan/pending.js';
 import { runningVersions } from '../../cluster/core/plan/versions.js';
 import { alarmNotes } from '../../cluster/status/alarms.js';
 import { certificateLine, certificateWarnings, renewals } from '../../cluster/status/certificates.js';

@@ -1,8 +1,8 @@
 /** Which etcd of a playground is meant by `etcd1`, `leader` or `follower`, and whether it may be broken. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { entryOf } from '../../cluster/core/entry-of.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { entryOf } from '../../cluster/core/plan/entry-of.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { leaderOf } from '../../cluster/status/members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';

@@ -7,16 +7,18 @@ import {
   type MaintenanceClient,
 } from '@etcd-agent/etcd';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { entryOf } from './entry-of.js';
+import { entryOf } from './plan/entry-of.js';
 import type { ClusterState, MemberState } from './plan/member-states.js';
 import { type AdminCredentials, viewCluster } from './probe-members.js';
 import { runningQuota } from './running-quota.js';
 
 const callMsMax = 5_000;
 
+/** @param detailBytesMin the used size and the running quota are read only for databases this large, because they cost more than all the rest */
 export async function observeMembers(
   nodeAddresses: readonly NodeAddress[],
   credentials: AdminCredentials,
+  detailBytesMin = 0,
 ): Promise<ClusterState> {
   const view = await viewCluster(nodeAddresses, credentials);
   const members = await Promise.all(
@@ -32,10 +34,15 @@ export async function observeMembers(
         memberId: status?.memberId ?? entry?.id,
       };
       if (status === undefined) return common;
-      const [sizes, quotaBytes] = await Promise.all([
-        withMaintenanceClient(endpoint, credentials, (client) => client.sizes()).catch(undefinedForEtcdError),
-        runningQuota(endpoint, credentials),
-      ]);
+      const [sizes, quotaBytes] =
+        status.dbSizeBytes < detailBytesMin
+          ? []
+          : await Promise.all([
+              withMaintenanceClient(endpoint, credentials, (client) => client.sizes()).catch(
+                undefinedForEtcdError,
+              ),
+              runningQuota(endpoint, credentials),
+            ]);
       return {
         ...common,
         version: status.version,
@@ -50,6 +57,9 @@ export async function observeMembers(
   const healthy = members.find((member) => member.healthy);
   const listed = view.members ?? [];
   if (healthy === undefined) return { members, listed, alarms: [] };
+  // From 3.4 on, a status without errors rules out alarms. Asking for them goes through raft.
+  const { status } = view.endpoints.find(({ name }) => name === healthy.node)!;
+  if (status?.errors.length === 0 && status.raftAppliedIndex !== '0') return { members, listed, alarms: [] };
   try {
     return { members, listed, alarms: await readAlarms(healthy.endpoint, credentials) };
   } catch (error) {

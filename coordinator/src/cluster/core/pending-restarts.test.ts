@@ -1,6 +1,7 @@
 /** Which members are restarted after a change of settings. */
 import { expect, it } from 'vitest';
-import { isUpgrade, pendingText, waitForSettings } from './pending-restarts.js';
+import { waitForSettings } from './pending-restarts.js';
+import { isUpgrade, pendingText } from './plan/pending.js';
 
 const nothing = { settings: [], trust: false, program: false };
 const pending = new Map([

@@ -10,6 +10,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { TopologyFile } from '../../store/topology/schema.js';
 import { snapshotPolicy } from '../../store/topology/snapshot-settings.js';
 import type { Enrolled } from '../link/node-records.js';
+import { etcdSettingsOf, tuningOfNode } from './plan/tuning.js';
 
 export interface SpecInputs {
   readonly topology: Pick<TopologyFile, 'name' | 'etcd' | 'healing' | 'snapshots'>;
@@ -18,7 +19,7 @@ export interface SpecInputs {
     ClusterRecord,
     'bootstrapId' | 'token' | 'clusterId' | 'members' | 'etcdVersion' | 'unwanted' | 'replaces'
   > &
-    Partial<Pick<ClusterRecord, 'previous' | 'underWay' | 'pinsKeys'>>;
+    Partial<Pick<ClusterRecord, 'previous' | 'underWay' | 'pinsKeys' | 'rollout'>>;
   /** By node name. */
   readonly certificates: ReadonlyMap<string, Enrolled>;
 }
@@ -41,14 +42,12 @@ export function memberSpecs(
     return { name, address, port: agentPort, ...pins, clientURLs };
   });
   const healing = healingPolicy(topology.healing);
-  const {
-    dataDir: _,
-    clientPort: __,
-    peerPort: ___,
-    install: ____,
-    listenClient: _____,
-    ...tuning
-  } = topology.etcd;
+  // A move writes the record and then the topology. If it was interrupted in between, the topology decides.
+  const movingTo = (name: string) => {
+    const moving = all.find((each) => each.name === name && each.formerClientURL !== undefined);
+    return moving && [moving.peerURL];
+  };
+
   return nodeAddresses.map((nodeAddress) => ({
     generation,
     node: nodeAddress.name,
@@ -62,15 +61,14 @@ export function memberSpecs(
     memberId: record.members.find(({ name }) => name === nodeAddress.name)!.memberId,
     etcd: {
       version: record.etcdVersion,
-      ...tuning,
-      dataDir: nodeAddress.dataDir,
-      listenPeerURLs: [nodeAddress.peerURL],
-      listenClientURLs: [...nodeAddress.listenClientURLs],
-      initialAdvertisePeerURLs: [nodeAddress.peerURL],
-      advertiseClientURLs: [nodeAddress.clientURL],
+      ...etcdSettingsOf(tuningOfNode(topology, record, nodeAddress.name), nodeAddress),
     },
     // Spelled out: a record just made and the same one read back may hold their keys in another order, and a digest sees that.
-    initialCluster: record.members.map(({ name, memberId, peerURLs }) => ({ name, memberId, peerURLs })),
+    initialCluster: record.members.map(({ name, memberId, peerURLs }) => ({
+      name,
+      memberId,
+      peerURLs: movingTo(name) ?? peerURLs,
+    })),
     agents,
     healing,
     ...(topology.snapshots === undefined ? {} : { snapshots: snapshotPolicy(topology.snapshots) }),

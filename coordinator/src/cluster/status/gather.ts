@@ -8,9 +8,9 @@ import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { entryOf } from '../core/entry-of.js';
 import { wantedNodes } from '../core/finished-record.js';
 import { type Cluster, credentialsOf, readClusterRecord } from '../core/open-cluster.js';
+import { entryOf } from '../core/plan/entry-of.js';
 import { type ClusterView, viewCluster } from '../core/probe-members.js';
 import { reachAll } from '../link/connect.js';
 

@@ -4,8 +4,11 @@ import type { CommandContext } from '../../base/context.js';
 import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
+import { viewCluster } from '../../cluster/core/probe-members.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
+import { removeLeaving } from '../apply/remove-leaving.js';
 import type { Change, Outcome, RunOptions, Scope, Steps } from '../runner/change.js';
 import { runChange } from '../runner/run-change.js';
 import { BootstrapChecks } from './checks.js';
@@ -22,7 +25,7 @@ export interface BootstrapRequest extends RunOptions<Observed, Plan> {
   readonly timeoutMs: number;
 }
 
-interface Result {
+interface Result extends Awaited<ReturnType<typeof removeLeaving>> {
   readonly record: ClusterRecord;
   /** Warnings of the preflight. */
   readonly findings: readonly Finding[];
@@ -92,8 +95,13 @@ async function execute(
     if (step.kind === 'preflight') execution.issueEarly(steps);
     await operation.step(wordsOf(step), () => execution.execute(step));
   }
-  // Every plan ends with the verification.
-  return { record: execution.record!, findings: execution.warnings, seen: execution.seen! };
+  const { state, nodeAddresses } = observed.cluster;
+  const { left, notes } = await removeLeaving(parts.context, operation);
+  const staying = nodeAddresses.filter(({ name }) => !left.includes(name));
+  // Every plan ends with the verification, whose view is current unless members have left since.
+  const seen =
+    left.length === 0 ? execution.seen! : await viewCluster(staying, await readAdminCredentials(state));
+  return { record: execution.record!, findings: execution.warnings, seen, left, notes };
 }
 
 /** A step in the audit log: `start n0, n1, n2`. */

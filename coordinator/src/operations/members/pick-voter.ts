@@ -1,5 +1,5 @@
 /** Which agent is asked to change the membership for another node: that of a voter that is well. Pure. */
-import { entryOf } from '../../cluster/core/entry-of.js';
+import { entryOf } from '../../cluster/core/plan/entry-of.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 

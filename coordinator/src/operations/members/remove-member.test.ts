@@ -1,11 +1,13 @@
 /** Who is asked to remove a member, what is written and told before, and what is left alone where a guard says no. */
 import { Fault, type GuardView } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
+import { silentContext } from '../../base/context.js';
 import { removalView } from '../../cli/commands/member-remove.js';
 import { readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';
-import { removeMember } from './remove-member.js';
+import { removeChange } from './remove-change.js';
+import { observeRemoval, removeMember } from './remove-member.js';
 
 const holds: GuardView = { guard: 'quorum', ok: true, reason: '2 other voters of 3 healthy, 2 needed' };
 const fails: GuardView = { guard: 'quorum', ok: false, reason: '1 other voters of 3 healthy, 2 needed' };
@@ -65,18 +67,13 @@ async function setUp(
     }));
     return { endpoints, members: listAt(at) } as unknown as ClusterView;
   };
-  const run = (change: { dryRun?: boolean; yes?: boolean } = {}) =>
-    removeMember(
-      {
-        cluster,
-        node: 'n2',
-        record,
-        observe: look,
-        dryRun: change.dryRun === true,
-        confirm: async () => change.yes !== false,
-      },
-      reachedOf(links, [cluster.nodeAddresses[2]!]),
-    );
+  const run = async () => {
+    const removal = { cluster, node: 'n2', record, observe: look };
+    const reached = reachedOf(links, [cluster.nodeAddresses[2]!]);
+    return removeMember(removal, reached, await observeRemoval(removal, reached), {
+      step: (_, act) => act(),
+    });
+  };
   const unwanted = async () => (await readClusterRecord(cluster.state))?.unwanted;
   return { run, log, unwanted, id: record.members[2]!.memberId };
 }
@@ -106,14 +103,12 @@ describe('a member is removed', () => {
 });
 
 describe('nothing is written or told', () => {
-  it.each<[string, readonly [GuardView, GuardView], { dryRun?: boolean; yes?: boolean }, string]>([
-    ['where a guard says no', [fails, holds], {}, 'refused'],
-    ['in a dry run', [holds, holds], { dryRun: true }, 'planned'],
-    ['where the person says no', [holds, holds], { yes: false }, 'declined'],
-  ])('%s', async (_name, guards, change, kind) => {
-    const { run, log, unwanted, id } = await setUp(guards);
-    expect((await run(change)).kind).toBe(kind);
-    expect([log, await unwanted()]).toEqual([[`n0 would remove ${id}`], []]);
+  it('if a guard fails: the plan has no steps', async () => {
+    const facts = { node: 'n2', memberId: repairedId, voter: 'n0', guards: [fails] };
+    const outline = removeChange(silentContext(''), 'n2').outline(facts, {
+      removal: await finishedCluster(),
+    } as never);
+    expect(outline).toMatchObject({ steps: [], refusal: fails.reason });
   });
 
   it.each([

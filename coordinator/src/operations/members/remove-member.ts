@@ -6,13 +6,14 @@ import type { Member } from '@etcd-agent/etcd';
 import type { GuardView } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { entryOf } from '../../cluster/core/entry-of.js';
 import { type Cluster, nodeAddressOf } from '../../cluster/core/open-cluster.js';
+import { entryOf } from '../../cluster/core/plan/entry-of.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { type Published, publish } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
+import type { Operation } from '../../store/audit/operation.js';
 import { operatorName } from '../../store/audit/operator.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { pickVoter } from './pick-voter.js';
@@ -26,9 +27,6 @@ export interface Removal {
   readonly record: ClusterRecord;
   /** The cluster as it is now. Asked anew wherever time has passed, since the node's own repair gives it another id. */
   readonly observe: () => Promise<ClusterView>;
-  readonly dryRun: boolean;
-  /** Asked when the guards hold; false: nothing is changed. */
-  readonly confirm: (facts: RemovalFacts) => Promise<boolean>;
 }
 
 export interface RemovalFacts {
@@ -52,31 +50,36 @@ export type RemovalOutcome = { readonly facts: RemovalFacts } & (
 );
 
 /** Throws Failure where there is no list or no healthy voter; not any more once the node was marked as not wanted. */
-export async function removeMember(removal: Removal, reached: Reached): Promise<RemovalOutcome> {
-  const { cluster, node, record, dryRun, confirm } = removal;
-  const facts = await observeRemoval(removal, reached);
-  if (facts.guards.some(({ ok }) => !ok)) return { kind: 'refused', facts };
-  if (dryRun) return { kind: 'planned', facts };
-  if (!(await confirm(facts))) return { kind: 'declined', facts };
-  // The answer may have taken long.
+export async function removeMember(
+  removal: Removal,
+  reached: Reached,
+  facts: RemovalFacts,
+  operation: Pick<Operation, 'step'>,
+): Promise<RemovalOutcome> {
+  const { cluster, node, record } = removal;
   const nowId = entryIn(removal, await readList(removal))?.id;
   if (nowId !== undefined && nowId !== facts.memberId) return { kind: 'changed', facts, nowId };
-  const published = await publish(
-    cluster,
-    {
-      ...record,
-      unwanted: [...new Set([...record.unwanted, node])],
-      replaces: record.replaces.filter((each) => each.node !== node),
-      // Where the node is one that others wait for, these stay.
-      ...(record.leaving?.includes(node) === true ? {} : { leaving: undefined }),
-    },
-    reached,
+  const published = await operation.step(`mark ${node} as removed`, () =>
+    publish(
+      cluster,
+      {
+        ...record,
+        unwanted: [...new Set([...record.unwanted, node])],
+        replaces: record.replaces.filter((each) => each.node !== node),
+        // Where the node is one that others wait for, these stay.
+        ...(record.leaving?.includes(node) === true ? {} : { leaving: undefined }),
+      },
+      reached,
+    ),
   );
-  return { ...(await removeListed(removal, reached, facts)), published };
+  return {
+    ...(await operation.step(`remove the member of ${node}`, () => removeListed(removal, reached, facts))),
+    published,
+  };
 }
 
 /** The node's entry and what the guards say to its removal; nothing is changed. */
-async function observeRemoval(removal: Removal, reached: Reached): Promise<RemovalFacts> {
+export async function observeRemoval(removal: Removal, reached: Reached): Promise<RemovalFacts> {
   const { node } = removal;
   const seen = await readList(removal);
   const entry = entryIn(removal, seen);

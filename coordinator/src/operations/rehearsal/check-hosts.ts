@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import type { ProbeTarget } from '@etcd-agent/protocol';
 import { unlessUnknown } from '../../cluster/core/agent-level.js';
-import { etcdSettingsOf } from '../../cluster/core/etcd-settings.js';
+import { etcdSettingsOf, tuningOf } from '../../cluster/core/plan/tuning.js';
 import { onEvery } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { Topology } from '../../store/topology/read.js';
@@ -26,7 +26,7 @@ export async function checkHosts(
   try {
     const answers = await onEvery(links, async ({ call, nodeAddress }) => {
       const check = await unlessUnknown(
-        call('rehearsal.checkHost', { settings: etcdSettingsOf(etcd, nodeAddress), nonce }),
+        call('rehearsal.checkHost', { settings: etcdSettingsOf(tuningOf({ etcd }), nodeAddress), nonce }),
       );
       return check === undefined ? [] : [{ ...nodeAddress, ...check }];
     });

@@ -5,7 +5,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { unlessUnknown } from '../../cluster/core/agent-level.js';
-import { etcdSettingsOf } from '../../cluster/core/etcd-settings.js';
+import { etcdSettingsOf, tuningOf } from '../../cluster/core/plan/tuning.js';
 import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
@@ -68,7 +68,7 @@ export function refuseHarmfulSettings({ etcd }: Topology, nodes: readonly string
 }
 
 function refuseOverQuota(databases: HostFindings['databases'], { etcd }: Topology): void {
-  const quota = effectiveQuota(etcd.quotaBackendBytes);
+  const quota = effectiveQuota(etcd);
   refuse(
     `the database does not fit ${etcd.quotaBackendBytes ? 'the' : "etcd's default"} quota of ${sizeText(quota)}`,
     databases
@@ -85,7 +85,11 @@ async function runThrowaway(
 ): Promise<{ readonly problems: readonly string[]; readonly skipped?: string }> {
   const choice = program === undefined ? {} : { program };
   const result = await unlessUnknown(
-    call('rehearsal.run', { settings: etcdSettingsOf(etcd, nodeAddress), ...choice }, answerMsMax),
+    call(
+      'rehearsal.run',
+      { settings: etcdSettingsOf(tuningOf({ etcd }), nodeAddress), ...choice },
+      answerMsMax,
+    ),
   );
   if (result?.kind === 'failed') return result;
   if (result?.kind === 'served') return { problems: [] };

@@ -1,7 +1,7 @@
 /** The code that changes a running cluster. It opens no connections: the caller passes them in, as the simulation does. */
 
-export { isPending } from '../../cluster/core/pending-restarts.js';
 export type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+export { isPending } from '../../cluster/core/plan/pending.js';
 export { withNodes, withoutNodes } from '../../cluster/core/plan/record-nodes.js';
 export type { NodeLink } from '../../cluster/link/dial-node.js';
 export { oneMemberAtATime } from './one-member-at-a-time.js';

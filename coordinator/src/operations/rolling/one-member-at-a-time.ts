@@ -9,6 +9,7 @@ import { Failure } from '../../base/failure.js';
 import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
 import type { Operation } from '../../store/audit/operation.js';
 import { blockers, nextMember } from './plan/next-member.js';
+import { RestartRejected } from './restart-member.js';
 import { type Connect, transferLeadership } from './transfer-leadership.js';
 
 /** After its turn a member may take some seconds to be healthy again, and the next one waits for it. */
@@ -64,10 +65,11 @@ export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
 function withResume(error: unknown, resume: string): unknown {
   if (!(error instanceof Failure) || error.parts.exit === 'interrupted') return error;
   const { next, ...parts } = error.parts;
-  return new Failure({
-    ...parts,
-    next: [...(next === undefined ? [] : [next]), `when all is well: ${resume}`].join('\n'),
-  });
+  const advice =
+    error instanceof RestartRejected && parts.exit === 'degraded'
+      ? refusals.changeRejected({ command: resume }).next
+      : `when all is well: ${resume}`;
+  return new Failure({ ...parts, next: [...(next === undefined ? [] : [next]), advice].join('\n') });
 }
 
 export function interruptedBefore(

@@ -1,10 +1,11 @@
 /** Has an agent restart its etcd onto the spec, CAs and program that its host has now, and waits until that etcd serves with them. */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
-import { type NodeObservation, timeText } from '@etcd-agent/protocol';
+import { timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { isPending, pendingText } from '../../cluster/core/pending-restarts.js';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
 import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+import { isPending, pendingText } from '../../cluster/core/plan/pending.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { operatorName } from '../../store/audit/operator.js';
@@ -13,14 +14,18 @@ import { operatorName } from '../../store/audit/operator.js';
 const restartMsMax = 90_000;
 /** What is in its log is read back at its start. */
 const readyMsMax = 120_000;
+/** Matches the allowance in the agent's rollback rule, so that the agent decides first. */
+const loadMsPerByte = 1 / 10_000;
 /** An agent that is restarted is back within seconds; a host that boots is not waited for. */
 const agentSilentMsMax = 20_000;
-const againMs = 200;
+const againMs = 50;
+/** Time for the agent to roll back, and for the report of an earlier crash to clear. */
+const crashingMsMax = 10_000;
 /** Three times the lease of that lock. */
 const lockedMsMax = 30_000;
 /** An agent that has lost its connection to a member that was restarted tries again after a second, then after longer. */
 const unseenMsMax = 8_000;
-const lockedAgainMs = 1_000;
+const lockedAgainMs = 250;
 
 export interface RestartMember {
   readonly link: NodeLink;
@@ -32,17 +37,23 @@ export interface RestartMember {
   readonly stopsService: boolean;
   /** Another etcd, that is on the host already: the SHA-256 of its file, or the distribution's. */
   readonly program?: string | undefined;
+  /** The member is down, so the restart needs no quorum. */
+  readonly repair?: boolean;
 }
+
+/** The member does not run with the change and will not: its agent refused the restart or rolled it back, or etcd keeps exiting. */
+export class RestartRejected extends Failure {}
 
 /** Has the agent restart its etcd, or its whole host, under its own guards. Throws Failure where it does not. */
 export async function askForRestart(
-  { link, member, generation, clock, stopsService, program }: Omit<RestartMember, 'observe'>,
+  { link, member, generation, clock, stopsService, program, repair }: Omit<RestartMember, 'observe'>,
   wholeHost = false,
 ): Promise<void> {
   const order = {
     ...{ generation, by: operatorName() },
     ...(stopsService ? { stopsService } : {}),
     ...(program === undefined ? {} : { program }),
+    ...(repair === true ? { repair } : {}),
     ...(wholeHost ? { host: true as const } : {}),
   };
   const began = clock.monotonicMs();
@@ -62,7 +73,7 @@ export async function askForRestart(
     { clock, everyMs: lockedAgainMs, untilMs: began + lockedMsMax },
   );
   if (!restarted)
-    throw new Failure({
+    throw new RestartRejected({
       exit: 'refused',
       what: `the agent of ${member.node} does not restart its etcd now`,
       where: against.map(({ guard, reason }) => `${guard}: ${reason}`),
@@ -70,45 +81,65 @@ export async function askForRestart(
     });
 }
 
-/** Resolves with the cluster as it was seen then. */
+/** Resolves with the state of the cluster once the member serves. */
 export async function restartMember(order: RestartMember): Promise<ClusterState> {
-  const { link, member, observe, clock } = order;
   await askForRestart(order);
-  const began = clock.monotonicMs();
-  let answeredMs = began;
-  const now = await observeUntil(
-    async () => {
-      const state = await observe();
-      const found = state.members.find(({ node }) => node === member.node);
-      if (found?.healthy === true) return { state, found, crash: undefined };
-      const seen = await link.call('node.observe', { etcd: 'leave' }).catch(() => undefined);
-      if (seen !== undefined) answeredMs = clock.monotonicMs();
-      const isGone = clock.monotonicMs() - answeredMs > agentSilentMsMax;
-      return { state, found, crash: isGone ? 'its agent does not answer any more either' : crashIn(seen) };
-    },
-    ({ found, crash }) => found?.healthy === true || crash !== undefined,
-    { clock, everyMs: againMs, untilMs: began + readyMsMax },
-  );
-  if (now.found?.healthy !== true)
-    throw new Failure({
-      exit: 'degraded',
-      what: `${member.node} was restarted and is not healthy after ${timeText(clock.monotonicMs() - began)}`,
-      where: [now.crash ?? now.found?.why ?? 'it does not answer'],
-      ...refusals.memberUnhealthy({ node: member.node }),
-    });
-  const { pendingRestart } = await link.call('node.observe', { etcd: 'leave' }).catch((error: unknown) => {
-    throw nodeFailure(link.nodeAddress, error);
-  });
-  if (pendingRestart === undefined || !isPending(pendingRestart)) return now.state;
-  throw new Failure({
-    exit: 'degraded',
-    what: `${member.node} was restarted and still runs without the newest settings`,
-    where: [pendingText(pendingRestart)],
-    ...refusals.memberUnhealthy({ node: member.node }),
-  });
+  return waitUntilServing(order);
 }
 
-/** What the agent says of an etcd that ends again and again: nobody waits for that one. */
-function crashIn(seen: NodeObservation | undefined): string | undefined {
-  return seen?.waiting.find(({ rule }) => rule === 'etcdCrashes')?.reason;
+/** Waits until the member is healthy and its agent has confirmed the new configuration with a write. */
+export async function waitUntilServing({
+  link,
+  member: { node, fileBytes = 0 },
+  observe,
+  clock,
+}: RestartMember): Promise<ClusterState> {
+  const beganMs = clock.monotonicMs();
+  const failure = (what: string, why: string) =>
+    ({
+      exit: 'degraded',
+      what: `${node} ${what}`,
+      where: [why],
+      ...refusals.memberUnhealthy({ node }),
+    }) as const;
+  let answeredMs = beganMs;
+  let crashingSinceMs: number | undefined;
+  for (;;) {
+    const state = await observe();
+    const { healthy = false, why = 'it does not answer' } =
+      state.members.find((each) => each.node === node) ?? {};
+    const [trial, seen] = await Promise.all([
+      unlessUnknown(link.call('etcd.trial', {})),
+      link.call('node.observe', { etcd: 'leave' }),
+    ]).catch(() => []);
+    const nowMs = clock.monotonicMs();
+    if (seen !== undefined) answeredMs = nowMs;
+    const isLate =
+      nowMs - beganMs > readyMsMax + fileBytes * loadMsPerByte || nowMs - answeredMs > agentSilentMsMax;
+    if (trial?.state === 'rolledBack') {
+      if (healthy || isLate)
+        throw new RestartRejected(failure('failed with the change and was rolled back', trial.why));
+    } else if (healthy && seen !== undefined && trial?.state !== 'pending') {
+      const { pendingRestart } = seen;
+      if (pendingRestart === undefined || !isPending(pendingRestart)) return state;
+      throw new Failure(
+        failure('was restarted and still runs without the newest settings', pendingText(pendingRestart)),
+      );
+    }
+    const crash = healthy ? undefined : seen?.waiting.find(({ rule }) => rule === 'etcdCrashes')?.reason;
+    if (crash !== undefined) {
+      crashingSinceMs ??= nowMs;
+      if (nowMs - crashingSinceMs > crashingMsMax)
+        throw new RestartRejected(failure('was restarted and keeps exiting', crash));
+    }
+    if (isLate)
+      throw new Failure(
+        failure(
+          `was restarted and is not healthy after ${timeText(nowMs - beganMs)}`,
+          seen === undefined ? 'its agent does not answer' : why || 'it serves no write',
+        ),
+      );
+    // A member that loads a large database needs the CPU more than this loop does.
+    await clock.sleep(Math.min(500, Math.max(againMs, (nowMs - beganMs) / 50)));
+  }
 }

@@ -1,21 +1,31 @@
 /**
- * Restarts members one at a time, the leader last, and compares the keys of all after each. With a canary, that one is restarted first,
- * and the cluster must stay healthy for a time before the next.
+ * Restarts members one at a time, the leader last. Members that are down go first and together, since a quorum may need all of them.
+ * A canary precedes the other healthy members, and the cluster must stay healthy for its soak time.
  */
+import { effectiveQuota } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { timeText } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { agentLevel } from '../../cluster/core/agent-level.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';
+import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+import { isUpgrade } from '../../cluster/core/plan/pending.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
+import type { Topology } from '../../store/topology/read.js';
 import { makeRevocationLists, sendRevocationLists } from '../certificates/revocation.js';
 import { refuseDifferentKeys } from './compare-keys.js';
+import { observeForQuota } from './observe-restarts.js';
 import { oneMemberAtATime } from './one-member-at-a-time.js';
+import { refuseQuota } from './plan/quota-rules.js';
 import { rebootHost } from './reboot-host.js';
-import { type RestartMember, restartMember } from './restart-member.js';
+import { type RestartMember, RestartRejected, restartMember, waitUntilServing } from './restart-member.js';
 import { soak } from './soak.js';
 import { connectWith } from './transfer-leadership.js';
+import { beforeTurn, completeTurn, giveTurn, withdrawTurn } from './turn.js';
 import { updateEntry } from './update-entry.js';
 
 export interface Canary {
@@ -26,8 +36,10 @@ export interface Canary {
 export interface RestartMembers {
   readonly maintenance: Maintenance;
   readonly reached: Reached;
-  /** The one that every agent has now. */
-  readonly generation: number;
+  /** Each member gets its settings and address from this topology at its turn. The caller stores it afterwards. */
+  readonly topology?: Topology | undefined;
+  /** The nodes that may be restarted while they are down. Defaults to all. */
+  readonly repairs?: readonly string[];
   readonly nodes: readonly string[];
   readonly canary?: Canary | undefined;
   /** Another etcd for each of them, and what each has now: it goes back to that where it does not come back with the other one. */
@@ -38,77 +50,162 @@ export interface RestartMembers {
   readonly resume: (remaining: readonly string[]) => string;
 }
 
-/** Throws Failure at the first thing that is wrong: no further member is restarted then. */
-export async function restartMembers(
-  { progress, cancellation }: CommandContext,
-  { maintenance, reached, generation, nodes, canary, program, hosts, operation, resume }: RestartMembers,
-): Promise<void> {
-  const { cluster, observe, credentials, nodeAddresses } = maintenance;
-  const restart = (members: readonly string[]) =>
-    oneMemberAtATime({
+/** Throws Failure at the first problem, and restarts no further member. Every agent must have the recorded generation. */
+export async function restartMembers(context: CommandContext, order: RestartMembers): Promise<void> {
+  const { nodes, repairs = nodes, canary, operation, resume, maintenance } = order;
+  const rollout = new Rollout(context, order, await openMaintenance(context.stateDir));
+  const { observe } = rollout;
+  const first = repairs.length === 0 ? undefined : await observe();
+  const down = first?.members.filter(({ node, healthy }) => !healthy && repairs.includes(node)) ?? [];
+  const repaired = down.map(({ node }) => node);
+  if (down.length > 0)
+    await operation.step(`restart ${repaired.join(', ')}`, () => rollout.restart(down, first!));
+
+  const healthy = nodes.filter((node) => !repaired.includes(node));
+  const rest = healthy.filter((node) => node !== canary?.node);
+  const restart = async (members: readonly string[], later: readonly string[]) => {
+    if (members.length === 0) return;
+    await oneMemberAtATime({
       nodes: members,
-      cancellation,
+      cancellation: context.cancellation,
       operation,
       observe,
-      connect: connectWith(credentials),
+      connect: connectWith(maintenance.credentials),
       clock: systemClock,
       verb: 'restart',
       moreBlockers: () => [],
-      resume: (remaining) =>
-        resume(nodes.filter((node) => remaining.includes(node) || !members.includes(node))),
-      changeMember: (member, before) =>
-        cancellation.protect(`${member.node} is being restarted`, () =>
-          progress.phase(`Restart ${hosts === true ? 'the host of ' : ''}${member.node}`, async () => {
-            const link = reached.links.find(({ nodeAddress }) => nodeAddress.name === member.node)!;
-            const stopsService = cannotSpareOne(nodeAddresses);
-            await updateEntry(before, link.nodeAddress, credentials);
-            await sendRevocationLists(await makeRevocationLists(cluster.state), [link]);
-            const order = { link, member, generation, observe, clock: systemClock, stopsService };
-            const restarted =
-              hosts === true
-                ? await rebootHost(cluster, order)
-                : await restartMember({ ...order, program: program?.sha256 }).catch(
-                    async (error: unknown) => {
-                      const former = program?.former.get(member.node);
-                      throw former === undefined ? error : await goBack(error, { ...order, program: former });
-                    },
-                  );
-            await refuseDifferentKeys(restarted, credentials, systemClock);
-          }),
-        ),
+      resume: (remaining) => resume([...remaining, ...later]),
+      changeMember: (member, before) => rollout.restart([member], before),
     });
-  if (canary === undefined) return restart(nodes);
-  await restart(nodes.filter((node) => node === canary.node));
-  const rest = nodes.filter((node) => node !== canary.node);
-  const title = `Watch the cluster for ${timeText(canary.soakMs)}`;
-  await operation.step(title, () =>
-    progress.phase(title, () => soak(canary.soakMs, observe, systemClock, resume(rest))),
-  );
-  await restart(rest);
-}
-
-/** Fewer than three members cannot do without one. */
-function cannotSpareOne(members: readonly unknown[]): boolean {
-  return members.length < 3;
-}
-
-/** What a restart of each member means for clients, before a question; '' where the others go on without it. */
-export function outageText(members: readonly unknown[]): string {
-  if (!cannotSpareOne(members)) return '';
-  return `It has ${members.length === 1 ? 'one member' : 'two members'}: each restart stops the service for some seconds. `;
-}
-
-/** With its former etcd, which can read the data as long as one member runs the former minor version. Returns what to throw. */
-async function goBack(error: unknown, order: RestartMember): Promise<unknown> {
-  // Refused: it was not restarted.
-  if (!(error instanceof Failure) || error.parts.exit === 'refused') return error;
-  const { parts } = error;
-  const where = parts.where ?? [];
-  try {
-    await restartMember(order);
-    return new Failure({ ...parts, where: [...where, `${order.member.node} runs its former etcd again`] });
-  } catch (second) {
-    const why = second instanceof Error ? second.message : String(second);
-    return new Failure({ ...parts, where: [...where, `it did not go back to its former etcd: ${why}`] });
+  };
+  if (canary !== undefined) {
+    await restart(
+      healthy.filter((node) => node === canary.node),
+      rest,
+    );
+    const title = `Watch the cluster for ${timeText(canary.soakMs)}`;
+    await operation.step(title, () =>
+      context.progress.phase(title, () => soak(canary.soakMs, observe, systemClock, resume(rest))),
+    );
   }
+  await restart(rest, []);
+}
+
+class Rollout {
+  private readonly quotaBytes: number;
+  /** The alarms that were active before the first restart. */
+  private knownAlarms: readonly string[] | undefined;
+
+  constructor(
+    private readonly context: CommandContext,
+    private readonly order: RestartMembers,
+    private stored: Maintenance,
+  ) {
+    this.quotaBytes = effectiveQuota((order.topology ?? stored.cluster.topology).etcd);
+  }
+
+  readonly observe = (): Promise<ClusterState> => observeForQuota(this.stored, this.quotaBytes);
+
+  restart(members: readonly MemberState[], before: ClusterState): Promise<void> {
+    const { cancellation, progress } = this.context;
+    const names = members.map(({ node }) => node).join(', ');
+    return cancellation.protect(`${names} is being restarted`, () =>
+      progress.phase(`Restart ${this.order.hosts === true ? 'the host of ' : ''}${names}`, async () => {
+        refuseQuota(members, this.quotaBytes, `${names} is not restarted`);
+        this.refuseNewAlarms(before);
+        const after = await this.takeTurn(members, before);
+        this.refuseNewAlarms(after);
+        await refuseDifferentKeys(after, this.stored.credentials, systemClock);
+      }),
+    );
+  }
+
+  private async takeTurn(members: readonly MemberState[], state: ClusterState): Promise<ClusterState> {
+    const { topology, reached } = this.order;
+    const before = await beforeTurn(this.stored);
+    let isRequested = false;
+    try {
+      if (topology !== undefined)
+        await giveTurn(before, members, topology, reached).finally(() => this.reload());
+      await this.updateEntries(members, state);
+      isRequested = true;
+      const [after] = await Promise.all(members.map((member) => this.restartOne(member)));
+      // Without a quorum, the member list could not be updated beforehand.
+      await this.updateEntries(members, after!);
+      if (topology !== undefined)
+        await completeTurn(
+          this.stored,
+          members.map(({ node }) => node),
+        ).finally(() => this.reload());
+      return after!;
+    } catch (error) {
+      // A slow start or a lost quorum says nothing against the change, and a member that was down has nothing to return to.
+      const isRejected = !isRequested || error instanceof RestartRejected;
+      if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
+      await withdrawTurn(before, reached);
+      await this.reload();
+      await this.updateEntries(members, await this.observe());
+      throw error;
+    }
+  }
+
+  private async restartOne(member: MemberState): Promise<ClusterState> {
+    const { reached, hosts, program } = this.order;
+    const { cluster, record, nodeAddresses } = this.stored;
+    const link = reached.links.find(({ nodeAddress }) => nodeAddress.name === member.node)!;
+    await sendRevocationLists(await makeRevocationLists(cluster.state), [link]);
+    const order = {
+      link,
+      member,
+      generation: record.generation,
+      observe: this.observe,
+      clock: systemClock,
+      stopsService: nodeAddresses.length < 3,
+      program: program?.sha256,
+    };
+    if (hosts === true) return rebootHost(cluster, order);
+    if ((await agentLevel(link)) >= 3) return restartMember({ ...order, repair: !member.healthy });
+    // An older agent starts a member that is down by itself, and does not roll back.
+    if (program === undefined) return member.healthy ? restartMember(order) : waitUntilServing(order);
+    return restartMember(order).catch((error: unknown) =>
+      revertProgram(error, { ...order, program: program.former.get(member.node) }),
+    );
+  }
+
+  private async updateEntries(members: readonly MemberState[], state: ClusterState): Promise<void> {
+    if (!state.members.some(({ healthy }) => healthy)) return;
+    for (const address of this.stored.nodeAddresses)
+      if (members.some(({ node }) => node === address.name))
+        await updateEntry(state, address, this.stored.credentials);
+  }
+
+  private refuseNewAlarms({ alarms, members }: ClusterState): void {
+    if (!members.some(({ healthy }) => healthy)) return;
+    this.knownAlarms ??= alarms.map(({ type }) => type);
+    const raised = alarms.find(({ type }) => !this.knownAlarms!.includes(type));
+    if (raised !== undefined)
+      throw new Failure({
+        exit: 'degraded',
+        what: `etcd raised the ${raised.type} alarm, so no further member is restarted`,
+        ...refusals.alarmOf(raised),
+      });
+  }
+
+  private async reload(): Promise<void> {
+    this.stored = await openMaintenance(this.context.stateDir);
+  }
+}
+
+async function revertProgram(error: unknown, order: RestartMember): Promise<never> {
+  if (!(error instanceof Failure) || error.parts.exit === 'refused') throw error;
+  const { members } = await order.observe();
+  // Once no other member runs the previous minor version, etcd may have raised the cluster version.
+  const others = members.filter(({ node }) => node !== order.member.node);
+  if (others.length > 0 && others.every(({ version }) => isUpgrade({ etcd: version }, order.member.version)))
+    throw error;
+  const result = await restartMember(order).then(
+    () => `${order.member.node} was rolled back to its previous etcd`,
+    (second: Error) => `the rollback failed: ${second.message}`,
+  );
+  throw new RestartRejected({ ...error.parts, where: [...(error.parts.where ?? []), result] });
 }

@@ -1,7 +1,9 @@
 /** The peer URL of a member in etcd's own list. */
-import { connectEtcd } from '@etcd-agent/etcd';
-import { entryOf } from '../../cluster/core/entry-of.js';
+import { connectEtcd, EtcdError } from '@etcd-agent/etcd';
+import { refusals } from '../../base/advice/refusals.js';
+import { etcdFailure } from '../../cluster/core/etcd-failure.js';
 import { healthyMember } from '../../cluster/core/open-maintenance.js';
+import { entryOf } from '../../cluster/core/plan/entry-of.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -14,6 +16,8 @@ export async function updateEntry(
 ): Promise<void> {
   const entry = entryOf(after, state.listed);
   if (entry === undefined || entry.peerURLs.join() === after.peerURL) return;
+  // Before 3.5.31 and 3.6.12, an update turns a learner into a voter.
+  if (entry.role === 'learner') return;
   const admin = await connectEtcd({
     endpoint: healthyMember(state).endpoint,
     ...credentials,
@@ -21,6 +25,9 @@ export async function updateEntry(
   });
   try {
     await admin.memberUpdate(entry.id, [after.peerURL]);
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    throw etcdFailure(error, `cannot update the peer URL of ${after.name}`, refusals.onlyWhenHealthy());
   } finally {
     admin.close();
   }

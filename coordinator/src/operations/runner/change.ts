@@ -15,8 +15,8 @@ export interface Change<Observed, Plan, Result> {
   plan(observed: Observed): Plan;
   /** Pure. The part of the plan that the prompt and the audit log show. */
   outline(plan: Plan, observed: Observed): Outline;
-  /** Tries the plan without touching a member, and returns warnings. Runs once, in a dry run too. */
-  rehearse?(plan: Plan, observed: Observed): Promise<readonly string[]>;
+  /** Tries the plan without touching a member, and returns warnings. Runs once, in a dry run too. Undefined if there is nothing to try. */
+  rehearse?(plan: Plan, observed: Observed): Promise<readonly string[]> | undefined;
   /** Every write belongs inside `operation.step`: that is how the runner knows whether anything has changed. */
   execute(plan: Plan, observed: Observed, operation: Steps): Promise<Result>;
   /** Checks the cluster after the last step. */

@@ -77,7 +77,8 @@ class Run<O, P, R> implements Scope {
     if (!dryRun && change.urgent !== true) await this.acquire();
     const first = await this.plan();
     const { steps, refusal } = first.outline;
-    const warnings = steps.length === 0 ? [] : ((await change.rehearse?.(first.plan, first.observed)) ?? []);
+    const rehearsal = steps.length === 0 ? undefined : change.rehearse?.(first.plan, first.observed);
+    const warnings = (await rehearsal) ?? [];
     const stopped = { observed: first.observed, plan: first.plan, steps, notes: [...warnings, unchanged] };
     if (dryRun) return { kind: 'planned', ...stopped };
     if (refusal !== undefined) await this.auditRefusal(refusal, first.outline);
@@ -89,15 +90,16 @@ class Run<O, P, R> implements Scope {
       await this.auditRefusal('declined', first.outline);
       return { kind: 'declined', ...stopped, notes: [unchanged] };
     }
-    const isFresh = consent === 'given' && change.rehearse === undefined;
+    const isFresh = consent === 'given' && rehearsal === undefined;
     const current = isFresh ? first : await this.planAgain(first.outline);
+    const result = await this.execute(current);
     return {
       kind: 'done',
       observed: current.observed,
       plan: current.plan,
       steps,
-      notes: [],
-      result: await this.execute(current),
+      notes: this.hasActed ? [] : [unchanged],
+      result,
     };
   }
 

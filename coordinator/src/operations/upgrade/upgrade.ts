@@ -4,7 +4,8 @@ import type { CommandContext } from '../../base/context.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import { publish, publishToAll } from '../../cluster/core/publish-specs.js';
 import { rehearse } from '../rehearsal/rehearse.js';
-import { type Canary, outageText, restartMembers } from '../rolling/restart-members.js';
+import { outageText } from '../rolling/plan/check-restarts.js';
+import { type Canary, restartMembers } from '../rolling/restart-members.js';
 import type { Change, Steps } from '../runner/change.js';
 import { snapshotTarget, takeSnapshot, verifyTaken, type WhatToTake } from '../snapshots/take-snapshot.js';
 import { disableDowngrade, enableDowngrade } from './downgrade.js';
@@ -102,16 +103,14 @@ async function executeStep(
       return audited(() => publish(cluster, record, reached));
     case 'start':
     case 'restart': {
-      const { generation } = await operation.step('update the agents', () =>
-        publishToAll(cluster, record, reached),
-      );
+      await operation.step('update the agents', () => publishToAll(cluster, record, reached));
       const former = new Map(members.map(({ node, program }) => [node, program]));
       return restartMembers(context, {
         maintenance,
         reached,
-        generation,
         operation,
         nodes: step.nodes,
+        repairs: step.kind === 'start' ? step.nodes : [],
         canary: step.canary,
         resume: () => resume,
         program: target.sha256 === undefined ? undefined : { sha256: target.sha256, former },

@@ -3,6 +3,7 @@
  * checked at every read.
  */
 import {
+  etcdSettingsSchema,
   formerClusterSchema,
   formerClustersMax,
   hexIdSchema,
@@ -42,6 +43,17 @@ export const etcdProgramsSchema = z.strictObject({
 });
 export type EtcdPrograms = z.infer<typeof etcdProgramsSchema>;
 
+/** The etcd settings that all members share. */
+const tuningSchema = etcdSettingsSchema.omit({
+  version: true,
+  dataDir: true,
+  listenPeerURLs: true,
+  listenClientURLs: true,
+  initialAdvertisePeerURLs: true,
+  advertiseClientURLs: true,
+});
+export type Tuning = z.infer<typeof tuningSchema>;
+
 /**
  * The bootstrap, written before any node hears of it. Ids follow from token and peer URLs, so that every node and every
  * resume can be checked against them.
@@ -68,6 +80,8 @@ export const clusterRecordSchema = z.strictObject({
   leaving: z.array(nameSchema).optional(),
   /** Nodes that were told of their new place and have not arrived there yet, each with the URL at which its etcd served before. */
   moving: z.array(z.strictObject({ node: nameSchema, clientURL: z.string() })).optional(),
+  /** During an unfinished `apply`: the nodes that have had their turn, with the settings that replace those of the stored topology. */
+  rollout: z.array(z.strictObject({ node: nameSchema, settings: tuningSchema })).optional(),
   /** Agents know each other by their keys too: since the first of their certificates was renewed. */
   pinsKeys: z.literal(true).optional(),
   /** The clusters that this one was before it was restored, the newest first. */

@@ -36,6 +36,7 @@ export const waitRules = [
   'noSpace',
   'hostSilent',
   'memberRows',
+  'rolledBack',
 ] as const;
 export type WaitRule = (typeof waitRules)[number];
 

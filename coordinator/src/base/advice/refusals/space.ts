@@ -4,6 +4,10 @@ import { coordinator, sameCommand } from '../coordinator.js';
 import type { About } from '../row.js';
 
 export const spaceRefusals = {
+  quotaTooSmall: () => ({
+    cause: 'the quota is too small for the data; without etcd.quotaBackendBytes in the topology it is 2 GiB',
+    next: `choose a larger quota, or shrink the database first: ${coordinator()} compact, then ${coordinator()} defrag`,
+  }),
   databaseFull: () => ({
     next: `${coordinator()} compact, then ${coordinator()} defrag; where all of it is needed: ${coordinator()} quota set SIZE`,
   }),

@@ -24,27 +24,34 @@ export const topologyRefusals = {
   settingsFirst: ({ file }: OfFile) => ({
     next: `${coordinator()} apply -f ${shellWord(file)} without the new nodes, then again with them`,
   }),
-  nodeStillMember: ({ node, file }: OfFile & { readonly node: string }) => ({
+  nodeStillMember: ({ nodes }: { readonly nodes: readonly string[] }) => ({
     cause: 'a member is removed by its name only, so that an old copy of the file removes none',
-    next: `${coordinator()} apply -f ${shellWord(file)} --remove ${node}`,
+    next: sameCommand('--remove', ...nodes),
+  }),
+  correctNodeName: ({ nodes }: { readonly nodes: readonly string[] }) => ({
+    next: `correct the name; the nodes are ${nodes.join(', ')}`,
   }),
   notLeftOut: ({ file }: OfFile) => ({ next: `take it out of ${file} first` }),
   placeTaken: () => ({
     next: 'give one of them a free address or port first, apply that, then the other one',
   }),
   notAtNewPlace: ({ node }: { readonly node: string }) => ({
-    next: `give the host of ${node} its new address beside the former one; for another agentPort, set it in agent.yaml there first`,
+    next: [
+      `give the host of ${node} its new address, or correct the topology file; for another agentPort, set it in agent.yaml there first`,
+      `if the host was rebuilt: ${coordinator()} token ${node} --replace, then ${sameCommand()}`,
+    ].join('\n'),
   }),
   upgradeBeforeMove: () => ({
     next: `${coordinator()} upgrade   # to 3.5.20 or later of 3.5, then ${sameCommand()}`,
   }),
   movesRestart: ({ file }: OfFile) => ({ next: `${coordinator()} apply -f ${shellWord(file)}` }),
   optionsWrong: () => ({ next: 'correct etcd.options; on a host, etcd --help lists what it has' }),
-  settingsWait: ({ file }: OfFile) => ({
-    next: [
-      `${coordinator()} status; when all is well: ${sameCommand()}`,
-      `where a setting keeps a member down: ${coordinator()} apply -f ${shellWord(file)} --no-restart, then ${coordinator()} restart --pending`,
-    ].join('\n'),
+  changeRejected: ({ command }: { readonly command: string }) => ({
+    next: `correct the cause on the host, or edit the topology file (its previous content reverts the change), then: ${command}`,
+  }),
+  learnerMoves: ({ node }: { readonly node: string }) => ({
+    cause: 'many etcd versions turn a learner into a voter when its peer URL is updated',
+    next: `${coordinator()} member remove ${node}; ${sameCommand()}; ${coordinator()} member replace ${node}`,
   }),
   notToldToAll: ({ file }: OfFile) => ({
     next: `${coordinator()} apply -f ${shellWord(file)}   # again: it sends to the rest`,

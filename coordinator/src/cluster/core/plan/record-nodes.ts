@@ -60,3 +60,14 @@ export function movingBut(
   const rest = moving.filter(({ node }) => !nodes.includes(node));
   return rest.length === 0 ? { moving: undefined } : { moving: rest };
 }
+
+export function withPeerURLs<R extends OfNodes>(
+  record: R,
+  moved: readonly Pick<NodeAddress, 'name' | 'peerURL'>[],
+): R {
+  const members = record.members.map((member) => {
+    const node = moved.find(({ name }) => name === member.name);
+    return node === undefined ? member : { ...member, peerURLs: [node.peerURL] };
+  });
+  return { ...record, members };
+}

@@ -1,13 +1,22 @@
-/** Whether members can run with a quota. Pure. */
+/** Whether members can run with a quota. */
 import { sizeText } from '@etcd-agent/protocol';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 import { fullRatio } from './disarm-rules.js';
 
-/** Why etcd would take no writes with this quota, a reason for each member. */
+/** One reason per member that would stop accepting writes. Keeping the running quota makes nothing worse. */
 export function quotaBlockers(members: readonly MemberState[], bytes: number): string[] {
-  return members.flatMap(({ node, fileBytes = 0 }) =>
-    fileBytes >= bytes * fullRatio
-      ? [`${node} has a file of ${sizeText(fileBytes)}: it would take no writes at once`]
+  return members.flatMap(({ node, fileBytes = 0, quotaBytes }) =>
+    fileBytes >= bytes * fullRatio && quotaBytes !== bytes
+      ? [
+          `${node} has a database of ${sizeText(fileBytes)}: it would reject writes with a quota of ${sizeText(bytes)}`,
+        ]
       : [],
   );
+}
+
+export function refuseQuota(members: readonly MemberState[], bytes: number, what: string): void {
+  const where = quotaBlockers(members, bytes);
+  if (where.length > 0) throw new Failure({ exit: 'refused', what, where, ...refusals.quotaTooSmall() });
 }

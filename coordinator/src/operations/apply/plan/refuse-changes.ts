@@ -1,10 +1,11 @@
 /** What `apply` does not do with an edited topology, each with what to do instead. */
-import { refusals } from '../../base/advice/refusals.js';
-import { Failure } from '../../base/failure.js';
-import type { ClusterRecord } from '../../store/state/records.js';
-import { changeLine, type Difference } from '../../store/topology/differences.js';
-import { isPlace, needsRestart, notApplicable } from '../../store/topology/may-apply.js';
-import { addedNodes, droppedNodes } from '../../store/topology/node-changes.js';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
+import type { Difference } from '../../../store/topology/differences.js';
+import { changeLine } from '../../../store/topology/differences.js';
+import { isPlace, needsRestart, notApplicable } from '../../../store/topology/may-apply.js';
+import { addedNodes, droppedNodes } from '../../../store/topology/node-changes.js';
 
 /** Throws Failure. */
 export function refuseChanges(
@@ -26,7 +27,7 @@ export function refuseChanges(
     throw new Failure({
       exit: 'refused',
       what: `${file} is without ${stillWanted.join(', ')}, which the cluster still has`,
-      ...refusals.nodeStillMember({ node: stillWanted[0]!, file }),
+      ...refusals.nodeStillMember({ nodes: stillWanted }),
     });
   const restarts = changes.filter((change) => needsRestart(change) || isPlace(change));
   if (stage === 'running' && addedNodes(changes).length > 0 && restarts.length > 0)

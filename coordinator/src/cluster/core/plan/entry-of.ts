@@ -1,6 +1,6 @@
 /** A node's entry in etcd's member list: by its peer URL, since an entry that has not started has no name. Pure. */
 import type { Member } from '@etcd-agent/etcd';
-import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 export function entryOf({ name, peerURL }: NodeAddress, members: readonly Member[]): Member | undefined {
   return (

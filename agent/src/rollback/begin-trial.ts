@@ -1,0 +1,55 @@
+/** Records the last good configuration before the first write of a change, so that a power cut cannot lose it. */
+import { isDeepStrictEqual } from 'node:util';
+import type { MemberSpec } from '@etcd-agent/protocol';
+import type { AgentHost } from '../host/agent-host.js';
+import type { Trial } from '../host/store.js';
+import { installedFile } from '../install/install-file.js';
+import type { EtcdChoice } from '../install/use-etcd.js';
+import { etcdsDirectory } from '../member/etcd-program.js';
+
+type Settings = MemberSpec['etcd'];
+
+/** Call before `next` replaces the stored spec. */
+export async function beginSettingsTrial(
+  { store }: AgentHost,
+  known: MemberSpec,
+  next: MemberSpec,
+): Promise<void> {
+  const { bootstrapId } = next.cluster;
+  if (known.cluster.bootstrapId !== bootstrapId || sameSettings(known.etcd, next.etcd)) return;
+  // A node that never ran a member has no good configuration.
+  if ((await store.dataDirRecord())?.bootstrapId !== bootstrapId) return;
+  const trial = await store.trial();
+  if (trial !== undefined && (trial.stage === 'pending' || sameSettings(trial.good, next.etcd))) return;
+  await store.saveTrial({ bootstrapId, good: trial?.good ?? known.etcd, stage: 'pending' });
+}
+
+/** Call before a restart that an operator requested. It retries a configuration that was rolled back. */
+export async function beginRestartTrial(
+  host: AgentHost,
+  { cluster, etcd }: MemberSpec,
+  next: EtcdChoice | undefined,
+): Promise<void> {
+  const trial = await host.store.trial();
+  if (trial === undefined && next === undefined) return;
+  const program =
+    (trial?.stage === 'pending' ? trial.program : undefined) ?? (await replacedProgram(host, next));
+  await host.store.saveTrial({
+    bootstrapId: cluster.bootstrapId,
+    good: trial?.good ?? etcd,
+    program,
+    stage: 'pending',
+  });
+}
+
+/** The version in a spec follows the cluster and is not a setting. */
+export function sameSettings(a: Settings, b: Settings): boolean {
+  return isDeepStrictEqual({ ...a, version: '' }, { ...b, version: '' });
+}
+
+async function replacedProgram(host: AgentHost, next: EtcdChoice | undefined): Promise<Trial['program']> {
+  if (next === undefined) return undefined;
+  const choice = (await installedFile(host.files, etcdsDirectory(host)))?.sha256 ?? 'package';
+  const version = await host.installedEtcd();
+  return choice === next || version === undefined ? undefined : { choice, version };
+}

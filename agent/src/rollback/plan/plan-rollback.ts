@@ -1,0 +1,90 @@
+/** Decides whether a configuration on trial has failed for a local reason. */
+import { isOlderMinor, parseEtcdVersion } from '@etcd-agent/etcd';
+import type { WaitCause } from '@etcd-agent/protocol';
+import { timeText } from '@etcd-agent/protocol';
+import { runs } from '../../heal/plan/conditions.js';
+import { crashCause } from '../../heal/plan/crash-causes.js';
+import type { ObservedState } from '../../heal/plan/observed-state.js';
+
+export interface TrialFacts {
+  /** Observed after etcd was started with the configuration on trial. */
+  readonly observed: ObservedState;
+  /** How long etcd has run without serving a write while `canServe` held. */
+  readonly failingMs: number;
+  readonly databaseBytes: number;
+  readonly lowersQuota: boolean;
+  readonly hasPreviousAddress: boolean;
+  /** Undefined if the change keeps the binary. */
+  readonly versions: Versions | undefined;
+}
+
+interface Versions {
+  readonly previous: string;
+  readonly installed: string | undefined;
+  /** The cluster version in the local database. */
+  readonly cluster: string | undefined;
+  /** One entry per other member; undefined if it does not answer. */
+  readonly others: readonly (string | undefined)[];
+}
+
+/** A single exit may be a kill from outside. */
+const crashesMin = 2;
+/** Several elections, even with a very short `hangUptime`. */
+const servesMsMin = 20_000;
+/** etcd indexes its whole database before it serves. This allows for a disk that reads 10 MB/s. */
+const loadMsPerByte = 1 / 10_000;
+const clusterCauses: readonly WaitCause[] = ['wanted', 'noPeer', 'otherMembers'];
+
+/** The reason to roll back, or undefined to keep the configuration for now. */
+export function planRollback(facts: TrialFacts): string | undefined {
+  const { observed, hasPreviousAddress, versions } = facts;
+  if (observed.me.underOperation !== undefined || !hasPreviousAddress) return undefined;
+  if (versions !== undefined && !isReversible(versions)) return undefined;
+  return crashReason(facts) ?? quotaReason(facts) ?? stallReason(facts);
+}
+
+/** Whether a correctly configured etcd would serve now. If not, its silence says nothing about its configuration. */
+export function canServe(observed: ObservedState): boolean {
+  const { cluster, peers, me, data, journal } = observed;
+  if (!runs(observed) || data.busy !== '' || journal !== undefined || !me.certificate.usable) return false;
+  const others = peers.filter(({ node }) => !me.unwanted.includes(node));
+  // With fewer than three members, the others cannot form a quorum without this one.
+  return (
+    cluster.kind === 'known' ||
+    (others.length < 2 && others.every((peer) => peer.kind === 'up' && peer.view.etcd === 'unhealthy'))
+  );
+}
+
+/** Whether the change has filled the database. */
+export function quotaReason({
+  observed: { cluster },
+  lowersQuota,
+}: Pick<TrialFacts, 'observed' | 'lowersQuota'>): string | undefined {
+  const isFull = cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === 'NOSPACE');
+  return lowersQuota && isFull ? 'etcd raised the NOSPACE alarm with the lower quota' : undefined;
+}
+
+function crashReason({ observed, versions }: TrialFacts): string | undefined {
+  const { service, crashes, exits } = observed;
+  const isCrashing =
+    service.kind === 'failed' || (service.kind === 'restarting' && crashes.inARow >= crashesMin);
+  if (!isCrashing || clusterCauses.includes(crashCause(observed))) return undefined;
+  // Settings do not damage data, but a new binary may reject data that the previous one can read.
+  if (exits.corruptInARow > 0 && versions === undefined) return undefined;
+  return `etcd exits on startup: ${crashes.notStarted ?? (exits.text || 'see its log')}`;
+}
+
+function stallReason({ observed: { policy }, failingMs, databaseBytes }: TrialFacts): string | undefined {
+  const limitMs = Math.max(servesMsMin, policy.hangUptimeMs) + databaseBytes * loadMsPerByte;
+  return failingMs > limitMs ? `etcd has served no write for ${timeText(failingMs)}` : undefined;
+}
+
+/** etcd raises the cluster version as soon as every member has shown the new minor version, and older binaries exit from then on. */
+function isReversible({ previous, installed, cluster, others }: Versions): boolean {
+  const target = parseEtcdVersion(previous);
+  const fits = (text: string | undefined) => {
+    const version = parseEtcdVersion(text ?? '');
+    return target !== undefined && version !== undefined && !isOlderMinor(target, version);
+  };
+  return fits(installed) || (others.length === 0 ? fits(cluster) : others.some(fits));
+}

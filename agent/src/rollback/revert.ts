@@ -1,0 +1,57 @@
+/** The two steps of a rollback. Each can be repeated after a power cut, and records the next stage when it is complete. */
+import { effectiveQuota } from '@etcd-agent/etcd';
+import type { Assessment } from '../heal/assessment.js';
+import { initialCluster } from '../heal/execute-heal.js';
+import type { Healer } from '../heal/healer.js';
+import { votersBut } from '../heal/membership-calls.js';
+import type { AgentHost } from '../host/agent-host.js';
+import type { Trial } from '../host/store.js';
+import { useEtcd } from '../install/use-etcd.js';
+import { installConf } from '../member/etcd-files.js';
+import { startEtcd } from '../member/start-etcd.js';
+import { orderlyMsMax } from '../member/stop-deadlines.js';
+import { sameSettings } from './begin-trial.js';
+
+/** Restarts etcd with the last good settings and binary. */
+export async function revertMember(host: AgentHost, healer: Healer, trial: Trial): Promise<void> {
+  const spec = (await healer.spec())!;
+  const { journal, cluster } = healer.lastAssessment()?.observed ?? {};
+  const reverted = () => host.store.saveTrial({ ...trial, stage: 'reverted' });
+  if (journal !== undefined) {
+    // The repair starts etcd itself, and a joining member needs the current member list.
+    if (cluster?.kind !== 'known') return;
+    await installConf(host, { ...spec, initialCluster: initialCluster(spec, cluster.members) }, 'existing');
+    return reverted();
+  }
+  if (cluster === undefined) return;
+  await host.services.stop(orderlyMsMax);
+  await useEtcd(host, spec, trial.program?.choice);
+  // If a start guard objects, healing takes over.
+  await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart()).finally(reverted);
+}
+
+/** Reverts the peer URL in the member list, and the alarm that a lower quota raised. Complete once the member serves again. */
+export async function revertCluster(
+  host: AgentHost,
+  trial: Trial,
+  assessment: Assessment | undefined,
+): Promise<void> {
+  if (assessment === undefined || !sameSettings(assessment.spec.etcd, trial.good)) return;
+  const {
+    spec,
+    observation,
+    observed: { cluster, own },
+  } = assessment;
+  if (cluster.kind === 'unknown') return;
+  const [admin] = votersBut(observation.endpoints, cluster.members, undefined);
+  if (admin === undefined) return;
+  const peerURLs = trial.good.initialAdvertisePeerURLs;
+  const entry = cluster.members.find(({ id }) => id === spec.memberId);
+  if (entry?.role === 'voter' && entry.peerURLs.join() !== peerURLs.join())
+    await admin.memberUpdate(entry.id, peerURLs);
+  if (own.kind !== 'answers' || !own.healthy) return;
+  if (own.dbSizeBytes < effectiveQuota(trial.good))
+    for (const alarm of await admin.alarms())
+      if (alarm.type === 'NOSPACE' && alarm.memberId === own.memberId) await admin.disarm(alarm);
+  await host.store.saveTrial({ ...trial, stage: 'rolledBack' });
+}

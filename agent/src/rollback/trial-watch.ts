@@ -1,0 +1,121 @@
+/** Watches a configuration on trial until it serves a write or is rolled back. It does not depend on the coordinator. */
+import { EtcdError, effectiveQuota } from '@etcd-agent/etcd';
+import type { MemberSpec } from '@etcd-agent/protocol';
+import type { Assessment } from '../heal/assessment.js';
+import type { Healer } from '../heal/healer.js';
+import { proveWrite } from '../heal/membership-calls.js';
+import { addressIsHere } from '../heal/observer.js';
+import type { AgentHost } from '../host/agent-host.js';
+import type { Trial } from '../host/store.js';
+import { pendingRestart } from '../member/pending-restart.js';
+import type { Waiting } from '../member/plan/plan.js';
+import { databaseOf, readDatabase } from '../member/read-database.js';
+import { sameSettings } from './begin-trial.js';
+import type { TrialFacts } from './plan/plan-rollback.js';
+import { canServe, planRollback, quotaReason } from './plan/plan-rollback.js';
+import { revertCluster, revertMember } from './revert.js';
+
+export class TrialWatch {
+  private watched:
+    | { readonly trial: Trial; readonly spec: MemberSpec; readonly sinceMs: number; failingSinceMs: number }
+    | undefined;
+
+  constructor(
+    private readonly host: AgentHost,
+    private readonly healer: Healer,
+    private readonly onStart: () => void,
+  ) {}
+
+  /** Takes the next step, if any. The caller holds the agent's mutex. */
+  async advance(assess: () => Promise<Assessment | undefined>): Promise<void> {
+    const { host, healer } = this;
+    const trial = await host.store.trial();
+    if (trial === undefined) return;
+    if (trial.stage === 'pending') return this.judge(trial, assess);
+    if (trial.stage === 'reverting') return revertMember(host, healer, trial).finally(this.onStart);
+    if (trial.stage === 'reverted') return revertCluster(host, trial, await assess());
+  }
+
+  /** Reports a rollback for as long as the stored spec asks for the rejected settings. */
+  async waiting(): Promise<Waiting[]> {
+    const trial = await this.host.store.trial();
+    if (trial?.why === undefined || sameSettings(trial.good, (await this.host.store.spec())!.etcd)) return [];
+    return [{ rule: 'rolledBack', reason: `the new configuration was rolled back: ${trial.why}` }];
+  }
+
+  private async judge(trial: Trial, assess: () => Promise<Assessment | undefined>): Promise<void> {
+    const { host, healer } = this;
+    const spec = (await healer.spec())!;
+    if (trial.program === undefined && sameSettings(trial.good, spec.etcd))
+      return host.store.saveTrial(undefined);
+    const pending = await pendingRestart(host, spec);
+    if (pending !== undefined && pending.settings.length > 0) {
+      this.watched = undefined;
+      return;
+    }
+    if (this.watched?.trial !== trial || !sameSettings(this.watched.spec.etcd, spec.etcd))
+      this.watched = { trial, spec, sinceMs: healer.nowMs, failingSinceMs: healer.nowMs };
+    const { watched } = this;
+    const assessment = await assess();
+    if (assessment === undefined || assessment.atMs < watched.sinceMs) return;
+    if (!canServe(assessment.observed)) watched.failingSinceMs = assessment.atMs;
+    const facts = await trialFacts(host, trial, assessment, assessment.atMs - watched.failingSinceMs);
+    if (quotaReason(facts) === undefined && (await serves(assessment, facts)))
+      return host.store.saveTrial(undefined);
+    const why = planRollback(facts)?.slice(0, 400);
+    if (why === undefined) return;
+    await host.store.saveTrial({ ...trial, stage: 'reverting', why });
+    await healer.events.record(
+      'decided',
+      'rolledBack',
+      `rolling back to the last good configuration: ${why}`,
+    );
+    await this.advance(assess);
+  }
+}
+
+/** A write through this member. An alarm excuses a rejected write unless the change may have caused it. */
+async function serves(
+  { spec, observation, observed }: Assessment,
+  { lowersQuota }: TrialFacts,
+): Promise<boolean> {
+  const own = observation.endpoints.find(({ node }) => node === spec.node);
+  if (own?.admin === undefined || own.list === undefined || observed.files.kind === 'damaged') return false;
+  try {
+    await proveWrite(own.admin, spec.node);
+    if (!lowersQuota) return true;
+    // etcd raises the alarm asynchronously, after it has rejected the write.
+    return (
+      (own.status?.dbSizeBytes ?? 0) < effectiveQuota(spec.etcd) && (await own.admin.alarms()).length === 0
+    );
+  } catch (error) {
+    if (error instanceof EtcdError) return false;
+    throw error;
+  }
+}
+
+async function trialFacts(
+  host: AgentHost,
+  { good, program }: Trial,
+  { spec, observed, observation }: Assessment,
+  failingMs: number,
+): Promise<TrialFacts> {
+  const { dataDir } = spec.etcd;
+  const database = await host.files.stat(databaseOf(dataDir));
+  const others = observation.endpoints.filter(
+    ({ node }) => node !== spec.node && !spec.unwanted.includes(node),
+  );
+  return {
+    observed,
+    failingMs,
+    databaseBytes: database.kind === 'file' ? database.size : 0,
+    lowersQuota: effectiveQuota(spec.etcd) < effectiveQuota(good),
+    hasPreviousAddress: addressIsHere({ etcd: good }, host.machine.addresses()),
+    versions: program && {
+      previous: program.version,
+      installed: await host.installedEtcd(),
+      cluster: (await readDatabase(host, dataDir).catch(() => undefined))?.clusterVersion,
+      others: others.map(({ status }) => status?.version),
+    },
+  };
+}

@@ -1,0 +1,43 @@
+/** The etcd settings of a topology and of a single node. */
+import type { RehearsedSettings } from '@etcd-agent/protocol';
+import type { ClusterRecord, Tuning } from '../../../store/state/records.js';
+import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+import type { TopologyFile } from '../../../store/topology/schema.js';
+
+type WithEtcd = Pick<TopologyFile, 'etcd'>;
+
+export function tuningOf({ etcd }: WithEtcd): Tuning {
+  const { dataDir: _, clientPort: __, peerPort: ___, install: ____, listenClient: _____, ...tuning } = etcd;
+  return tuning;
+}
+
+/** During a rollout, a node that has had its turn is ahead of the stored topology. */
+export function tuningOfNode(
+  topology: WithEtcd,
+  { rollout }: Pick<ClusterRecord, 'rollout'>,
+  name: string,
+): Tuning {
+  return rollout?.find(({ node }) => node === name)?.settings ?? tuningOf(topology);
+}
+
+export function sameTuning(a: Tuning, b: Tuning): boolean {
+  const text = ({ options, ...keys }: Tuning) =>
+    JSON.stringify(
+      Object.entries({ ...keys, ...options })
+        .filter(([, value]) => value !== undefined)
+        .sort(),
+    );
+  return text(a) === text(b);
+}
+
+/** The etcd settings of one node. The key order is part of the stored spec digests. */
+export function etcdSettingsOf(tuning: Tuning, nodeAddress: NodeAddress): RehearsedSettings {
+  return {
+    ...tuning,
+    dataDir: nodeAddress.dataDir,
+    listenPeerURLs: [nodeAddress.peerURL],
+    listenClientURLs: [...nodeAddress.listenClientURLs],
+    initialAdvertisePeerURLs: [nodeAddress.peerURL],
+    advertiseClientURLs: [nodeAddress.clientURL],
+  };
+}

@@ -1,0 +1,144 @@
+/** `coordinator apply` as a change. `quota set` is the same change with an edit of the stored topology. */
+import { effectiveQuota } from '@etcd-agent/etcd';
+import type { CommandContext } from '../../base/context.js';
+import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
+import { keepTopology } from '../../cluster/core/keep-topology.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import type { Published } from '../../cluster/core/publish-specs.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { enrolledNodes } from '../../cluster/link/node-records.js';
+import { changeLine, differences } from '../../store/topology/differences.js';
+import { isInstall, needsRestart } from '../../store/topology/may-apply.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import type { TopologyReading } from '../../store/topology/read.js';
+import { checkEtcdFile, keepEtcdFile } from '../etcd-install/etcd-file.js';
+import { clientNotes, clientsOf } from '../members/clients.js';
+import { rehearse } from '../rehearsal/rehearse.js';
+import { observeRestarts } from '../rolling/observe-restarts.js';
+import { outageText } from '../rolling/plan/check-restarts.js';
+import type { Change, Confirmation, Scope } from '../runner/change.js';
+import { executeApply } from './execute-apply.js';
+import type { ApplyFacts, ApplyPlan, ApplyRequest, LivePlan } from './plan/apply-facts.js';
+import { applySteps, planApply } from './plan/plan-apply.js';
+
+export interface ApplyObserved extends ApplyFacts {
+  readonly cluster: Cluster;
+  readonly reading: TopologyReading;
+  readonly reached: Reached;
+  /** The etcd archive, if the edit names another one. */
+  readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
+  /** Who is connected to endpoints that will go away, and the new endpoints. */
+  readonly clientNotes: readonly string[];
+}
+
+/** Nothing is published before the bootstrap. */
+export type ApplyChange = Change<ApplyObserved, ApplyPlan, Published | undefined>;
+
+export function applyChange(
+  context: CommandContext,
+  request: ApplyRequest,
+  read: (cluster: Cluster) => Promise<TopologyReading>,
+  resume: string,
+): ApplyChange {
+  return {
+    action: 'apply',
+    async observe(scope) {
+      const cluster = await openCluster(context.stateDir);
+      return observeApply(scope, cluster, await read(cluster), request.file);
+    },
+    plan: (observed) => planApply(request, observed),
+    outline(plan, { cluster }) {
+      const steps = applySteps(plan, request);
+      return {
+        steps: steps.length === 0 ? [] : [...plan.changes.map(changeLine), ...steps],
+        resume,
+        ...(plan.kind === 'live'
+          ? { nodes: plan.restarts, confirmation: confirmationOf(plan, cluster.topology.name) }
+          : {}),
+      };
+    },
+    rehearse(plan, { reached, target, live }) {
+      if (plan.kind !== 'live' || (plan.restarts.length === 0 && !plan.changes.some(needsRestart)))
+        return undefined;
+      const nodes = plan.waiting.filter((node) => live?.agents.has(node));
+      return nodes.length === 0
+        ? undefined
+        : rehearse(context, { reached: { links: reached.links, failures: [] }, topology: target, nodes });
+    },
+    async execute(plan, { cluster: { state }, reading, reached, etcdFile }, operation) {
+      if (etcdFile !== undefined)
+        await operation.step('store the etcd archive', () => keepEtcdFile(state, etcdFile));
+      if (plan.kind === 'live')
+        return executeApply(context, { plan, reading, reached, canary: request.canary, operation, resume });
+      await operation.step('store the topology', () => keepTopology(state, reading));
+      return undefined;
+    },
+    audit: (published) => ({
+      after:
+        published === undefined ? {} : { generation: published.record.generation, told: published.updated },
+    }),
+  };
+}
+
+async function observeApply(
+  scope: Scope,
+  cluster: Cluster,
+  reading: TopologyReading,
+  file: string,
+): Promise<ApplyObserved> {
+  const { state, topology, nodeAddresses } = cluster;
+  const record = await readClusterRecord(state);
+  refuseWhileUnderWay(record);
+  const { topology: target } = reading;
+  const { install } = target.etcd;
+  const etcdFile =
+    install?.from === 'file' && differences(topology, target).some(isInstall)
+      ? await checkEtcdFile(file, install)
+      : undefined;
+  const stored = { cluster, record, reading, target, etcdFile };
+  if (record?.completedAt === undefined || record.resetting === true)
+    return { ...stored, live: undefined, reached: { links: [], failures: [] }, clientNotes: [] };
+
+  const names = nodeAddresses.map(({ name }) => name);
+  const enrolled = await enrolledNodes(state, names);
+  const targets = nodeAddressesOf(target);
+  const targetOf = ({ name }: NodeAddress) => targets.find((each) => each.name === name);
+  const known = nodeAddresses.filter(
+    (node) =>
+      enrolled.has(node.name) && (targetOf(node) !== undefined || !record.unwanted.includes(node.name)),
+  );
+  const reached = await scope.agents(
+    cluster,
+    known.map((node) => targetOf(node) ?? node),
+  );
+  const closing = known
+    .filter((node) => targetOf(node)?.clientURL !== node.clientURL)
+    .map(({ name }) => name);
+  const clients = await clientsOf(
+    reached.links.filter(({ nodeAddress }) => closing.includes(nodeAddress.name)),
+    nodeAddresses,
+  );
+  const facts = await observeRestarts(
+    await openMaintenance(state.path),
+    reached,
+    effectiveQuota(target.etcd),
+  );
+  return {
+    ...stored,
+    reached,
+    live: { ...facts, absent: names.filter((name) => !enrolled.has(name)) },
+    clientNotes: closing.length === 0 ? [] : clientNotes(clients, targets),
+  };
+}
+
+function confirmationOf(
+  { restarts, removeFirst, removeLast, voters }: LivePlan,
+  cluster: string,
+): Confirmation | undefined {
+  if (restarts.length + removeFirst.length + removeLast.length === 0) return undefined;
+  const outage = restarts.length === 0 ? '' : outageText({ length: voters.before - removeFirst.length });
+  return { question: `${outage}Apply these changes to ${cluster}?` };
+}

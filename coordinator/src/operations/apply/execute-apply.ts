@@ -1,0 +1,121 @@
+/** Executes the plan of `apply` on a running cluster. The topology is stored last, so an interrupted run still differs from the file. */
+import type { CommandContext } from '../../base/context.js';
+import type { Silent } from '../../cluster/core/ask-agents.js';
+import { keepRecord } from '../../cluster/core/cluster-record.js';
+import { keepTopology } from '../../cluster/core/keep-topology.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
+import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import { withNodes, withoutNodes, withPeerURLs } from '../../cluster/core/plan/record-nodes.js';
+import type { Published } from '../../cluster/core/publish-specs.js';
+import { publish } from '../../cluster/core/publish-specs.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import type { Operation } from '../../store/audit/operation.js';
+import { withNodesOf } from '../../store/topology/edit-nodes.js';
+import type { Move } from '../../store/topology/moves.js';
+import { atBothPlaces, movesEtcd } from '../../store/topology/moves.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import type { TopologyReading } from '../../store/topology/read.js';
+import { install, issue } from '../certificates/certify-nodes.js';
+import { removeMembers } from '../members/remove-change.js';
+import type { Canary } from '../rolling/restart-members.js';
+import { restartMembers } from '../rolling/restart-members.js';
+import { updateEntry } from '../rolling/update-entry.js';
+import type { LivePlan } from './plan/apply-facts.js';
+
+interface Execution {
+  readonly plan: LivePlan;
+  readonly reading: TopologyReading;
+  readonly reached: Reached;
+  readonly canary: Canary | undefined;
+  readonly operation: Pick<Operation, 'step'>;
+  readonly resume: string;
+}
+
+export async function executeApply(
+  context: CommandContext,
+  { plan, reading, reached, canary, operation, resume }: Execution,
+): Promise<Published> {
+  const { restarts, repairs, certify } = plan;
+  await removeMembers(context, plan.removeFirst, reached, operation);
+  const maintenance = await openMaintenance(context.stateDir);
+  if (certify.length > 0)
+    await operation.step('issue certificates', () =>
+      certifyMoves(context, maintenance.cluster, certify, reached),
+    );
+  await restartMembers(context, {
+    maintenance,
+    reached,
+    operation,
+    repairs,
+    nodes: restarts,
+    topology: reading.topology,
+    canary: canary !== undefined && restarts.includes(canary.node) ? canary : undefined,
+    resume: () => resume,
+  });
+  await removeMembers(context, plan.removeLast, reached, operation);
+  for (const node of plan.rebuilt)
+    await operation.step(`update the peer URL of ${node.name}`, async () =>
+      updateEntry(await maintenance.observe(), node, maintenance.credentials),
+    );
+  const failures = reached.failures.filter(
+    ({ nodeAddress }) => !plan.rebuilt.some(({ name }) => name === nodeAddress.name),
+  );
+  return operation.step('update the agents', () =>
+    commitTopology(context, reading, plan, { ...reached, failures }),
+  );
+}
+
+/** Stores the topology, with the `leaving` nodes still in it, and sends it to the agents. */
+export async function commitTopology(
+  { stateDir }: CommandContext,
+  given: Pick<TopologyReading, 'topology' | 'sources'>,
+  { joining, leaving }: Pick<LivePlan, 'joining' | 'leaving'>,
+  reached: Reached,
+): Promise<Published> {
+  const { cluster: before, record } = await openMaintenance(stateDir);
+  const { state } = before;
+  const targets = nodeAddressesOf(given.topology);
+  const kept = leaving.filter((node) => !targets.some(({ name }) => name === node));
+  const text = given.sources.get('cluster.yaml')!;
+  const sources = new Map(given.sources).set(
+    'cluster.yaml',
+    kept.length === 0 ? text : withNodesOf(before.topology, kept, text),
+  );
+  // The record first: it must have an entry for every node of either topology.
+  const both = {
+    ...withPeerURLs(withNodes(record, targets, joining), targets),
+    leaving: leaving.length === 0 ? undefined : [...leaving],
+  };
+  await keepRecord(state, both, 'next');
+  await keepTopology(state, { sources });
+  const cluster = await openCluster(stateDir);
+  const names = cluster.nodeAddresses.map(({ name }) => name);
+  const dropped = both.members.map(({ name }) => name).filter((name) => !names.includes(name));
+  const after = { ...withoutNodes(both, dropped), rollout: undefined };
+  await keepRecord(state, after, 'next');
+  const stays = ({ nodeAddress }: { readonly nodeAddress: NodeAddress }) => names.includes(nodeAddress.name);
+  const isExpected = (silent: Silent) =>
+    stays(silent) && !after.replaces.some(({ node }) => node === silent.nodeAddress.name);
+  return publish(cluster, after, {
+    links: reached.links.filter(stays),
+    failures: reached.failures.filter(isExpected),
+  });
+}
+
+/** While a node moves, members and clients may connect to either address. */
+async function certifyMoves(
+  { progress }: CommandContext,
+  cluster: Cluster,
+  moves: readonly Move[],
+  { links }: Reached,
+): Promise<void> {
+  const named = moves.map((move) => ({
+    ...links.find(({ nodeAddress }) => nodeAddress.name === move.after.name)!,
+    nodeAddress: movesEtcd(move) ? atBothPlaces(move) : move.after,
+  }));
+  await progress.phase('Issue certificates for the new names', async (report) =>
+    install(await issue(cluster, named, report)),
+  );
+}

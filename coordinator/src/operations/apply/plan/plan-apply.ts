@@ -1,0 +1,146 @@
+/** Validates an edited topology as a whole and decides how the cluster gets there. Throws Failure for any part that cannot be done. */
+import { effectiveQuota } from '@etcd-agent/etcd';
+import { timeText } from '@etcd-agent/protocol';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
+import { sameTuning, tuningOf, tuningOfNode } from '../../../cluster/core/plan/tuning.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
+import { differences } from '../../../store/topology/differences.js';
+import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+import { addedNodes, changesByName } from '../../../store/topology/node-changes.js';
+import { checkRestarts } from '../../rolling/plan/check-restarts.js';
+import { withoutNodes as withoutMembers } from '../../rolling/plan/next-member.js';
+import { refuseQuota } from '../../rolling/plan/quota-rules.js';
+import type { ApplyFacts, ApplyPlan, ApplyRequest, LiveFacts } from './apply-facts.js';
+import { planMoves } from './plan-moves.js';
+import { planRemovals } from './plan-removals.js';
+import { refuseChanges } from './refuse-changes.js';
+
+export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
+  const { cluster, record, target, live } = facts;
+  const { file, canary } = request;
+  if (canary !== undefined && !cluster.nodeAddresses.some(({ name }) => name === canary.node))
+    throw unknownNode('--canary', canary.node, cluster.nodeAddresses);
+  if (live === undefined || record === undefined) {
+    const changes = differences(cluster.topology, target);
+    refuseChanges(changes, record, { file, leaving: [] });
+    return { kind: 'store', changes };
+  }
+  const changes = changesByName(cluster.topology, target);
+  refuseUnknownNames(request, facts, record);
+  refuseChanges(changes, record, { file, leaving: [...request.remove, ...(record.leaving ?? [])] });
+  const moves = planMoves(request, facts, record, live);
+  const added = addedNodes(changes);
+  if (added.length > 0 && moves.moving.length > 0)
+    throw new Failure({
+      exit: 'refused',
+      what: `${file} adds nodes, and ${moves.moving.join(', ')} still moves: members are not restarted while others join`,
+      ...refusals.settingsFirst({ file }),
+    });
+  if (moves.needsRebuild) return { kind: 'readdress', changes };
+
+  const inTarget = (node: string) => target.nodes.some(({ name }) => name === node);
+  const isJoining = added.length > 0 || record.replaces.some(({ node }) => inTarget(node));
+  const dropped = cluster.nodeAddresses.filter(({ name }) => !inTarget(name));
+  const removals = planRemovals(dropped, record, live, isJoining);
+  const staying = live.state.members.map(({ node }) => node).filter(inTarget);
+  const differing = staying.filter(
+    (node) =>
+      moves.moving.includes(node) ||
+      !sameTuning(tuningOfNode(cluster.topology, record, node), tuningOf(target)),
+  );
+  const waiting = staying.filter((node) => differing.includes(node) || isUnfinished(node, record, live));
+  const mayRestart =
+    !request.noRestart && added.length === 0 && (differing.length > 0 || request.restartsPending);
+  // Without a quorum, a host that is gone must not block the repair of the others.
+  const isRescue =
+    !live.state.members.some(({ healthy }) => healthy) && waiting.some((node) => live.agents.has(node));
+  const restarts = mayRestart ? waiting.filter((node) => !isRescue || live.agents.has(node)) : [];
+
+  const what = 'the members cannot be reconfigured now';
+  const quotaBytes = effectiveQuota(target.etcd);
+  if (differing.length > 0 && target.etcd.options !== undefined)
+    requireAgents(live.levels, 2, 'etcd.options');
+  refuseQuota(
+    live.state.members.filter(({ node }) => differing.includes(node)),
+    quotaBytes,
+    what,
+  );
+  const repairs = checkRestarts(
+    { ...live, state: withoutMembers(live.state, removals.removeFirst) },
+    { nodes: restarts, changed: restarts, quotaBytes, what },
+  );
+  const unrehearsed = live.silent.find(
+    ({ nodeAddress: { name } }) => differing.includes(name) && !live.absent.includes(name),
+  );
+  if (unrehearsed !== undefined && !isRescue) throw unrehearsed.failure;
+  return {
+    kind: 'live',
+    changes,
+    ...removals,
+    certify: moves.certify,
+    waiting,
+    restarts,
+    repairs,
+    rebuilt: moves.rebuilt,
+    joining: [...added, ...moves.corrected],
+    voters: { before: live.state.members.length, after: staying.length + added.length },
+  };
+}
+
+/** The plan in words. */
+export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] {
+  if (plan.kind !== 'live') return plan.kind === 'store' ? ['store the topology'] : [];
+  const { removeFirst, certify, restarts, removeLast, rebuilt, leaving } = plan;
+  const remove = (node: string) => `remove ${node} from the cluster (irreversible)`;
+  return [
+    ...removeFirst.map(remove),
+    ...certify.map(({ after }) => `issue new certificates for ${after.name}`),
+    ...(restarts.length === 0
+      ? []
+      : [`restart ${restarts.join(', ')}${restarts.length > 1 ? ', one at a time' : ''}`]),
+    ...(canary !== undefined && restarts.includes(canary.node)
+      ? [`begin with ${canary.node} and watch the cluster for ${timeText(canary.soakMs)}`]
+      : []),
+    ...removeLast.map(remove),
+    ...rebuilt.map(({ name, peerURL }) => `expect the rebuilt host of ${name} at ${peerURL}`),
+    ...leaving.map((node) => `keep ${node} until the new nodes have joined`),
+    'store the topology and update the agents',
+  ];
+}
+
+/** The node has the target in its spec, but does not run with it. Another binary is a matter for `upgrade`. */
+function isUnfinished(name: string, { rollout = [] }: ClusterRecord, { agents }: LiveFacts): boolean {
+  const { pending, isRolledBack = false, isDown = false } = agents.get(name) ?? {};
+  if (isRolledBack) return true;
+  if (rollout.some(({ node }) => node === name) && (pending === undefined || isDown)) return true;
+  return pending !== undefined && (pending.settings.length > 0 || pending.trust);
+}
+
+function refuseUnknownNames(
+  { remove, file }: ApplyRequest,
+  { cluster, target }: ApplyFacts,
+  { unwanted }: ClusterRecord,
+): void {
+  const kept = remove.filter((node) => target.nodes.some(({ name }) => name === node));
+  if (kept.length > 0)
+    throw new Failure({
+      exit: 'usage',
+      what: `${kept.join(', ')} cannot be removed: ${file} still has it`,
+      ...refusals.notLeftOut({ file }),
+    });
+  const unknown = remove.find(
+    (node) => !unwanted.includes(node) && !cluster.nodeAddresses.some(({ name }) => name === node),
+  );
+  if (unknown !== undefined) throw unknownNode('--remove', unknown, cluster.nodeAddresses);
+}
+
+function unknownNode(option: string, node: string, known: readonly NodeAddress[]): Failure {
+  return new Failure({
+    exit: 'usage',
+    what: `there is no node ${node} in this cluster`,
+    where: [`${option} ${node}`],
+    ...refusals.correctNodeName({ nodes: known.map(({ name }) => name) }),
+  });
+}

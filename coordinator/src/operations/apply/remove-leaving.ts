@@ -1,0 +1,41 @@
+/** The last step of a bootstrap that replaces hosts: the members that `apply` kept until the new ones had joined leave now. */
+import type { CommandContext } from '../../base/context.js';
+import { withAgents } from '../../cluster/core/ask-agents.js';
+import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import type { Operation } from '../../store/audit/operation.js';
+import { withoutNodesOf } from '../../store/topology/edit-nodes.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { clientNotes, clientsOf } from '../members/clients.js';
+import { removeMembers } from '../members/remove-change.js';
+import { commitTopology } from './execute-apply.js';
+
+/** Returns the nodes that left, and the notes for their clients. */
+export async function removeLeaving(
+  context: CommandContext,
+  operation: Pick<Operation, 'step'>,
+): Promise<{ readonly left: readonly string[]; readonly notes: readonly string[] }> {
+  const {
+    cluster,
+    record: { leaving: left = [] },
+  } = await openMaintenance(context.stateDir);
+  if (left.length === 0) return { left, notes: [] };
+  const { state, nodeAddresses } = cluster;
+  const topology = {
+    ...cluster.topology,
+    nodes: cluster.topology.nodes.filter(({ name }) => !left.includes(name)),
+  };
+  const sources = new Map([
+    ['cluster.yaml', withoutNodesOf(cluster.topology, left, (await state.text('cluster.yaml'))!)],
+  ]);
+  return withAgents(cluster, nodeAddresses, async (reached) => {
+    const clients = await clientsOf(
+      reached.links.filter(({ nodeAddress }) => left.includes(nodeAddress.name)),
+      nodeAddresses,
+    );
+    await removeMembers(context, left, reached, operation);
+    await operation.step('update the agents', () =>
+      commitTopology(context, { topology, sources }, { joining: [], leaving: [] }, reached),
+    );
+    return { left, notes: clientNotes(clients, nodeAddressesOf(topology)) };
+  });
+}

@@ -1,0 +1,56 @@
+/** Gathers the facts for `checkRestarts`. */
+import { agentLevels } from '../../cluster/core/agent-level.js';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import { observeMembers } from '../../cluster/core/observe-members.js';
+import type { Maintenance } from '../../cluster/core/open-maintenance.js';
+import type { ClusterState } from '../../cluster/core/plan/member-states.js';
+import { refuseOlderState } from '../../cluster/core/publish-specs.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import type { AgentFacts, RestartFacts } from './plan/check-restarts.js';
+import { fullRatio } from './plan/disarm-rules.js';
+
+export async function observeRestarts(
+  maintenance: Maintenance,
+  reached: Reached,
+  quotaBytes: number,
+): Promise<RestartFacts> {
+  refuseOlderState(maintenance.record, reached);
+  const observing = observeForQuota(maintenance, quotaBytes);
+  const [state, levels, { answered, silent }] = await Promise.all([
+    observing,
+    agentLevels(reached),
+    askAgents(reached, (link) => agentFacts(link, observing)),
+  ]);
+  return {
+    state,
+    levels,
+    silent,
+    agents: new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value])),
+  };
+}
+
+/** Observes the members in just enough detail to check this quota. */
+export function observeForQuota(
+  { nodeAddresses, credentials }: Maintenance,
+  quotaBytes: number,
+): Promise<ClusterState> {
+  return observeMembers(nodeAddresses, credentials, quotaBytes * fullRatio);
+}
+
+async function agentFacts(link: NodeLink, observing: Promise<ClusterState>): Promise<AgentFacts> {
+  const { service, dataDir, waiting, pendingRestart } = await link.call('node.observe', { etcd: 'leave' });
+  const isHealthy = (await observing).members.some(
+    ({ node, healthy }) => healthy && node === link.nodeAddress.name,
+  );
+  const own = isHealthy ? undefined : (await link.call('node.observe', {})).etcd;
+  const found = pendingRestart === undefined ? (await link.call('install.look', {})).etcd : undefined;
+  return {
+    runs: service.kind === 'active' || service.kind === 'activating',
+    isDown: own !== undefined && !(own.kind === 'answering' && own.healthy),
+    hasData: dataDir.kind === 'ours' && dataDir.wal.kind === 'present',
+    isRolledBack: waiting.some(({ rule }) => rule === 'rolledBack'),
+    pending: pendingRestart,
+    installed: found?.kind === 'found' ? found.version : pendingRestart?.etcd,
+  };
+}

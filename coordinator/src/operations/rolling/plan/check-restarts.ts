@@ -1,0 +1,92 @@
+/** The conditions for restarting members, shared by every command that does so. */
+import type { PendingRestart } from '@etcd-agent/protocol';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { Silent } from '../../../cluster/core/ask-agents.js';
+import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
+import { isUpgrade } from '../../../cluster/core/plan/pending.js';
+import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
+import { blockers, withoutNodes } from './next-member.js';
+import { refuseQuota } from './quota-rules.js';
+
+export interface RestartFacts {
+  readonly state: ClusterState;
+  /** By node, for the agents that answered. */
+  readonly agents: ReadonlyMap<string, AgentFacts>;
+  readonly levels: ReadonlyMap<string, number>;
+  readonly silent: readonly Silent[];
+}
+
+export interface AgentFacts {
+  readonly runs: boolean;
+  /** The agent confirms that its member does not serve. The coordinator alone may merely be unable to reach it. */
+  readonly isDown: boolean;
+  readonly hasData: boolean;
+  readonly isRolledBack: boolean;
+  /** Undefined if etcd does not run or the agent cannot tell. */
+  readonly pending: PendingRestart | undefined;
+  /** The version that the next start uses, if it may differ from the running one. */
+  readonly installed: string | undefined;
+}
+
+interface Restarts {
+  readonly nodes: readonly string[];
+  /** The nodes whose configuration changes, so that a restart may repair them. */
+  readonly changed?: readonly string[];
+  readonly quotaBytes: number;
+  /** The first line of a refusal. */
+  readonly what: string;
+}
+
+/**
+ * Throws Failure, or returns the members that are down and restart first. The health of the others matters only if a member that
+ * serves is to be stopped: guards must not block the change that repairs a cluster.
+ */
+export function checkRestarts(
+  { state, agents, levels, silent }: RestartFacts,
+  { nodes, changed = [], quotaBytes, what }: Restarts,
+): string[] {
+  const refuse = (where: readonly string[], advice: { readonly next: string }) => {
+    if (where.length > 0) throw new Failure({ exit: 'refused', what, where, ...advice });
+  };
+  const members = state.members.filter(({ node }) => nodes.includes(node));
+  refuseQuota(members, quotaBytes, what);
+  const isJoining = ({ memberId }: MemberState) =>
+    state.listed.length > 0 &&
+    !state.listed.some(({ id, role, started }) => id === memberId && role === 'voter' && started);
+  const repairs = members
+    .filter((each) => changed.includes(each.node) && agents.get(each.node)?.isDown && !isJoining(each))
+    .map(({ node }) => node);
+  if (repairs.length < nodes.length) {
+    const others = withoutNodes(state, repairs);
+    refuse(blockers(others), refusals.onlyWhenHealthy());
+    const missing = silent.find(({ nodeAddress }) =>
+      others.members.some(({ node }) => node === nodeAddress.name),
+    );
+    if (missing !== undefined) throw missing.failure;
+    if (state.members.length < 3) requireAgents(levels, 2, 'restarting fewer than three members');
+  }
+  refuse(
+    nodes
+      .filter((node) => agents.get(node)?.hasData === false)
+      .map((node) => `${node}: its data is gone from the disk, or unreadable`),
+    refusals.onlyWhenHealthy(),
+  );
+  // A restart uses the installed binary, so another minor version would begin an unchecked upgrade.
+  refuse(
+    members.flatMap(({ node, version }) => {
+      const etcd = agents.get(node)?.installed;
+      return isUpgrade({ etcd }, version)
+        ? [`${node} runs etcd ${version}, and would start again as ${etcd}`]
+        : [];
+    }),
+    refusals.upgradeInstead(),
+  );
+  return repairs;
+}
+
+/** The warning that precedes a confirmation; empty if the cluster keeps serving during a restart. */
+export function outageText(members: { readonly length: number }): string {
+  if (members.length >= 3) return '';
+  return `It has ${members.length === 1 ? 'one member' : 'two members'}: each restart stops the service for some seconds. `;
+}

@@ -1,0 +1,71 @@
+/**
+ * Gives a member its new settings and address at its turn. Until then its spec is unchanged, so a crash restarts it with the configuration
+ * that last served. The turn is stored before any agent sees it, so other commands preserve it and the same command resumes it.
+ */
+import { keepRecord } from '../../cluster/core/cluster-record.js';
+import { finishedRecord } from '../../cluster/core/finished-record.js';
+import type { Maintenance } from '../../cluster/core/open-maintenance.js';
+import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import type { MemberState } from '../../cluster/core/plan/member-states.js';
+import { movingBut, withPeerURLs } from '../../cluster/core/plan/record-nodes.js';
+import { tuningOf } from '../../cluster/core/plan/tuning.js';
+import { publish, publishToAll } from '../../cluster/core/publish-specs.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { movesOf, withPlace } from '../../store/topology/moves.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import type { Topology } from '../../store/topology/read.js';
+
+/** The stored state before a turn. */
+export interface BeforeTurn extends Pick<Maintenance, 'cluster' | 'record'> {
+  readonly text: string;
+}
+
+export async function beforeTurn({ cluster, record }: Maintenance): Promise<BeforeTurn> {
+  return { cluster, record, text: (await cluster.state.text('cluster.yaml'))! };
+}
+
+/** Throws Failure if a connected agent does not accept the new generation. */
+export async function giveTurn(
+  before: BeforeTurn,
+  members: readonly MemberState[],
+  target: Topology,
+  reached: Reached,
+): Promise<void> {
+  const { cluster } = before;
+  const moves = movesOf(cluster.nodeAddresses, nodeAddressesOf(target));
+  let { record, text } = before;
+  for (const { node, endpoint } of members) {
+    const others = (record.rollout ?? []).filter((each) => each.node !== node);
+    record = { ...record, rollout: [...others, { node, settings: tuningOf(target) }] };
+    const move = moves.find(({ after }) => after.name === node);
+    if (move === undefined) continue;
+    const moving = [...(movingBut(record, [node]).moving ?? []), { node, clientURL: endpoint }];
+    record = { ...withPeerURLs(record, [move.after]), moving };
+    text = withPlace(text, cluster.topology, target, node);
+  }
+  // The record first: it keeps the address that the topology loses.
+  await keepRecord(cluster.state, record, 'next');
+  if (text !== before.text) await cluster.state.write(text, 'cluster.yaml');
+  const now = await openMaintenance(cluster.state.path);
+  await publishToAll(now.cluster, now.record, { links: reached.links, failures: [] });
+}
+
+/** The members serve at their new addresses. */
+export async function completeTurn(
+  { cluster, record }: Maintenance,
+  nodes: readonly string[],
+): Promise<void> {
+  if (record.moving !== undefined)
+    await keepRecord(cluster.state, { ...record, ...movingBut(record, nodes) }, 'next');
+}
+
+/** Restores the stored state and the specs after a member has rejected its turn. */
+export async function withdrawTurn(
+  { cluster, record: { members, moving, rollout }, text }: BeforeTurn,
+  reached: Reached,
+): Promise<void> {
+  await cluster.state.write(text, 'cluster.yaml');
+  const record = { ...(await finishedRecord(cluster)), members, moving, rollout };
+  await keepRecord(cluster.state, record, 'next');
+  await publish(cluster, record, reached);
+}
