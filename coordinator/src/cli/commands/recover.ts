@@ -52,7 +52,7 @@ export async function recover(context: CommandContext, flags: RecoverFlags): Pro
 }
 
 /** For `snapshot list`. A state that cannot be written now does not hide how the recovery has ended, which names the files too. */
-export async function listSaved(state: StateDir, saved: readonly SavedSnapshot[]): Promise<void> {
+async function listSaved(state: StateDir, saved: readonly SavedSnapshot[]): Promise<void> {
   if (saved.length === 0) return;
   const listed = saved.map((each) => ({ ...each, verified: null }));
   await noteSaved(state, 'coordinator recover', (notes) => [...notes, ...listed]);

@@ -1,5 +1,7 @@
 /** Snapshots of the data that an operation has quarantined, including the uncommitted tail of its log. */
 import { comparePositions } from '@etcd-agent/etcd';
+import { systemClock } from '@etcd-agent/platform';
+import { Fault } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { PhaseReport } from '../../base/progress.js';
@@ -15,6 +17,7 @@ import { sendAndTest } from './send-and-test.js';
 
 /** Copying 8 GiB on a slow disk, and replaying its log. */
 const snapshotMsMax = 30 * 60_000;
+const busyPollMs = 500;
 
 /** Fetches the snapshot into the state directory for the duration of `use`. */
 export async function withQuarantineSnapshot<T>(
@@ -45,10 +48,11 @@ export async function withQuarantineSnapshot<T>(
 export async function shareMostAdvanced(
   state: StateDir,
   { bootstrapId: operation, readdressing }: Pick<ClusterRecord, 'bootstrapId' | 'readdressing'>,
-  links: readonly NodeLink[],
+  agents: readonly NodeLink[],
   report: PhaseReport,
 ): Promise<RestorableFile> {
   const { sources, quorum } = readdressing!;
+  const links = agents.map(waitingWhileBusy);
   const voters = links.filter(({ nodeAddress }) => sources.includes(nodeAddress.name));
   const views = await onEvery(voters, (link) => link.call('operation.look', { operation }));
   const logs = views
@@ -75,4 +79,20 @@ export async function shareMostAdvanced(
     where,
     ...refusals.noCompleteLog(),
   });
+}
+
+/** An agent may still be taking or testing the snapshot of an interrupted run. */
+function waitingWhileBusy(link: NodeLink): NodeLink {
+  const call: NodeLink['call'] = async (...args) => {
+    const untilMs = systemClock.monotonicMs() + snapshotMsMax;
+    for (;;) {
+      try {
+        return await link.call(...args);
+      } catch (error) {
+        if (!(error instanceof Fault && error.kind === 'busy') || systemClock.monotonicMs() > untilMs) throw error;
+        await systemClock.sleep(busyPollMs);
+      }
+    }
+  };
+  return { ...link, call };
 }

@@ -1,0 +1,29 @@
+import { Fault, type OperationView } from '@etcd-agent/protocol';
+import { expect, it } from 'vitest';
+import { fakeLink, finishedCluster } from '../../testing/fake-agents.js';
+import { shareMostAdvanced } from './quarantine-snapshot.js';
+
+it('sources are tried by term and index, and never one that could lack an acknowledged write', async () => {
+  const { cluster, record } = await finishedCluster();
+  const logs = [
+    { term: '2', index: '50' },
+    { term: '3', index: '9' },
+    { term: '3', index: '10' },
+  ];
+  const tried: string[] = [];
+  const links = cluster.nodeAddresses.map((nodeAddress, at) =>
+    fakeLink(nodeAddress, {
+      'operation.look': () => ({ quarantine: { log: logs[at] } }) as OperationView,
+      'snapshot.ofOperation': () => {
+        tried.push(nodeAddress.name);
+        if (tried.length === 1) throw new Fault('busy', 'an earlier request is still running');
+        throw new Fault('refused', 'the database is damaged');
+      },
+    }),
+  );
+  const readdressing = { topology: '', sources: ['n0', 'n1', 'n2'], quorum: 2 };
+  await expect(
+    shareMostAdvanced(cluster.state, { ...record, readdressing }, links, { note() {} }),
+  ).rejects.toThrow('every acknowledged write');
+  expect(tried).toEqual(['n2', 'n2', 'n1']);
+});

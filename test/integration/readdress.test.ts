@@ -1,0 +1,123 @@
+/** `coordinator apply` after the hosts have lost their addresses, and the cluster its quorum. */
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { expect, type TestContext, test } from 'vitest';
+import { askedOr, clusterOf, etcdVersions, expectEnd, type TestCluster } from '../support/index.js';
+import { powerOff } from '../worlds/loopback/faults.js';
+import { Writer } from '../worlds/loopback/writer.js';
+
+const confirmed = ['--yes', '--confirm', 'test'];
+const patient = { timeoutMs: 300_000 };
+const testMsMax = 600_000;
+
+test(
+  'three hosts with new addresses keep every acknowledged write, even if the command is killed at every step',
+  async (context) => {
+    const cluster = await clusterOf(context, { version: askedOr('3.5.30') });
+    await cluster.prepare();
+    expectEnd(await cluster.bootstrap(), 0);
+    const writer = await Writer.start(cluster, 'key/');
+    // The first node falls behind, so it must not be the source.
+    await powerOff(cluster.nodes[0]!);
+    await writer.waitForWrites(30);
+    await cluster.killEverything();
+    const { acknowledged } = await writer.stop();
+    const apply = await loseAddresses(cluster, context);
+
+    for (const command of [['status'], ['recover', '--dry-run']])
+      expect((await cluster.coordinator(command)).stderr).toMatch(/new addresses.* apply -f/);
+    const configuration = () => [
+      cluster.record(),
+      ...cluster.nodes.map((node) => node.read('etc', 'etcd.pem')),
+    ];
+    const before = configuration();
+    expect((await cluster.must([...apply, '--dry-run'], patient)).stdout).toContain('most advanced log');
+    expectEnd(await cluster.coordinator([...apply, '--yes'], patient), 2);
+    expect(configuration()).toEqual(before);
+
+    for (const phase of [
+      'Issue certificates',
+      'Pause the agents',
+      'Stop etcd',
+      'Take a snapshot',
+      'Restore the snapshot',
+      'Start etcd',
+    ])
+      await killAt(cluster, [...apply, ...confirmed], phase);
+    await cluster.must([...apply, ...confirmed], patient);
+
+    for (const node of cluster.nodes) {
+      const keys = (await cluster.etcdctl(['get', 'key/', '--prefix', '--keys-only'], [node])).stdout.split(
+        '\n',
+      );
+      expect(acknowledged.filter((key) => !keys.includes(key))).toEqual([]);
+    }
+    await expectMoved(cluster);
+  },
+  testMsMax,
+);
+
+test(
+  'a single host with a new address keeps its keys and their history',
+  async (context) => {
+    const cluster = await clusterOf(context, { nodes: 1, version: askedOr(etcdVersions.at(-1)!) });
+    await cluster.prepare();
+    expectEnd(await cluster.bootstrap(), 0);
+    const { header } = JSON.parse((await cluster.etcdctl(['put', 'key', 'first', '-w', 'json'])).stdout);
+    expectEnd(await cluster.etcdctl(['put', 'key', 'second']), 0);
+    await cluster.must([...(await loseAddresses(cluster, context)), ...confirmed], patient);
+    expect((await cluster.etcdctl(['get', 'key'])).stdout).toBe('key\nsecond\n');
+    expect((await cluster.etcdctl(['get', 'key', `--rev=${header.revision}`])).stdout).toBe('key\nfirst\n');
+    await expectMoved(cluster);
+  },
+  testMsMax,
+);
+
+test(
+  'if a host is lost halfway, the other two finish at their new addresses',
+  async (context) => {
+    const cluster = await clusterOf(context, { version: askedOr('3.4.23') });
+    await cluster.prepare();
+    expectEnd(await cluster.bootstrap(), 0);
+    expectEnd(await cluster.etcdctl(['put', 'key', 'value']), 0);
+    await killAt(cluster, [...(await loseAddresses(cluster, context)), ...confirmed], 'Restore the snapshot');
+    await powerOff(cluster.node('etcd2'));
+    expectEnd(await cluster.coordinator(['restore', 'undo', '--without', 'etcd2', ...confirmed], patient), 3);
+    expect((await cluster.etcdctl(['get', 'key'], cluster.nodes.slice(0, 2))).stdout).toBe('key\nvalue\n');
+  },
+  testMsMax,
+);
+
+/** Reboots the hosts at new addresses and returns the `apply` command. Loopback cannot lose an address, so the old ports are occupied instead. */
+async function loseAddresses(cluster: TestCluster, { onTestFinished }: TestContext): Promise<string[]> {
+  await cluster.killEverything();
+  for (const [at, node] of cluster.nodes.entries()) {
+    for (const port of [node.ports.client, node.ports.peer]) {
+      const server = createServer((socket) => socket.destroy()).listen(port, node.address);
+      onTestFinished(() => void server.close());
+      await once(server, 'listening');
+    }
+    node.address = `127.0.0.${21 + at}`;
+    node.configure({});
+  }
+  await cluster.startAgents();
+  cluster.writeTopology(cluster.topologyText());
+  return ['apply', '-f', cluster.topologyFile];
+}
+
+async function killAt(cluster: TestCluster, args: readonly string[], phase: string): Promise<void> {
+  const running = cluster.startCoordinator(args, patient);
+  running.onLine((line) => {
+    if (line.startsWith(phase)) running.kill('SIGKILL');
+  });
+  expect((await running.ended).signal, running.stderr()).toBe('SIGKILL');
+}
+
+async function expectMoved(cluster: TestCluster): Promise<void> {
+  const members = await cluster.etcdctl(['member', 'list']);
+  for (const { peerURL } of cluster.nodes) expect(members.stdout).toContain(peerURL);
+  expect((await cluster.must(['topology'])).stdout).toBe(readFileSync(cluster.topologyFile, 'utf8'));
+  await cluster.must(['status']);
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--dry-run', '--exit-code']);
+}
