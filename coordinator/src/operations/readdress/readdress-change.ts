@@ -12,6 +12,7 @@ import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import { differences } from '../../store/topology/differences.js';
 import { atBothPlaces, movesOf } from '../../store/topology/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { changesByName } from '../../store/topology/node-changes.js';
 import type { Topology, TopologyReading } from '../../store/topology/read.js';
 import { install, issue } from '../certificates/certify-nodes.js';
 import { observeForRecovery } from '../recover/observe.js';
@@ -59,8 +60,8 @@ export function readdressChange(
         question: `${name} has no quorum. This stops all members and rebuilds the cluster at the new addresses.`,
       },
     }),
-    rehearse: ({ nodes }, { reached }) =>
-      rehearse(context, { reached: { links: linksOf(reached, nodes), failures: [] }, topology }),
+    // A full database must not block this: it can only be compacted once there is a quorum.
+    rehearse: ({ nodes }, { reached }) => rehearse(context, { reached, nodes, topology, replacesData: true }),
     async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
       // The certificates cover both addresses, so an interruption after this step leaves the old cluster intact.
       const moving = moves.flatMap((move) =>
@@ -119,7 +120,7 @@ async function observe(scope: Scope, stateDir: string, topology: Topology) {
     etcd,
     installed,
     restore,
-    changes: differences(stored.topology, topology),
+    changes: changesByName(stored.topology, topology),
     moves: movesOf(stored.nodeAddresses, wanted),
     disks: { ...disks, givenUp: [], from: undefined },
   };

@@ -115,11 +115,7 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
   ): Promise<string[]> {
     if (etcd.change === undefined) return [];
     const { program } = etcd.change;
-    return rehearse(this.context, {
-      reached: { links: linksOf(reached, nodes), failures: [] },
-      topology,
-      program,
-    });
+    return rehearse(this.context, { reached, nodes, topology, program, replacesData: true });
   }
 
   async execute(

@@ -9,7 +9,7 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { rehearse } from '../rehearsal/rehearse.js';
 import type { Change, Scope } from '../runner/change.js';
-import { linksOf, observeForUndo, observeRevisions } from './observe.js';
+import { observeForUndo, observeRevisions } from './observe.js';
 import { combineRefusals } from './plan/plan-restore.js';
 import type { UndoFacts, UndoPlan } from './plan/plan-undo.js';
 import { planUndo } from './plan/plan-undo.js';
@@ -45,10 +45,8 @@ export function undoChange(
     async rehearse({ nodes }, { cluster, reached, switchTo }) {
       const warnings: string[] = [];
       for (const { node, program } of switchTo?.nodes.filter(({ node }) => nodes.includes(node)) ?? []) {
-        const one = { links: linksOf(reached, [node]), failures: [] };
-        warnings.push(
-          ...(await rehearse({ progress }, { reached: one, topology: cluster.topology, program })),
-        );
+        const rehearsal = { reached, nodes: [node], topology: cluster.topology, program, replacesData: true };
+        warnings.push(...(await rehearse({ progress }, rehearsal)));
       }
       return warnings;
     },
