@@ -1,19 +1,19 @@
-/** `coordinator certs`: when certificates end, and making them anew. */
+/** `coordinator certs check` and `certs renew`. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
-import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
 import { silentNotes } from '../../cluster/core/ask-agents.js';
-import { type Cluster, nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
 import { certificateExit, certificateRows, renewals } from '../../cluster/status/certificates.js';
-import { gatherStatus, ownCertificates } from '../../cluster/status/gather.js';
-import { type Renewed, renewCertificates } from '../../operations/certificates/renew.js';
-import type { CertificateRow } from '../../store/ca/certificate-row.js';
+import { gatherCertificates } from '../../cluster/status/gather-certificates.js';
+import type { Renewed } from '../../operations/certificates/renew.js';
+import type { RenewalRequest } from '../../operations/certificates/request-renewal.js';
+import { requestRenewal } from '../../operations/certificates/request-renewal.js';
 import { certificateTable } from '../output/certificates.js';
 
 export async function certsCheck({ stateDir }: CommandContext): Promise<View> {
-  const { certificates, silent } = await gather(await openCluster(stateDir));
+  const { certificates, silent } = await gatherCertificates(await openCluster(stateDir));
   const rows = certificateRows(certificates, new Date());
   const exit = certificateExit(rows);
   return {
@@ -27,44 +27,8 @@ export async function certsCheck({ stateDir }: CommandContext): Promise<View> {
   };
 }
 
-interface Gathered {
-  readonly certificates: readonly CertificateRow[];
-  /** Nodes that the cluster wants and that do not answer. */
-  readonly silent: readonly { readonly node: string; readonly why: string }[];
-}
-
-async function gather(cluster: Cluster): Promise<Gathered> {
-  try {
-    const { agents, certificates, wanted } = await gatherStatus(cluster);
-    const silent = agents.rows.filter(
-      ({ name, connected }) => !connected && wanted.some((each) => each.name === name),
-    );
-    return {
-      certificates: [...agents.certificates, ...certificates],
-      silent: silent.map(({ name: node, state: why }) => ({ node, why })),
-    };
-  } catch (error) {
-    // With a certificate of its own that has ended it reaches no agent.
-    if (!(error instanceof Failure) || error.parts.exit !== 'identity') throw error;
-    const { what: why } = error.parts;
-    return {
-      certificates: await ownCertificates(cluster),
-      silent: cluster.nodeAddresses.map(({ name: node }) => ({ node, why })),
-    };
-  }
-}
-
-export interface CertsRenewFlags {
-  readonly nodes: readonly string[];
-  /** Only those past two thirds of their life. */
-  readonly due: boolean;
-}
-
-export async function certsRenew(context: CommandContext, { nodes, due }: CertsRenewFlags): Promise<View> {
-  const cluster = await openCluster(context.stateDir);
-  for (const node of nodes) nodeAddressOf(cluster, node, 'certs renew');
-  const renew = () => renewCertificates(context, { all: !due, nodes });
-  const renewed = await cluster.state.whileLocked('coordinator certs renew', renew);
+export async function certsRenew(context: CommandContext, request: RenewalRequest): Promise<View> {
+  const renewed = await requestRenewal(context, request);
   const { certificates, missed, agentsWait } = renewed;
   const rows = certificateRows(certificates, new Date());
   return {

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { canAsk } from './ask.js';
+import { processTerminal } from '../output/terminal.js';
 
 export async function readPassphrase(
   file: string | undefined,
@@ -17,7 +17,7 @@ export async function readPassphrase(
     });
     return text.split(/\r?\n/, 1)[0]!;
   }
-  if (!canAsk()) {
+  if (processTerminal().ask === undefined) {
     throw new Failure({
       exit: 'usage',
       what: 'a passphrase is needed, and there is no terminal to ask on',

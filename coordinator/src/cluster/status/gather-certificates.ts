@@ -1,0 +1,32 @@
+/** Collects the certificates of the coordinator and of every reachable node. */
+import { Failure } from '../../base/failure.js';
+import type { CertificateRow } from '../../store/ca/certificate-row.js';
+import type { Cluster } from '../core/open-cluster.js';
+import { gatherStatus, ownCertificates } from './gather.js';
+
+interface Gathered {
+  readonly certificates: readonly CertificateRow[];
+  /** Nodes that the cluster wants and that do not answer. */
+  readonly silent: readonly { readonly node: string; readonly why: string }[];
+}
+
+export async function gatherCertificates(cluster: Cluster): Promise<Gathered> {
+  try {
+    const { agents, certificates, wanted } = await gatherStatus(cluster);
+    const silent = agents.rows.filter(
+      ({ name, connected }) => !connected && wanted.some((each) => each.name === name),
+    );
+    return {
+      certificates: [...agents.certificates, ...certificates],
+      silent: silent.map(({ name: node, state: why }) => ({ node, why })),
+    };
+  } catch (error) {
+    // With a certificate of its own that has ended it reaches no agent.
+    if (!(error instanceof Failure) || error.parts.exit !== 'identity') throw error;
+    const { what: why } = error.parts;
+    return {
+      certificates: await ownCertificates(cluster),
+      silent: cluster.nodeAddresses.map(({ name: node }) => ({ node, why })),
+    };
+  }
+}
