@@ -1,19 +1,13 @@
 /** `coordinator etcd install [NODE...]`: the etcd that the topology names, on hosts that do not have it. Starts nothing. */
 import { resolve } from 'node:path';
-import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
-import { type ExitName, Failure } from '../../base/failure.js';
+import type { ExitName } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
-import { type Cluster, credentialsOf, nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
-import { failureOf, reachAll } from '../../cluster/link/connect.js';
-import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { checkEtcdFile, keepEtcdFile } from '../../operations/etcd-install/etcd-file.js';
-import { decideInstalls, type InstallOutcome, installOn } from '../../operations/etcd-install/install-on.js';
-import {
-  describeDecision,
-  type InstallDecision,
-  type Source,
-} from '../../operations/etcd-install/plan/plan-install.js';
+import type { InstallReport } from '../../operations/etcd-install/install-etcd.js';
+import { installEtcdChange } from '../../operations/etcd-install/install-etcd.js';
+import type { InstallOutcome } from '../../operations/etcd-install/install-on.js';
+import { describeDecision, type InstallDecision } from '../../operations/etcd-install/plan/plan-install.js';
+import { runChange } from '../../operations/runner/run-change.js';
 import { table } from '../output/table.js';
 
 export interface EtcdInstallFlags {
@@ -25,70 +19,15 @@ export interface EtcdInstallFlags {
 }
 
 export async function etcdInstall(
-  { stateDir, progress }: CommandContext,
+  context: CommandContext,
   { nodes, dryRun, file }: EtcdInstallFlags,
 ): Promise<View> {
-  const cluster = await openCluster(stateDir);
-  const source = sourceOf(cluster);
-  if (file !== undefined && source.from === 'package') {
-    throw new Failure({
-      exit: 'usage',
-      what: '--file: the topology says that etcd comes from a package',
-      ...refusals.etcdNotByPackage(),
-    });
-  }
-  const nodeAddresses =
-    nodes.length === 0
-      ? cluster.nodeAddresses
-      : nodes.map((name) => nodeAddressOf(cluster, name, 'etcd install'));
-  const { state, topology } = cluster;
-  const credentials = await credentialsOf(cluster);
-  const lock = dryRun ? undefined : await state.lock('coordinator etcd install');
-  let links: readonly NodeLink[] = [];
-  try {
-    if (file !== undefined && source.from === 'file') {
-      const named = await checkEtcdFile(resolve('.', 'x'), { ...source, file: resolve(file) });
-      await keepEtcdFile(state, named);
-    }
-    const reached = await progress.phase('Reach the agents', () =>
-      reachAll(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: !dryRun }),
-    );
-    links = reached.links;
-    if (links.length === 0) throw failureOf(reached.failures);
-    const decisions = await decideInstalls(links, source);
-    const outcomes = dryRun
-      ? []
-      : await progress.phase(
-          `Install etcd on ${links.map(({ nodeAddress }) => nodeAddress.name).join(', ')}`,
-          (report) => installOn(state, links, source, decisions, report),
-        );
-    const unreached: InstallOutcome[] = reached.failures.map(({ nodeAddress, failure }) => ({
-      node: nodeAddress.name,
-      kind: 'failed',
-      failure,
-    }));
-    return view(decisions, [...outcomes, ...unreached], dryRun);
-  } finally {
-    for (const link of links) link.close();
-    await lock?.release();
-  }
+  const change = installEtcdChange(context, { nodes, file: file === undefined ? undefined : resolve(file) });
+  const outcome = await runChange(context, change, { dryRun });
+  return view(outcome.kind === 'done' ? outcome.result : outcome.plan, dryRun, outcome.notes);
 }
 
-function sourceOf({ topology }: Cluster): Source {
-  const { install } = topology.etcd;
-  if (install !== undefined) return install;
-  throw new Failure({
-    exit: 'usage',
-    what: 'the topology does not say where etcd comes from',
-    ...refusals.etcdSourceUnnamed(),
-  });
-}
-
-function view(
-  decisions: readonly InstallDecision[],
-  outcomes: readonly InstallOutcome[],
-  dryRun: boolean,
-): View {
+function view({ decisions, outcomes }: InstallReport, dryRun: boolean, notes: readonly string[]): View {
   const rows = [
     ...decisions.map((decision) => {
       const outcome = outcomes.find(({ node }) => node === decision.node);
@@ -111,7 +50,7 @@ function view(
       rows.map(({ node, result, message }) => [node, result, message]),
     ),
     exit: exitOf(decisions, outcomes),
-    notes: [...nexts.map((next) => `next: ${next}`), ...(dryRun ? ['nothing was changed'] : [])],
+    notes: [...nexts.map((next) => `next: ${next}`), ...notes],
   };
 }
 

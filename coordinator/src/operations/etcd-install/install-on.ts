@@ -1,12 +1,10 @@
 /** Asks agents which etcd they have, decides, and has it installed: on all of them at once. */
-import { coordinator } from '../../base/advice/coordinator.js';
 import { Failure } from '../../base/failure.js';
 import { byPercent, type PhaseReport } from '../../base/progress.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { LocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
-import { beginOperation } from '../../store/audit/operation.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { openEtcdFile } from './etcd-file.js';
 import { decideInstall, type InstallDecision, isToInstall, type Source } from './plan/plan-install.js';
@@ -54,21 +52,9 @@ export async function installOn(
   };
   try {
     return await Promise.all(
-      wanted.map(async ({ node }): Promise<InstallOutcome> => {
+      wanted.map(({ node }) => {
         const link = links.find(({ nodeAddress }) => nodeAddress.name === node)!;
-        const operation = await beginOperation(state, {
-          action: 'etcd install',
-          nodes: [node],
-          before: { ...source },
-          resume: `${coordinator()} etcd install ${node}`,
-        });
-        const outcome = await installOne(link, file, (text) => tell(node, text));
-        if (outcome.kind === 'failed') await operation.fail(outcome.failure);
-        else {
-          const { version, path, changed } = outcome;
-          await operation.finish('ok', { version, path, changed });
-        }
-        return outcome;
+        return installOne(link, file, (text) => tell(node, text));
       }),
     );
   } finally {

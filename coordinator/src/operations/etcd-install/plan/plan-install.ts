@@ -12,6 +12,8 @@ export type InstallDecision = { readonly node: string } & (
   | { readonly kind: 'present'; readonly why: string }
   | { readonly kind: 'package'; readonly manager: string; readonly packages: readonly string[] }
   | { readonly kind: 'send'; readonly directory: string; readonly instead: string | undefined }
+  /** Decided once the node is enrolled. */
+  | { readonly kind: 'enrol' }
   | { readonly kind: 'held'; readonly why: string }
   | { readonly kind: 'refused'; readonly why: string; readonly next: string }
 );
@@ -78,6 +80,8 @@ export function describeDecision(decision: InstallDecision): string {
       return `${decision.packages.join(', ')} by ${decision.manager}`;
     case 'send':
       return `the file is sent to ${decision.directory}${decision.instead === undefined ? '' : `, and used instead of ${decision.instead}`}`;
+    case 'enrol':
+      return 'enrol the agent, then install etcd if it is missing';
     case 'held':
       return `left as it is: ${decision.why}`;
   }

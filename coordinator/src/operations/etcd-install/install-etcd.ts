@@ -1,0 +1,146 @@
+/** Installs the etcd that the topology names on hosts that lack it. Starts nothing. */
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import { shellWord } from '../../base/advice/shell-word.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { type Cluster, credentialsOf, nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
+import { failureOf, type Reached, reachAll } from '../../cluster/link/connect.js';
+import { readToken } from '../../cluster/link/join-tokens.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import type { Change, Scope, Steps } from '../runner/change.js';
+import { checkEtcdFile, keepEtcdFile, type NamedFile, openEtcdFile } from './etcd-file.js';
+import { decideInstalls, type InstallOutcome, installOn } from './install-on.js';
+import { describeDecision, type InstallDecision, isToInstall, type Source } from './plan/plan-install.js';
+
+export interface InstallRequest {
+  /** Empty for all nodes. */
+  readonly nodes: readonly string[];
+  /** The absolute path of the topology's file, for a state that came from an export. */
+  readonly file: string | undefined;
+}
+
+interface Observed {
+  readonly cluster: Cluster;
+  readonly source: Source;
+  readonly file: NamedFile | undefined;
+  readonly reached: Reached;
+  /** Nodes with a join token. What they need is known only after their enrolment. */
+  readonly toEnrol: readonly NodeAddress[];
+  readonly decisions: readonly InstallDecision[];
+}
+
+export interface InstallReport {
+  readonly decisions: readonly InstallDecision[];
+  readonly outcomes: readonly InstallOutcome[];
+}
+
+export function installEtcdChange(
+  context: CommandContext,
+  request: InstallRequest,
+): Change<Observed, InstallReport, InstallReport> {
+  const words = [...request.nodes, ...(request.file === undefined ? [] : ['--file', request.file])];
+  return {
+    action: 'etcd install',
+    observe: (scope) => observe(context, scope, request),
+    plan: ({ decisions, reached, toEnrol }) => ({
+      decisions: [...decisions, ...toEnrol.map(({ name }) => ({ node: name, kind: 'enrol' as const }))],
+      outcomes: unreached(reached),
+    }),
+    outline({ decisions }, { source, file }) {
+      const pending = decisions.filter((decision) => isToInstall(decision) || decision.kind === 'enrol');
+      return {
+        nodes: pending.map(({ node }) => node),
+        steps: [
+          ...(file === undefined ? [] : [`copy ${file.path} into the state`]),
+          ...pending.map((decision) => `${decision.node}: ${describeDecision(decision)}`),
+        ],
+        before: { ...source },
+        resume: [`${coordinator()} etcd install`, ...words.map(shellWord)].join(' '),
+      };
+    },
+    execute: (_plan, observed, operation) => execute(context, observed, operation),
+    audit: ({ outcomes }) => ({
+      outcome: outcomes.some(({ kind }) => kind === 'failed') ? 'failed' : 'ok',
+      after: {
+        nodes: outcomes.map((each) =>
+          each.kind === 'failed' ? { ...each, failure: each.failure.parts.what } : each,
+        ),
+      },
+    }),
+  };
+}
+
+async function observe(
+  { stateDir, progress }: CommandContext,
+  scope: Scope,
+  request: InstallRequest,
+): Promise<Observed> {
+  const cluster = await openCluster(stateDir);
+  const source = cluster.topology.etcd.install;
+  if (source === undefined)
+    throw new Failure({
+      exit: 'usage',
+      what: 'the topology does not say where etcd comes from',
+      ...refusals.etcdSourceUnnamed(),
+    });
+  const file = request.file === undefined ? undefined : await checkFile(source, request.file);
+  const nodeAddresses =
+    request.nodes.length === 0
+      ? cluster.nodeAddresses
+      : [...new Set(request.nodes)].map((name) => nodeAddressOf(cluster, name, 'etcd install'));
+  const all = await progress.phase('Reach the agents', () => scope.agents(cluster, nodeAddresses));
+  const toEnrol: NodeAddress[] = [];
+  for (const { nodeAddress } of all.failures)
+    if ((await readToken(cluster.state, nodeAddress.name)) !== undefined) toEnrol.push(nodeAddress);
+  const reached = {
+    ...all,
+    failures: all.failures.filter(({ nodeAddress }) => !toEnrol.includes(nodeAddress)),
+  };
+  if (reached.failures.length === nodeAddresses.length) throw failureOf(reached.failures);
+  const decisions = await decideInstalls(reached.links, source);
+  // A dry run refuses a lost file too.
+  if (source.from === 'file' && file === undefined && decisions.some(isToInstall))
+    await (await openEtcdFile(cluster.state, source.sha256)).close();
+  return { cluster, source, file, reached, toEnrol, decisions };
+}
+
+function checkFile(source: Source, file: string): Promise<NamedFile> {
+  if (source.from === 'file') return checkEtcdFile('the topology', { ...source, file });
+  throw new Failure({
+    exit: 'usage',
+    what: '--file: the topology says that etcd comes from a package',
+    ...refusals.etcdNotByPackage(),
+  });
+}
+
+async function execute(
+  { progress }: CommandContext,
+  observed: Observed,
+  operation: Steps,
+): Promise<InstallReport> {
+  const { cluster, source, file, reached, toEnrol } = observed;
+  const { state, topology } = cluster;
+  if (file !== undefined)
+    await operation.step('copy the file into the state', () => keepEtcdFile(state, file));
+  return operation.step('install etcd', async () => {
+    const credentials = await credentialsOf(cluster);
+    const enrolled = await reachAll(toEnrol, { state, cluster: topology.name, credentials, mayEnrol: true });
+    try {
+      const links = [...reached.links, ...enrolled.links];
+      if (links.length === 0) throw failureOf([...reached.failures, ...enrolled.failures]);
+      const decisions = [...observed.decisions, ...(await decideInstalls(enrolled.links, source))];
+      const outcomes = await progress.phase(
+        `Install etcd on ${decisions.map(({ node }) => node).join(', ')}`,
+        (report) => installOn(state, links, source, decisions, report),
+      );
+      return { decisions, outcomes: [...outcomes, ...unreached(reached), ...unreached(enrolled)] };
+    } finally {
+      for (const link of enrolled.links) link.close();
+    }
+  });
+}
+
+function unreached({ failures }: Reached): InstallOutcome[] {
+  return failures.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, kind: 'failed', failure }));
+}
