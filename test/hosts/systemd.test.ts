@@ -2,15 +2,15 @@
  * The product on real hosts: three booted Debians with systemd, the distribution's etcd, the agent as a service. One
  * story, told in order: before, during and after a bootstrap. How hosts heal is another story: healing.test.ts.
  */
-import { readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { etcdVersions } from '../support/index.js';
+import { etcdBinaries, etcdVersions } from '../support/index.js';
 import { until } from './lab/commands.js';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { agentSeen, check, enrol, health, healthy, initialise, listening, unitOf } from './lab/operator.js';
-import { checkoutInHost, hostNames, nodeInHost } from './lab/places.js';
+import { checkoutInHost, hostNames, nodeInHost, runDir } from './lab/places.js';
 import { another, asExpected, callServices, expectRefused, kill, mainPid, property } from './lab/services.js';
 import { story } from './lab/story.js';
 
@@ -141,6 +141,68 @@ function tell(lab: Lab): void {
       expect(unitOf(findings, 'etcd2')).toMatchObject({ result: 'ok' });
       expect(code).toBe(6);
       await etcd0.must('systemctl', 'stop', 'etcd.service');
+    });
+  });
+
+  describe('a rehearsal', () => {
+    const etcd36 = '/usr/local/bin/etcd-3.6';
+    const topology = join(runDir, 'cluster.yaml');
+    const dryRun = () => lab.coordinator(['bootstrap', '--dry-run']);
+    const units = "systemctl list-units --all --plain --no-legend 'etcd-rehearsal-*'";
+    const leftovers = (host: Host) =>
+      host.must(
+        'sh',
+        '-c',
+        `${units}; ls /run/etcd-agent /run/systemd/system /var/tmp | grep rehearsal; true`,
+      );
+
+    async function useBinary(host: Host, binary: string): Promise<void> {
+      host.write('/etc/etcd-agent/agent.yaml', `etcdBinary: ${binary}\n`);
+      await host.must('systemctl', 'restart', 'etcd-agent');
+      await listening(host);
+    }
+
+    test('refuses ETCD_MEMORY_MLOCK, because etcd.service may not lock its database', async () => {
+      for (const host of lab.hosts) copyFileSync(etcdBinaries('3.6.17').etcd, host.path(etcd36));
+      await Promise.all(lab.hosts.map((host) => useBinary(host, etcd36)));
+      const edited = join(runDir, 'mlock.yaml');
+      writeFileSync(
+        edited,
+        readFileSync(topology, 'utf8').replace(/^etcd:.*\n/m, '$&  options: { ETCD_MEMORY_MLOCK: true }\n'),
+      );
+      expect(await lab.coordinator(['apply', '-f', edited])).toMatchObject({ code: 0 });
+      const { code, stderr } = await dryRun();
+      expect(code, stderr).toBe(6);
+      for (const host of lab.hosts) {
+        expect(stderr).toMatch(new RegExp(`${host.name}: etcd 3.6.17 .*mlock`));
+        await until('the cleanup', 60_000, async () => asExpected(await leftovers(host), ''));
+      }
+      expect(await lab.coordinator(['apply', '-f', topology])).toMatchObject({ code: 0 });
+    });
+
+    test("has etcd's user, sandbox and drop-ins, and leaves nothing behind if its agent is killed", async () => {
+      const hanging = '/usr/local/bin/hanging-etcd';
+      etcd2.write(hanging, `#!/bin/sh\n[ $# = 0 ] && exec sleep 600\nexec ${etcd36} "$@"\n`);
+      etcd2.write(override, '[Service]\nLimitMEMLOCK=32K\n');
+      await etcd2.must('chmod', '755', hanging);
+      await useBinary(etcd2, hanging);
+      const running = dryRun();
+      const pid = await until('the throwaway runs', 60_000, async () => {
+        const [unit] = (await etcd2.must('sh', '-c', units)).split(' ');
+        const value = unit ? await mainPid(etcd2, unit).catch(() => '0') : '0';
+        const { stdout } = await etcd2.run('cat', `/proc/${value}/comm`);
+        return stdout.startsWith('sleep') ? { value } : { notYet: stdout };
+      });
+      expect(await etcd2.must('stat', '-c', '%U', `/proc/${pid}`)).toBe('etcd');
+      expect(await etcd2.must('cat', `/proc/${pid}/status`)).toMatch(/CapBnd:\s+0+\n/);
+      expect(await etcd2.must('cat', `/proc/${pid}/limits`)).toMatch(/locked memory +32768 /);
+      await kill(etcd2, 'etcd-agent');
+      await running;
+      for (const host of lab.hosts) {
+        await until('the cleanup', 60_000, async () => asExpected(await leftovers(host), ''));
+        await useBinary(host, 'auto');
+      }
+      await etcd2.must('rm', hanging, override);
     });
   });
 
