@@ -29,6 +29,10 @@ const isTest = (path: string) =>
 const inFolder = (folder: string) => (path: string) => path.startsWith(`${folder}/`) && !isTest(path);
 const imports = (source: Source, wanted: (from: string) => boolean) =>
   source.imports.filter(({ from }) => wanted(from)).map(({ from }) => from)[0];
+const mentions =
+  (pattern: RegExp) =>
+  ({ text }: Source) =>
+    pattern.exec(withoutComments(text))?.[0];
 
 const forPlans = [
   /^\.\//,
@@ -56,6 +60,26 @@ const walls: readonly Wall[] = [
         const target = layerOf(join(source.path, '..', from));
         return target !== -1 && target < layerOf(source.path);
       }),
+  },
+  {
+    name: 'only the cli layer uses the standard streams, the working directory and signals',
+    of: (path) => layerOf(path) > 0 && !isTest(path),
+    breach: mentions(/\bprocess\.(std(in|out|err)|cwd|exit|on|once)\b|\bconsole\.|node:(process|readline)/),
+  },
+  {
+    name: 'a command file takes no lock and writes neither the state nor the audit log',
+    of: inFolder('coordinator/src/cli/commands'),
+    breach: (source) =>
+      imports(source, (from) => /\/store\/audit\/(audit|operation)\.js$/.test(from)) ??
+      mentions(
+        /\.(lock|whileLocked|writeJson)\(|\bStateDir\.create|\bstate\.(write|append|remove|move|makeDirectory)\(/,
+      )(source) ??
+      mentions(/\b(keep[A-Z]\w*|publish\w*|(note|change)Saved|(make|burn)Token)\(/)(source),
+  },
+  {
+    name: 'only the runner says that nothing was changed',
+    of: (path) => layerOf(path) !== -1 && !isTest(path) && !path.includes('/operations/runner/'),
+    breach: mentions(/nothing (was|has been) changed/i),
   },
   ...['protocol', 'pki', 'etcd', 'platform', 'strict-yaml'].map((name) => ({
     name: `packages/${name} imports nothing of ours`,
@@ -187,6 +211,11 @@ it('sees a breach of each wall', () => {
     ['agent/src/plan/x.ts', `import { type A } from '../execute.js';`],
     ['agent/src/x.ts', `run('systemctl');`],
     ['coordinator/src/extras/x.ts', ''],
+    ['coordinator/src/operations/data/x.ts', 'process.stderr.write(text);'],
+    ['coordinator/src/cli/commands/x.ts', 'state.whileLocked(purpose, run);'],
+    ['coordinator/src/cli/commands/x.ts', 'keepRecord(state, record);'],
+    ['coordinator/src/cli/commands/x.ts', `import { audit } from '../../store/audit/audit.js';`],
+    ['coordinator/src/cli/output/x.ts', `const note = 'nothing was changed';`],
     ['coordinator/src/store/state/x.ts', `import type { A } from '../../cluster/core/a.js';`],
     ['coordinator/src/x.ts', 'throw new Failure({ what, next: `look at it` });'],
     ['coordinator/src/x.ts', "throw new Failure({\n  what,\n  next: [\n    'look',\n  ].join(),\n});"],
