@@ -1,22 +1,24 @@
 /** `coordinator apply -f FILE` */
 import { resolve } from 'node:path';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
-import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
 import { applyChange } from '../../operations/apply/apply-change.js';
 import type { ApplyRequest } from '../../operations/apply/plan/apply-facts.js';
+import { isReaddressingTo } from '../../operations/readdress/readdress-change.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
 import { readTopology } from '../../store/topology/read.js';
 import { appliedView, applyPreview, keptView, plannedView } from '../output/apply.js';
+import { readdress, readdressMsMax } from './readdress.js';
+import { resumeRestore } from './restore.js';
 
 export interface ApplyFlags extends Pick<ApplyRequest, 'file' | 'remove' | 'noRestart'> {
   readonly dryRun: boolean;
   /** With `dryRun`: the exit code says whether there is anything to do. */
   readonly exitCode: boolean;
   readonly yes: boolean;
+  readonly confirm?: string | undefined;
   readonly canary: string | undefined;
   readonly soakMs: number;
 }
@@ -24,6 +26,8 @@ export interface ApplyFlags extends Pick<ApplyRequest, 'file' | 'remove' | 'noRe
 export async function apply(context: CommandContext, flags: ApplyFlags): Promise<View> {
   const { file, remove, noRestart, dryRun, yes } = flags;
   const reading = readTopology(file);
+  if (!dryRun && (await isReaddressingTo(context.stateDir, reading.topology)))
+    return resumeRestore(context, readdressMsMax);
   const request = {
     file,
     remove,
@@ -43,12 +47,7 @@ export async function apply(context: CommandContext, flags: ApplyFlags): Promise
   );
   if (outcome.kind === 'declined') throw declined();
   const { plan, observed } = outcome;
-  if (plan.kind === 'readdress')
-    throw new Failure({
-      exit: 'noQuorum',
-      what: 'peer URLs cannot change without a quorum',
-      ...refusals.clusterUnhealthy(),
-    });
+  if (plan.kind === 'readdress') return readdress(context, reading, flags);
   if (outcome.kind !== 'done')
     return plannedView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
   return plan.kind === 'store'

@@ -50,7 +50,7 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
     ...warnings(plan).map((warning) => `  - ${warning}`),
     '',
     'What will be done:',
-    numbered(stepsOf(plan)),
+    numbered(stepsOf(plan)).replace(/^/gm, ' '),
     ...(candidates.length > 1
       ? [
           `Another survivor: --from ${candidates

@@ -29,7 +29,7 @@ export function restorePlanText(
     ...(plan.bumpRevision === 0 ? [] : [`  the revision is raised by ${plan.bumpRevision}`]),
     ...plan.warnings.map((line) => `  warning: ${line}`),
     'What is done:',
-    numbered(plan.steps),
+    numbered(plan.steps).replace(/^/gm, ' '),
   ].join('\n');
 }
 
@@ -46,7 +46,7 @@ export function undoPlanText(
         ]
       : []),
     'What is done:',
-    numbered(steps),
+    numbered(steps).replace(/^/gm, ' '),
   ].join('\n');
 }
 

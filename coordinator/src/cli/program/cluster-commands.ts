@@ -74,6 +74,7 @@ export function clusterCommands(): void {
     .option('--soak <duration>', 'how long to watch after the canary, such as 10m', duration, soakMsDefault)
     .option('--remove <nodes...>', 'nodes that the file leaves out and that leave the cluster for good', [])
     .option('-y, --yes', 'do not ask before members are restarted or removed')
+    .option('--confirm <name>', 'name of the cluster, for scripts that change addresses without a quorum')
     .action((options: ApplyOptions) =>
       runAndRenew(
         async (given) =>
@@ -82,6 +83,7 @@ export function clusterCommands(): void {
             dryRun: options.dryRun === true,
             exitCode: options.exitCode === true,
             yes: options.yes === true,
+            confirm: options.confirm,
             noRestart: !options.restart,
             canary: options.canary,
             soakMs: options.soak,
@@ -132,6 +134,7 @@ function installCommand(): void {
 }
 
 interface ApplyOptions {
+  readonly confirm?: string;
   readonly file: string;
   readonly dryRun?: boolean;
   readonly exitCode?: boolean;

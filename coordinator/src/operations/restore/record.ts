@@ -57,7 +57,7 @@ export function recordOfUndo(
   operation: Extract<ClusterOperation, { kind: 'undo' }>,
   more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'switchTo'>,
 ): Undigested {
-  const { generation: _, specsSha256: __, settingsSha256: ___, ...rest } = endedRecord(former);
+  const { generation: _, specsSha256: __, settingsSha256: ___, rollout: ____, ...rest } = endedRecord(former);
   const known = [...formerOf(before), ...former.previous].filter(
     ({ clusterId }) => clusterId !== former.clusterId,
   );
