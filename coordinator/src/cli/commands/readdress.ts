@@ -33,7 +33,13 @@ export async function readdress(
   const { plan, observed, notes } = outcome;
   if (outcome.kind === 'done') return restoredView(observed.cluster, outcome.result);
   return {
-    document: { kind: 'ReaddressPlan', changes: observed.changes, ...plan },
+    document: {
+      kind: 'Apply',
+      outcome: 'planned',
+      changes: observed.changes,
+      restarts: plan.nodes,
+      steps: plan.steps,
+    },
     table: `${reading.topology.name} has no quorum and will be rebuilt at the new addresses:\n${numbered(plan.steps)}`,
     exit: flags.exitCode ? 'pending' : 'ok',
     notes: [...notes, `next: ${resume}`],

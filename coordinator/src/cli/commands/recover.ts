@@ -5,9 +5,6 @@ import type { View } from '../../base/view.js';
 import { recoverChange } from '../../operations/recover/recover-change.js';
 import { stopWatchersFirst } from '../../operations/restore/plan/revisions.js';
 import { runChange } from '../../operations/runner/run-change.js';
-import type { SavedSnapshot } from '../../operations/snapshots/save-snapshot.js';
-import { noteSaved } from '../../store/state/saved-snapshots.js';
-import { StateDir } from '../../store/state/state-dir.js';
 import { recoveryScreen } from '../output/recovery.js';
 import { noRecoveryView, recoveryDocument } from '../output/recovery-refusal.js';
 import { restoredView } from '../output/restore.js';
@@ -23,13 +20,11 @@ export interface RecoverFlags {
 }
 
 export async function recover(context: CommandContext, flags: RecoverFlags): Promise<View> {
-  const state = await StateDir.open(context.stateDir);
-  const saved: SavedSnapshot[] = [];
-  const outcome = await runChange(context, recoverChange(context, flags, saved), {
+  const outcome = await runChange(context, recoverChange(context, flags), {
     ...flags,
     preview: (plan, { cluster }) =>
       plan.kind === 'recover' ? recoveryScreen(cluster.topology.name, plan) : '',
-  }).finally(() => listSaved(state, saved));
+  });
   const { plan, observed, steps } = outcome;
   const { name } = observed.cluster.topology;
   if (plan.kind !== 'recover') return noRecoveryView(name, plan);
@@ -44,18 +39,11 @@ export async function recover(context: CommandContext, flags: RecoverFlags): Pro
       ],
     };
   const { notes = [], ...view } = restoredView(observed.cluster, outcome.result);
-  const files = saved.map((each) => each.file).join(', ');
+  const files = outcome.result.saved.map((each) => each.file).join(', ');
   return {
     ...view,
     notes: [`what every survivor had, for ${coordinator()} restore FILE: ${files}`, ...notes],
   };
-}
-
-/** For `snapshot list`. A state that cannot be written now does not hide how the recovery has ended, which names the files too. */
-async function listSaved(state: StateDir, saved: readonly SavedSnapshot[]): Promise<void> {
-  if (saved.length === 0) return;
-  const listed = saved.map((each) => ({ ...each, verified: null }));
-  await noteSaved(state, 'coordinator recover', (notes) => [...notes, ...listed]);
 }
 
 /** Goes on with the recovery that is under way; where none is, tells nodes that were given up of the last one. */

@@ -2,6 +2,7 @@
 import type { HealStatus } from '@etcd-agent/protocol';
 import { adviceOn, withoutCommand } from '../../base/advice/advice.js';
 import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
+import { readdressAdvice } from '../../base/advice/refusals/recovery.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
 import { isPending, isUpgrade, pendingText } from '../../cluster/core/plan/pending.js';
@@ -106,6 +107,7 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
   const upgrade = versionLines(status).length === 0 ? [] : [refusals.upgradeInstead().next];
   const next = new Set([...upgrade, ...lost, ...advice.flatMap((each) => each.next)]);
+  if (verdict === 'unreachable') next.add(readdressAdvice());
   if (restartLines(agents).length > 0)
     next.add((upgradeWaits(status) ? refusals.upgradeInstead() : refusals.restartPending()).next);
   if (rotation !== undefined)

@@ -34,12 +34,10 @@ const reasons = {
   noData: 'no node has data',
 };
 
-/** Appends the survivors' snapshots to `saved`, even if the recovery fails later. */
 export function recoverChange(
   { stateDir, progress }: CommandContext,
   options: RecoveryContext['options'],
-  saved: SavedSnapshot[],
-): Change<Observed, RecoveryReport, OperationResult> {
+): Change<Observed, RecoveryReport, OperationResult & { readonly saved: readonly SavedSnapshot[] }> {
   let shown: RecoveryInputs | undefined;
   return {
     action: 'recover',
@@ -78,7 +76,8 @@ export function recoverChange(
     },
     async execute(plan, work, audited) {
       if (plan.kind !== 'recover') throw new RangeError(`a plan of kind ${plan.kind} has no steps`);
-      return restoreFrom(work, plan, audited, await saveSurvivors(work, plan, audited, saved));
+      const { saved, file } = await saveSurvivors(work, plan, audited);
+      return { ...(await restoreFrom(work, plan, audited, file)), saved };
     },
     audit: auditOperation,
   };

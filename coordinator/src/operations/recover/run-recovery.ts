@@ -10,6 +10,7 @@ import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { ClusterRecord } from '../../store/state/records.js';
+import { noteSaved } from '../../store/state/saved-snapshots.js';
 import { observeForRestore } from '../restore/observe.js';
 import type { RestoreFacts } from '../restore/plan/plan-restore.js';
 import { requireRestorable } from '../restore/plan/plan-restore.js';
@@ -54,13 +55,12 @@ export async function observeDisks({
   return { ...seen, givenUp: options.giveUp, from: options.from };
 }
 
-/** A snapshot of every survivor; returns the one that the cluster goes on from. */
+/** Saves a snapshot of every survivor. `file` is the chosen survivor's. */
 export async function saveSurvivors(
   work: RecoveryContext,
   plan: Recovery,
   audited: Steps,
-  saved: SavedSnapshot[],
-): Promise<RestorableFile> {
+): Promise<{ readonly saved: readonly SavedSnapshot[]; readonly file: RestorableFile }> {
   const { cluster, progress, record, reached } = work;
   const stopped = plan.candidates.filter(({ survivor }) => survivor.etcd === 'stopped');
   if (stopped.length > 0) {
@@ -74,6 +74,7 @@ export async function saveSurvivors(
   const now = requireUnchanged(plan, await observeDisks(work));
   await cluster.state.makeDirectory('survivors');
   await cluster.state.makeDirectory('survivors', audited.id);
+  const saved: SavedSnapshot[] = [];
   let chosen: SavedSnapshot | undefined;
   for (const { survivor } of now.candidates) {
     const { node } = survivor;
@@ -88,9 +89,10 @@ export async function saveSurvivors(
       ),
     );
     saved.push(each);
+    await noteSaved(cluster.state, 'coordinator recover', (notes) => [...notes, { ...each, verified: null }]);
     if (isChosen) chosen = each;
   }
-  return readRestorable(chosen!.file);
+  return { saved, file: await readRestorable(chosen!.file) };
 }
 
 export async function restoreFrom(

@@ -89,7 +89,8 @@ function waitingWhileBusy(link: NodeLink): NodeLink {
       try {
         return await link.call(...args);
       } catch (error) {
-        if (!(error instanceof Fault && error.kind === 'busy') || systemClock.monotonicMs() > untilMs) throw error;
+        if (!(error instanceof Fault && error.kind === 'busy') || systemClock.monotonicMs() > untilMs)
+          throw error;
         await systemClock.sleep(busyPollMs);
       }
     }
