@@ -1,26 +1,20 @@
 /**
- * What users stored with the first release still opens whole: a playground of three that was stopped, an exported state and a snapshot, all
- * made by commit 27d9949. The paths and ports in it are those of then, so that it runs in a network namespace of its own.
+ * Data stored by earlier releases still opens: a stopped three-node playground, a state export and a snapshot for each format in
+ * docs/dev/formats.md. The ports in a fixture are fixed, so it runs in its own network namespace.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { etcdBinaries } from '../support/etcd-binaries.js';
+import { type EtcdVersion, etcdBinaries } from '../support/etcd-binaries.js';
+import { wrongClock } from '../support/faketime.js';
 import { programs } from '../support/programs.js';
 
-const dir = '/tmp/etcd-agent-format-1';
-const archive = join(import.meta.dirname, 'testdata', 'format-1.tar.gz');
-
-const script = `
-exec 2>&1
-ip link set lo up
-coordinator() { "$NODE" "$COORDINATOR" "$@"; }
-tar -C /tmp -xzf "$ARCHIVE"
-cd ${dir}
-trap 'coordinator playground down --dir playground' EXIT
-coordinator playground up --dir playground --etcd "$ETCD" --detach
-export COORDINATOR_STATE=${dir}/playground/coordinator
+test('a cluster, an exported state and a snapshot of the first release open whole, and the cluster goes on', () => {
+  const stdout = runFixture(
+    1,
+    '3.4.23',
+    `
 eval "$(coordinator env)"
 echo "keys: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' ')"
 coordinator status
@@ -29,14 +23,83 @@ coordinator snapshot verify snapshot.db
 "$ETCDCTL" put key/5 lost-by-the-restore
 coordinator restore snapshot.db --yes --confirm playground
 echo "restored: $("$ETCDCTL" get key/ --prefix --print-value-only | tr '\\n' ' ')"
-coordinator --state ${dir}/imported state import state.sealed --passphrase-file passphrase
+coordinator --state imported state import state.sealed --passphrase-file passphrase
 cmp imported/ca/etcd-root-ca.pem playground/coordinator/ca/etcd-root-ca.pem
-echo "imported: $(coordinator --state ${dir}/imported status 2>&1 | head -1)"
-`;
+echo "imported: $(coordinator --state imported status 2>&1 | head -1)"
+`,
+  );
+  expect(stdout).toContain('keys: value-1 value-2 value-3 after-repair');
+  expect(stdout).toMatch(/Cluster playground .*: 3 of 3 voters healthy/);
+  // A repair that the first release made.
+  expect(stdout).toContain('the WAL that was in the data dir is gone');
+  expect(stdout).toContain('restored: value-1 value-2 value-3 after-repair');
+  expect(stdout).toMatch(/imported: Cluster playground/);
+});
 
-test('a cluster, an exported state and a snapshot of the first release open whole, and the cluster goes on', () => {
+test('format 2 opens in the middle of a CA rotation, the rotation completes, and a revoked client stays rejected', () => {
+  // The programs run on the day after the fixture was created. etcd uses the real clock, and its certificates last until 2116.
+  const offset = Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000);
+  const stdout = runFixture(
+    2,
+    '3.5.30',
+    `
+keys() (eval "$(coordinator env)"; "$ETCDCTL" get key/ --prefix --print-value-only | xargs)
+accepts() {
+  "$ETCDCTL" --endpoints https://127.0.0.1:$2 --cacert "$COORDINATOR_STATE/ca/etcd-root-ca.pem" \\
+    --cert $1/client.pem --key $1/client-key.pem --dial-timeout $3 --command-timeout $3 get key/1 >/dev/null 2>&1
+}
+members() { (for port in 2410 2411 2412; do accepts $1 $port $2 && echo & done; wait) | wc -l; }
+clients() { echo "$1: kept $(members kept 30s), revoked $(members revoked 2s)"; }
+echo "keys: $(keys)"
+coordinator status
+coordinator audit list
+coordinator --state imported state import state.sealed --passphrase-file passphrase
+diff -r imported/ca "$COORDINATOR_STATE/ca"
+coordinator --state imported status
+clients opened
+coordinator certs rotate-ca --yes
+clients rotated
+coordinator certs client kept
+coordinator certs rotate-ca --finish --yes
+test ! -e "$COORDINATOR_STATE/ca/rotation.json"
+coordinator restore snapshot.db --yes --confirm playground
+echo "restored: $(keys)"
+clients finished
+coordinator status
+`,
+    wrongClock(`${offset}s`),
+  );
+  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+  expect(stdout).toMatch(/^next: .* certs rotate-ca/m);
+  expect(stdout).not.toContain('cannot be read');
+  for (const stage of ['opened', 'rotated', 'finished'])
+    expect(stdout).toContain(`${stage}: kept 3, revoked 0\n`);
+  expect(stdout).toContain('restored: value-1 value-2 value-3\n');
+  expect(stdout.slice(stdout.indexOf('finished: kept'))).not.toContain('next:');
+});
+
+/** Unpacks and starts the fixture, runs `commands` in its directory, and returns all output. Every command must succeed. */
+function runFixture(
+  format: number,
+  version: EtcdVersion,
+  commands: string,
+  clock: Readonly<Record<string, string>> = {},
+): string {
+  const dir = `/tmp/etcd-agent-format-${format}`;
+  const archive = join(import.meta.dirname, 'testdata', `format-${format}.tar.gz`);
+  const script = `
+exec 2>&1
+ip link set lo up
+coordinator() { "$NODE" "$COORDINATOR" "$@"; }
+tar -C /tmp -xzf "$ARCHIVE"
+cd ${dir}
+trap 'coordinator playground down --dir playground' EXIT
+trap 'exit 1' TERM
+coordinator playground up --dir playground --etcd "$ETCD" --detach
+export COORDINATOR_STATE=${dir}/playground/coordinator
+${commands}`;
   expect(existsSync(dir), `${dir} is free`).toBe(false);
-  const { etcd, etcdctl } = etcdBinaries('3.4.23');
+  const { etcd, etcdctl } = etcdBinaries(version);
   try {
     const { status, stdout } = spawnSync('unshare', ['--net', 'sh', '-ec', script], {
       encoding: 'utf8',
@@ -50,16 +113,12 @@ test('a cluster, an exported state and a snapshot of the first release open whol
         ETCD: etcd,
         ETCDCTL: etcdctl,
         ETCDCTL_API: '3',
+        ...clock,
       },
     });
     expect(status, stdout).toBe(0);
-    expect(stdout).toContain('keys: value-1 value-2 value-3 after-repair');
-    expect(stdout).toMatch(/Cluster playground .*: 3 of 3 voters healthy/);
-    // A repair that the first release made.
-    expect(stdout).toContain('the WAL that was in the data dir is gone');
-    expect(stdout).toContain('restored: value-1 value-2 value-3 after-repair');
-    expect(stdout).toMatch(/imported: Cluster playground/);
+    return stdout;
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
-});
+}

@@ -22,6 +22,8 @@ export class TestNode {
   readonly confDir: string;
   readonly configFile: string;
   readonly logFile: string;
+  /** Replaced to run the agent of an earlier release. */
+  agentProgram: string = programs.agent;
   private agent: number | undefined;
   private listensOn = '';
 
@@ -90,7 +92,7 @@ export class TestNode {
     if (this.agent !== undefined && isRunning(this.agent)) throw new Error(`the agent of ${this.name} runs`);
     const log = openSync(this.logFile, 'a', 0o600);
     try {
-      const child = spawn(process.execPath, [programs.agent, 'run', '--config', this.configFile], {
+      const child = spawn(process.execPath, [this.agentProgram, 'run', '--config', this.configFile], {
         stdio: ['ignore', log, log],
         env: { PATH: process.env.PATH, HOME: this.dir, ...env },
       });
@@ -139,7 +141,7 @@ export class TestNode {
 
   /** Runs another command of the agent program: enrol, status. */
   agentCommand(args: readonly string[], options: RunOptions = {}): Promise<Outcome> {
-    return runProgram(programs.agent, ['--config', this.configFile, ...args], options);
+    return runProgram(this.agentProgram, ['--config', this.configFile, ...args], options);
   }
 
   /** Pid of the etcd that the agent has on record, where it runs. */

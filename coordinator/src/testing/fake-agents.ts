@@ -35,6 +35,7 @@ export function fakeLink(nodeAddress: NodeAddress, answers: Answers, generation 
       now: '2026-01-02T00:00:00.000Z',
       generation,
     },
+    certificate: '',
     certificateSha256: 'a'.repeat(64),
     clock: { offsetMs: 0, uncertainMs: 0 },
     async call(method, params) {

@@ -50,7 +50,7 @@ describe('why a call to etcd failed', () => {
     ],
     ['2 UNKNOWN: auth: user not found', 'permissionDenied', false],
     ['8 RESOURCE_EXHAUSTED: etcdserver: mvcc: database space exceeded', 'alarmed', false],
-    ['8 RESOURCE_EXHAUSTED: etcdserver: request is too large', 'other', false],
+    ['8 RESOURCE_EXHAUSTED: etcdserver: request is too large', 'tooLarge', false],
     ['something nobody has seen', 'other', false],
   ] as const)('%j is %s', (text, kind, retryable) => {
     const cause = new Error(text);

@@ -11,6 +11,11 @@ import { FieldReader } from './wal-record.js';
 
 export type EtcdReader = Pick<EtcdAdmin, 'endpoint' | 'status' | 'memberList' | 'linearizableRead' | 'close'>;
 
+interface WriteProbe {
+  /** Commits a request through raft that changes no key and no revision. Unlike a put, it cannot raise the NOSPACE alarm. */
+  probeWrite(): Promise<void>;
+}
+
 /**
  * Opens a connection for calls of a gRPC server that are answered with one message. A call throws an Error whose text begins as
  * gRPC's own do. Host I/O: whoever connects brings it along.
@@ -45,7 +50,7 @@ export function openQuestions(
 export const statusPath = 'Maintenance/Status';
 
 /** Dials at once, and throws as `connectEtcd` does. */
-export function connectReader(connection: EtcdConnection, open: OpenCalls): EtcdReader {
+export function connectReader(connection: EtcdConnection, open: OpenCalls): EtcdReader & WriteProbe {
   const { ask, close } = openQuestions(connection, open);
   const linearizableRead = async () => {
     const started = performance.now();
@@ -60,6 +65,7 @@ export function connectReader(connection: EtcdConnection, open: OpenCalls): Etcd
     endpoint: connection.endpoint,
     status: () => ask(statusPath, noFields, statusIn),
     linearizableRead,
+    probeWrite: () => ask('KV/DeleteRange', emptyRange, () => undefined),
     async memberList({ linearizable }) {
       // Up to 3.4 the flag is ignored: see Etcd3Admin.
       if (linearizable) await linearizableRead();
@@ -83,6 +89,12 @@ const noFields = new Uint8Array(0);
 const firstFieldTrue = Uint8Array.of(1 << 3, 1);
 /** RangeRequest: the key, field 1, that `etcdctl endpoint health` reads. It need not exist. */
 const healthKey = Uint8Array.of((1 << 3) | 2, 6, ...Buffer.from('health'));
+/** Padded so that the request is about as large as a small transaction, such as taking the lock. */
+const probeKey = Buffer.from('/etcd-agent/write-probe'.padEnd(100, '-'));
+/** DeleteRangeRequest: the key, field 1, equals the exclusive end, field 2. */
+const emptyRange = Uint8Array.from(
+  [1, 2].flatMap((field) => [(field << 3) | 2, probeKey.length, ...probeKey]),
+);
 
 /** StatusResponse. Numbers that are zero are left out on the wire. */
 function statusIn(reply: Uint8Array): MemberStatus {

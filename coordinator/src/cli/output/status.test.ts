@@ -18,6 +18,7 @@ test('the etcd of a node that was removed on purpose is no trouble', () => {
       reachability: [{ by: 'n1', node: 'n2', ...silent }],
       snapshots: { every: null, newest: null, overdue: [] },
       certificates: [],
+      failedWrites: [],
     } as unknown as ClusterStatus);
   expect(page([])).toContain('etcd of n2: down 60s');
   expect(page(['n2'])).not.toContain('etcd of n2');

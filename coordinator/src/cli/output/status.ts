@@ -45,10 +45,14 @@ export function statusDocument(status: ClusterStatus) {
     snapshots: status.snapshots,
     certificates: status.certificates,
     caExchange: status.rotation ?? null,
+    staleState: status.stale ?? null,
+    unfinished: status.unfinished ?? null,
+    failedWrites: status.failedWrites,
   } satisfies View['document'];
 }
 
 export function statusPage(status: ClusterStatus): string {
+  if (status.stale !== undefined) return stalePage(status, status.stale);
   const { record, verdict, quorum, alarms, members, agents, advice, reachability, certificates } = status;
   const id = record === undefined ? '' : ` (${record.clusterId})`;
   const names = agents.map(({ name }) => name);
@@ -59,6 +63,10 @@ export function statusPage(status: ClusterStatus): string {
     `Cluster ${status.name}${id}: ${verdictText(verdict, quorum, alarms)}${missing}`,
     ...(record?.underWay === undefined ? [] : ['', underWayText(record.underWay, isUndoing(record))]),
     ...section([
+      ...(status.unfinished === undefined || record?.underWay !== undefined
+        ? []
+        : [`unfinished change: ${status.unfinished.action}`]),
+      ...status.failedWrites.map(({ node, reason }) => `${node}: writes fail: ${reason}`),
       ...pauseLines(status.healing),
       ...advice
         // Said with its end and its reason.
@@ -69,8 +77,14 @@ export function statusPage(status: ClusterStatus): string {
     ...section(members.length === 0 ? [] : [memberTable(members)]),
     '',
     table(
-      ['AGENT', 'ADDRESS', 'CONNECTED', 'ETCD'],
-      agents.map(({ name, address, connected, state }) => [name, address, connected ? 'yes' : 'no', state]),
+      ['AGENT', 'ADDRESS', 'VERSION', 'CONNECTED', 'ETCD'],
+      agents.map(({ name, address, version, connected, state }) => [
+        name,
+        address,
+        version ?? '',
+        connected ? 'yes' : 'no',
+        state,
+      ]),
     ),
     ...section(versionLines(status)),
     ...section(restartLines(agents)),
@@ -103,12 +117,17 @@ export function statusPage(status: ClusterStatus): string {
 /** What to do next. `agentNotes`: why agents were not reached. */
 export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]): readonly string[] {
   const { record, verdict, alarms, agents, advice, certificates, rotation, unwell = 'NODE' } = status;
+  if (status.stale !== undefined) return [`next: ${refusals.stateStale().next}`];
   if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
-  const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
+  // Finishing the change comes first: it may be the reason for a lost quorum, and it restarts the pending members.
   const upgrade = versionLines(status).length === 0 ? [] : [refusals.upgradeInstead().next];
-  const next = new Set([...upgrade, ...lost, ...advice.flatMap((each) => each.next)]);
+  const resume = status.unfinished === undefined ? upgrade : [status.unfinished.next];
+  const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
+  const next = new Set([...resume, ...lost, ...advice.flatMap((each) => each.next)]);
   if (verdict === 'unreachable') next.add(readdressAdvice());
-  if (restartLines(agents).length > 0)
+  if (status.failedWrites.some(({ kind }) => kind === 'tooLarge'))
+    next.add(refusals.requestLimitTooLow().next);
+  if (resume.length === 0 && restartLines(agents).length > 0)
     next.add((upgradeWaits(status) ? refusals.upgradeInstead() : refusals.restartPending()).next);
   if (rotation !== undefined)
     next.add(refusals.rotationEndsFirst({ exchanged: rotation.exchanged === true }).next);
@@ -121,6 +140,15 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
         ...new Set([...alarmNotes(alarms), ...commands]),
         `next: ${refusals.memberUnhealthy({ node: unwell }).next}   # what is done about a node, and what you can do`,
       ];
+}
+
+function stalePage({ name, members }: ClusterStatus, stale: NonNullable<ClusterStatus['stale']>): string {
+  return [
+    `Cluster ${name}: this state is stale: it has generation ${stale.generation}, the agents have ${stale.agentGeneration}`,
+    refusals.stateStale().cause,
+    '',
+    memberTable(members),
+  ].join('\n');
 }
 
 function rotationLines(rotation: ClusterStatus['rotation']): readonly string[] {

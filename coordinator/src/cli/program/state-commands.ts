@@ -2,7 +2,7 @@
 import { command, commandGroup, context, runCommand } from './program.js';
 
 export function stateCommands(): void {
-  const state = commandGroup('state', "export or import the coordinator's state, CA keys included");
+  const state = commandGroup('state', "export, import or refresh the coordinator's state, CA keys included");
   command(state, 'export <file>', 'export the state into an encrypted file')
     .option('--passphrase-file <file>', 'file with the passphrase in its first line')
     .action((file: string, options: { passphraseFile?: string }) =>
@@ -16,5 +16,11 @@ export function stateCommands(): void {
       runCommand(async () =>
         (await import('../commands/state.js')).importState(await context(), file, options.passphraseFile),
       ),
+    );
+  command(state, 'refresh', 'update a stale state from the agents; the cluster is not changed')
+    .option('-f, --file <file>', 'topology with the current addresses, if every agent has moved')
+    .option('--dry-run', 'print the differences, change nothing')
+    .action((options: { file?: string; dryRun?: boolean }) =>
+      runCommand(async () => (await import('../commands/state.js')).refresh(await context(), options)),
     );
 }

@@ -1,5 +1,3 @@
-/** A coordinator state, opened: the topology it was made with, where its nodes are, and what it may show. */
-import { join } from 'node:path';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type LinkCredentials, readLinkCredentials } from '../../store/ca/authority.js';
@@ -19,9 +17,20 @@ export async function openCluster(path: string): Promise<Cluster> {
   const state = await StateDir.open(path);
   const record = await readClusterRecord(state);
   const text = record?.readdressing?.topology ?? (await state.text('cluster.yaml'))!;
+  const topology = await parseStoredTopology(state, text);
+  const moving = record?.moving ?? [];
+  const nodeAddresses = nodeAddressesOf(topology).map((nodeAddress) => {
+    const former = moving.find(({ node }) => node === nodeAddress.name);
+    return former === undefined ? nodeAddress : { ...nodeAddress, formerClientURL: former.clientURL };
+  });
+  return { state, topology, nodeAddresses };
+}
+
+/** Resolves the files that the topology names to their copies in the state. */
+export async function parseStoredTopology(state: StateDir, text: string): Promise<Topology> {
   const named = new Map<string, string>();
   for (const name of await state.names('cfssl')) named.set(name, (await state.text('cfssl', name)) ?? '');
-  const { topology } = parseTopology(text, join(path, 'cluster.yaml'), (name) => {
+  const { topology } = parseTopology(text, state.file('cluster.yaml'), (name) => {
     const found = named.get(storedName(name));
     if (found !== undefined) return found;
     throw new Failure({
@@ -30,12 +39,7 @@ export async function openCluster(path: string): Promise<Cluster> {
       ...refusals.stateFileUnusable(),
     });
   });
-  const moving = record?.moving ?? [];
-  const nodeAddresses = nodeAddressesOf(topology).map((nodeAddress) => {
-    const former = moving.find(({ node }) => node === nodeAddress.name);
-    return former === undefined ? nodeAddress : { ...nodeAddress, formerClientURL: former.clientURL };
-  });
-  return { state, topology, nodeAddresses };
+  return topology;
 }
 
 /** The name under which a cfssl file is kept: its path with nothing that could lead elsewhere. */

@@ -22,6 +22,8 @@ export interface EndpointView {
     | { readonly kind: 'healthy'; readonly tookMs: number }
     | { readonly kind: 'unhealthy'; readonly why: string };
   readonly status: MemberStatus | undefined;
+  /** Why a write failed although reads succeed. Set only if writes were probed. */
+  readonly writeError?: EtcdError | undefined;
 }
 
 export interface ClusterView {
@@ -37,6 +39,7 @@ export async function viewCluster(
   endpoints: readonly Pick<NodeAddress, 'name' | 'clientURL' | 'formerClientURL'>[],
   credentials: AdminCredentials,
   deadlineMs = endpointMsMax,
+  { probeWrites = false } = {},
 ): Promise<ClusterView> {
   const clientOf = (name: string, endpoint: string, ms: number) => ({
     name,
@@ -50,9 +53,28 @@ export async function viewCluster(
   ]);
   try {
     const view = await viewThrough(clients);
-    return { ...view, endpoints: endpoints.map(({ name }) => whereItAnswers(name, view.endpoints)) };
+    // Only after a successful read: without a quorum, the request would stay in the log of an isolated leader.
+    const views = await Promise.all(
+      view.endpoints.map(async (each, at) =>
+        probeWrites && each.health.kind === 'healthy'
+          ? { ...each, writeError: await writeErrorOf(clients[at]!.admin.probeWrite()) }
+          : each,
+      ),
+    );
+    return { ...view, endpoints: endpoints.map(({ name }) => whereItAnswers(name, views)) };
   } finally {
     for (const { admin } of clients) admin.close();
+  }
+}
+
+async function writeErrorOf(probe: Promise<void>): Promise<EtcdError | undefined> {
+  try {
+    await probe;
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof EtcdError)) throw error;
+    // etcd checks permissions after the commit, and alarms are reported separately.
+    return error.kind === 'permissionDenied' || error.kind === 'alarmed' ? undefined : error;
   }
 }
 

@@ -81,9 +81,9 @@ export function refuseOlderState({ generation }: ClusterRecord, { links }: Reach
   if (ahead.length === 0) return;
   throw new Failure({
     exit: 'refused',
-    what: `this state is older than what agents were told: it knows generation ${generation}`,
+    what: `this state is stale: it has generation ${generation}`,
     where: ahead.map(({ nodeAddress, hello }) => `${nodeAddress.name} has generation ${hello.generation}`),
-    ...refusals.stateOlder(),
+    ...refusals.stateStale(),
   });
 }
 

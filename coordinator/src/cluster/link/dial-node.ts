@@ -11,6 +11,7 @@ import {
   identityOf,
   limits,
   linkPaths,
+  type MemberSpec,
   type ResultOf,
   type RpcClient,
   rpcClient,
@@ -24,24 +25,29 @@ import { agentWords } from './agent-message.js';
 export interface NodeLink extends RpcClient<AgentMethods> {
   readonly nodeAddress: NodeAddress;
   readonly hello: ResultOf<AgentMethods, 'agent.hello'>;
+  /** The agent's certificate, as PEM. */
+  readonly certificate: string;
   readonly certificateSha256: string;
   /** The agent's clock less ours, and how sure that is (half the round trip). Milliseconds. */
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
   close(): void;
 }
 
+/** How a member spec identifies an agent. */
+type Pin = Pick<MemberSpec['agents'][number], 'certificateSha256' | 'publicKeySha256'>;
+
 /**
- * Dials and says hello. `current`: the certificate that the node was enrolled with last, where known; one that renews it has the same key.
+ * Dials and says hello. `current`: the certificate that the node was enrolled with last, or its pin, if known; one that renews it has the same key.
  * `mayBeExpired`: to renew it. The key is what proves then who answers.
  */
 export async function dialNode(
   nodeAddress: NodeAddress,
   cluster: string,
   credentials: LinkCredentials,
-  current: string | undefined,
+  current: string | Pin | undefined,
   mayBeExpired = false,
 ): Promise<NodeLink> {
-  let shown = '';
+  let shown = { certificate: '', certificateSha256: '' };
   const channel = await dialLink({
     host: nodeAddress.address,
     port: nodeAddress.agentPort,
@@ -54,8 +60,9 @@ export async function dialNode(
       ca: credentials.agentCa,
       mayBeExpired: mayBeExpired && current !== undefined,
       accept: (leaf) => {
-        const certificate = readCertificate(certificatePem(leaf));
-        shown = certificate.fingerprint256;
+        const pem = certificatePem(leaf);
+        const certificate = readCertificate(pem);
+        shown = { certificate: pem, certificateSha256: certificate.fingerprint256 };
         return objection(certificate, nodeAddress, cluster, current);
       },
     },
@@ -76,7 +83,7 @@ export async function dialNode(
     return {
       nodeAddress,
       hello,
-      certificateSha256: shown,
+      ...shown,
       clock,
       call: async (method, params, timeoutMs) => agentWords(await caller.call(method, params, timeoutMs)),
       close: () => channel.close(closeCodes.normal, ''),
@@ -87,18 +94,23 @@ export async function dialNode(
   }
 }
 
+export function matchesPin({ fingerprint256, publicKeySha256 }: Certificate, pin: string | Pin): boolean {
+  if (typeof pin === 'string') return publicKeySha256 === readCertificate(pin).publicKeySha256;
+  return fingerprint256 === pin.certificateSha256 || publicKeySha256 === pin.publicKeySha256;
+}
+
 function objection(
-  { uris, publicKeySha256 }: Certificate,
+  certificate: Certificate,
   nodeAddress: NodeAddress,
   cluster: string,
-  current: string | undefined,
+  current: string | Pin | undefined,
 ): string | undefined {
-  const identity = identityOf(uris);
+  const identity = identityOf(certificate.uris);
   if (identity === undefined || identity.cluster !== cluster)
     return 'its certificate names no node of this cluster';
   if (identity.role !== 'agent' || identity.name !== nodeAddress.name)
     return `it is ${identity.role} ${identity.name}`;
-  if (current !== undefined && publicKeySha256 !== readCertificate(current).publicKeySha256)
+  if (current !== undefined && !matchesPin(certificate, current))
     return 'its certificate is not the one this node was enrolled with last';
   return undefined;
 }

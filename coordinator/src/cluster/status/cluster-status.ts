@@ -1,5 +1,5 @@
 /** How a cluster stands, as data: for a table, a document, a page or a metric. Pure. */
-import type { Member } from '@etcd-agent/etcd';
+import type { EtcdErrorKind, Member } from '@etcd-agent/etcd';
 import type { HealStatus } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -34,10 +34,18 @@ export interface ClusterStatus {
   readonly snapshots: ReturnType<typeof scheduledSnapshots>;
   readonly certificates: readonly CertificateView[];
   readonly rotation: StatusFacts['rotation'];
+  readonly stale: StatusFacts['stale'];
+  readonly unfinished: StatusFacts['unfinished'];
+  /** Members that serve reads but did not commit a write. */
+  readonly failedWrites: readonly {
+    readonly node: string;
+    readonly kind: EtcdErrorKind;
+    readonly reason: string;
+  }[];
 }
 
 export function clusterStatus(facts: StatusFacts): ClusterStatus {
-  const { cluster, record, wanted, observed, agents } = facts;
+  const { cluster, record, wanted, observed, agents, stale, unfinished } = facts;
   const { topology, nodeAddresses } = cluster;
   const members = observed === undefined ? [] : memberRows(nodeAddresses, observed);
   const quorum = countVoters(nodeAddresses.length, members);
@@ -49,6 +57,9 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const wantedAgents = agents.rows.filter(({ name }) => isWanted(name));
   const healing = agents.healing.filter(({ node }) => isWanted(node));
   const certificates = certificateRows([...agents.certificates, ...facts.certificates], facts.at);
+  const failedWrites = (observed?.endpoints ?? []).flatMap(({ name, writeError }) =>
+    writeError === undefined ? [] : [{ node: name, kind: writeError.kind, reason: writeError.reason }],
+  );
   const unwell = [
     ...missing,
     ...members.filter(({ health }) => health !== 'healthy'),
@@ -59,6 +70,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     record,
     verdict: verdictOf({
       bootstrapped: record !== undefined,
+      isStale: stale !== undefined,
+      writesFail: failedWrites.length > 0,
       counts: quorum,
       anyAnswers:
         observed?.endpoints.some((view) => view.status !== undefined) === true ||
@@ -75,13 +88,16 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     members,
     agents: agents.rows,
     withoutVoter: missing.map(({ name }) => name),
-    unwell: unwell?.name,
+    unwell: unwell?.name ?? failedWrites[0]?.node,
     healing,
-    advice: record === undefined ? [] : adviceOnNodes(healing, nodeAddresses),
+    advice: record === undefined || stale !== undefined ? [] : adviceOnNodes(healing, nodeAddresses),
     reachability: reachabilityRows(agents.views),
     snapshots: scheduledSnapshots(topology.snapshots, agents.views),
     certificates,
     rotation: facts.rotation,
+    stale,
+    unfinished,
+    failedWrites,
   };
 }
 

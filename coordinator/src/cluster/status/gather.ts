@@ -1,5 +1,12 @@
 /** What a cluster shows from here: members as etcd tells them, every agent, and the certificates. Nothing is concluded. */
-import type { HealStatus, NodeObservation, PeerView, PendingRestart, Waiting } from '@etcd-agent/protocol';
+import type {
+  HealStatus,
+  MemberSpec,
+  NodeObservation,
+  PeerView,
+  PendingRestart,
+  Waiting,
+} from '@etcd-agent/protocol';
 import { adviceOnWait } from '../../base/advice/advice.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { type CertificateRow, clientNode, rowOf } from '../../store/ca/certificate-row.js';
@@ -13,11 +20,15 @@ import { type Cluster, credentialsOf, readClusterRecord } from '../core/open-clu
 import { entryOf } from '../core/plan/entry-of.js';
 import { type ClusterView, viewCluster } from '../core/probe-members.js';
 import { reachAll } from '../link/connect.js';
+import type { UnfinishedChange } from './unfinished-change.js';
+import { unfinishedChange } from './unfinished-change.js';
 
 export interface AgentRow {
   readonly name: string;
   readonly address: string;
   readonly connected: boolean;
+  /** The etcd-agent version; null if the agent was not reached. */
+  readonly version: string | null;
   /** What its agent says of etcd, or why it was not reached. */
   readonly state: string;
   /** What its etcd lacks of what its next start takes; null where that is not known. */
@@ -34,6 +45,9 @@ export interface StatusFacts {
   /** Undefined before the bootstrap. */
   readonly observed: ClusterView | undefined;
   readonly agents: AgentsView;
+  /** Set if the cluster was changed from another copy of this state. */
+  readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
+  readonly unfinished: UnfinishedChange | undefined;
   readonly at: Date;
   /** Undefined where no CAs are being exchanged. */
   readonly rotation: RotationRecord | undefined;
@@ -44,19 +58,51 @@ export interface StatusFacts {
 export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
   const record = await readClusterRecord(cluster.state);
   const wanted = wantedNodes(cluster.nodeAddresses, record);
-  const [agents, observed, certificates, rotation] = await Promise.all([
-    viewAgents(cluster),
+  const [agents, observed, certificates, rotation, unfinished] = await Promise.all([
+    viewAgents(cluster, record?.generation ?? 0),
     record === undefined ? undefined : viewMembers(cluster, wanted),
     ownCertificates(cluster),
     readRotation(cluster.state),
+    unfinishedChange(cluster.state),
   ]);
-  return { cluster, record, wanted, observed, agents, at: new Date(), rotation, certificates };
+  const facts = {
+    cluster,
+    record,
+    wanted,
+    observed,
+    agents,
+    at: new Date(),
+    rotation,
+    certificates,
+    unfinished,
+  };
+  return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec)) };
+}
+
+/** With a stale state, the members are observed at the addresses that the agents know. */
+async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Promise<Partial<StatusFacts>> {
+  if (spec === undefined) return {};
+  // Read again: a command that is running on this state may just have published that generation.
+  const generation = (await readClusterRecord(state))?.generation ?? 0;
+  if (generation >= spec.generation) return {};
+  const endpoints = spec.agents
+    .filter(({ name }) => !spec.unwanted.includes(name))
+    .map(({ name, clientURLs }) => ({
+      name,
+      clientURL: clientURLs[0]!,
+      formerClientURL: clientURLs.at(-1)!,
+    }));
+  return {
+    stale: { generation, agentGeneration: spec.generation },
+    unfinished: undefined,
+    observed: await viewCluster(endpoints, await readAdminCredentials(state)),
+  };
 }
 
 /** As etcd tells it; of nodes that are not wanted only those are asked that are members still. */
 async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Promise<ClusterView> {
   const credentials = await readAdminCredentials(cluster.state);
-  const seen = await viewCluster(wanted, credentials);
+  const seen = await viewCluster(wanted, credentials, undefined, { probeWrites: true });
   const left = cluster.nodeAddresses.filter(
     (nodeAddress) => !wanted.includes(nodeAddress) && entryOf(nodeAddress, seen.members ?? []) !== undefined,
   );
@@ -75,9 +121,11 @@ interface AgentsView {
   /** What they do by themselves, and what holds them back. */
   readonly healing: readonly HealStatus[];
   readonly notes: string[];
+  /** The newest member spec, if its generation is above the stored one. */
+  readonly newerSpec: MemberSpec | undefined;
 }
 
-async function viewAgents(cluster: Cluster): Promise<AgentsView> {
+async function viewAgents(cluster: Cluster, generation: number): Promise<AgentsView> {
   const { state, topology, nodeAddresses } = cluster;
   const credentials = await credentialsOf(cluster);
   const { links, failures } = await reachAll(nodeAddresses, {
@@ -90,11 +138,14 @@ async function viewAgents(cluster: Cluster): Promise<AgentsView> {
   const snapshots = new Map<string, NodeObservation | string>();
   const views = new Map<string, PeerView>();
   const healing = new Map<string, HealStatus>();
+  const newerSpecs: MemberSpec[] = [];
   for (const { nodeAddress, failure } of failures) snapshots.set(nodeAddress.name, failure.parts.what);
   await Promise.all(
     links.map(async (link) => {
       const { name } = link.nodeAddress;
       try {
+        const spec = link.hello.generation > generation ? (await link.call('spec.get', {})).spec : null;
+        if (spec !== null) newerSpecs.push(spec);
         const [snapshot, view, status] = await Promise.all([
           link.call('node.observe', {}),
           // An agent that cannot tell what it sees can still be looked at.
@@ -114,12 +165,14 @@ async function viewAgents(cluster: Cluster): Promise<AgentsView> {
   const rows = nodeAddresses.map(({ name, address, agentPort }): AgentRow => {
     const seen = snapshots.get(name)!;
     const at = `${address.includes(':') ? `[${address}]` : address}:${agentPort}`;
+    const version = links.find(({ hello }) => hello.node === name)?.hello.version ?? null;
     return typeof seen === 'string'
-      ? { name, address: at, connected: false, state: seen, pendingRestart: null }
+      ? { name, address: at, connected: false, version, state: seen, pendingRestart: null }
       : {
           name,
           address: at,
           connected: true,
+          version,
           state: describeService(seen),
           pendingRestart: seen.pendingRestart ?? null,
         };
@@ -141,6 +194,7 @@ async function viewAgents(cluster: Cluster): Promise<AgentsView> {
     waiting,
     healing: nodeAddresses.flatMap(({ name }) => healing.get(name) ?? []),
     notes: [...new Set(notes)],
+    newerSpec: newerSpecs.sort((a, b) => b.generation - a.generation)[0],
   };
 }
 

@@ -25,6 +25,9 @@ export function countVoters(
 
 export interface VerdictInputs {
   readonly bootstrapped: boolean;
+  /** A stale state may have wrong addresses or certificates, so it cannot show that the quorum is lost. */
+  readonly isStale?: boolean;
+  readonly writesFail?: boolean;
   readonly counts: VoterCounts;
   /** An endpoint of etcd, or an agent, answers at all. */
   readonly anyAnswers: boolean;
@@ -41,9 +44,10 @@ export interface VerdictInputs {
 export function verdictOf(inputs: VerdictInputs): ExitName {
   const { bootstrapped, counts, anyAnswers, allAgents, missing, alarms, certificateEnds } = inputs;
   const { voters, healthy } = counts;
+  if (inputs.isStale === true) return 'degraded';
   if (!bootstrapped) return 'failed';
   const isWhole = missing === 0 && allAgents && alarms.length === 0 && !certificateEnds;
-  if (healthy === voters) return isWhole ? 'ok' : 'degraded';
+  if (healthy === voters) return isWhole && inputs.writesFail !== true ? 'ok' : 'degraded';
   if (healthy >= quorum(voters)) return 'degraded';
   return anyAnswers ? 'noQuorum' : 'unreachable';
 }

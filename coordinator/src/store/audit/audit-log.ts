@@ -6,6 +6,7 @@ import { lockHolder } from '@etcd-agent/platform';
 import * as z from 'zod';
 import { storedCommand } from '../../base/advice/coordinator.js';
 import type { StateDir } from '../state/state-dir.js';
+import { audit } from './audit.js';
 
 const facts = z.record(z.string(), z.unknown());
 const outcome = z.enum(['ok', 'refused', 'failed']);
@@ -97,6 +98,31 @@ export async function runningCommand(state: StateDir): Promise<string | undefine
   return (await lockHolder(state.file('lock')))?.purpose;
 }
 
+/**
+ * The last resumable change, if it never finished and its command has not been run since. It may still be running. Earlier ones are
+ * superseded: resuming them could revert a later change.
+ */
+export async function interruptedChange(state: StateDir): Promise<AuditRecord | undefined> {
+  const text = (await state.text('audit.jsonl')) ?? '';
+  // Only the relevant lines are parsed, because scheduled commands make the log long.
+  const at = text.lastIndexOf('"resume":');
+  if (at < 0) return undefined;
+  const lines = text.slice(text.lastIndexOf('\n', at) + 1).split('\n');
+  const [began] = parseAuditLog(lines[0]!).records;
+  if (began === undefined) return undefined;
+  const action = `"action":${JSON.stringify(began.action)}`;
+  const related = lines.filter((line) => line.includes(began.id) || line.includes(action));
+  const [change, ...later] = parseAuditLog(related.join('\n')).records;
+  return change?.outcome === 'unfinished' && later.length === 0 ? change : undefined;
+}
+
+/** Records that an interrupted command was run again and found nothing left to do. */
+export async function settleInterrupted(state: StateDir, action: string): Promise<void> {
+  const change = await interruptedChange(state);
+  if (change?.action === action)
+    await audit(state, { action, outcome: 'ok', detail: { completes: change.id } });
+}
+
 export function parseAuditLog(text: string): AuditLog {
   const records = new Map<string, AuditRecord>();
   const unreadable: number[] = [];
@@ -113,9 +139,10 @@ export function parseAuditLog(text: string): AuditLog {
 function settled(record: AuditRecord, later: readonly AuditRecord[]): AuditRecord {
   if (record.outcome !== 'unfinished' && record.outcome !== 'failed') return record;
   const by = later.find(
-    ({ action, nodes, outcome: how, before }) =>
+    ({ action, nodes, outcome: how, before, after }) =>
       how === 'ok' &&
       (before?.undoes === record.id ||
+        after?.completes === record.id ||
         (action === record.action && record.nodes.every((node) => nodes.includes(node)))),
   );
   return by === undefined ? record : { ...record, settledBy: by.id };

@@ -74,3 +74,10 @@ export function healingPolicy(settings: HealingSettings): HealingPolicy {
   const inMs = Object.fromEntries(entries.map(([key, [field]]) => [field, parseDuration(settings[key])]));
   return healingPolicySchema.parse({ mode, repairsPerDayMax, quarantineBytesMax, ...inMs });
 }
+
+/** The inverse of `healingPolicy`. */
+export function healingSettings(sent: HealingPolicy): HealingSettings {
+  const { mode, repairsPerDayMax, quarantineBytesMax } = sent;
+  const texts = Object.entries(durations).map(([key, [field]]) => [key, durationText(sent[field])]);
+  return healingSchema.parse({ mode, repairsPerDayMax, quarantineBytesMax, ...Object.fromEntries(texts) });
+}

@@ -45,3 +45,8 @@ export function snapshotPolicy(settings: NonNullable<SnapshotSettings>): Snapsho
     ...(dir === undefined ? {} : { dir }),
   });
 }
+
+/** The inverse of `snapshotPolicy`. */
+export function snapshotSettings({ everyMs, maxAgeMs, ...rest }: SnapshotPolicy): SnapshotSettings {
+  return { every: durationText(everyMs), maxAge: durationText(maxAgeMs), ...rest };
+}

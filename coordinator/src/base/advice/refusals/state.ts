@@ -32,9 +32,24 @@ export const stateRefusals = {
     next: `${coordinator()} apply -f FILE   # for an edited topology; --state DIR is for another cluster`,
   }),
   directoryNotEmpty: () => ({ next: 'name an empty or new directory with --state DIR' }),
-  /** An agent that was not asked may know a newer generation. */
-  importIncomplete: ({ file }: { file: string }) => ({
-    next: `when all answer, import again, into a new directory: coordinator --state NEWDIR state import ${shellWord(file)}`,
+  refreshIncomplete: () => ({
+    cause: 'an agent that did not answer may hold a newer generation',
+    next: `${coordinator()} state refresh   # when all agents answer`,
+  }),
+  noKnownAgent: () => ({
+    cause:
+      'no agent that this state knows answered; if nodes were enrolled or the agent CA was rotated after the export, import again from a newer one',
+    next: `${coordinator()} state refresh   # when the agents answer; if all have moved, add -f with the current topology`,
+  }),
+  stateStale: () => ({
+    cause: 'the cluster was changed from another copy of this state',
+    next: `${coordinator()} state refresh`,
+  }),
+  finishApply: ({ file }: { file: string }) => ({
+    next: `${coordinator()} apply -f ${shellWord(file)}   # the stored topology rolls the settings back; your edited one continues`,
+  }),
+  requestLimitTooLow: () => ({
+    next: `raise or remove etcd.maxRequestBytes in the topology, then: ${coordinator()} apply -f FILE`,
   }),
   stateOlder: () => ({
     next: `use the newer state directory, or ${importCopy}`,

@@ -1,0 +1,38 @@
+/** The change that was begun with this state and still needs a command to finish it. */
+import { storedCommand } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { readClusterRecord } from '../core/open-cluster.js';
+
+export interface UnfinishedChange {
+  readonly action: string;
+  /** The command that finishes it. */
+  readonly next: string;
+}
+
+/** Restores and CA rotations have records of their own, and `auth` switches in a single etcd call. */
+const notResumedFromLog = /^(restore|recover|certs rotate-ca|auth)\b/;
+
+/** Undefined while a command is running. */
+export async function unfinishedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
+  if ((await runningCommand(state)) !== undefined) return undefined;
+  const found = await recordedChange(state);
+  // A command may have started in between.
+  return found === undefined || (await runningCommand(state)) !== undefined ? undefined : found;
+}
+
+async function recordedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
+  const [record, killed] = await Promise.all([readClusterRecord(state), interruptedChange(state)]);
+  if (record?.underWay !== undefined)
+    return { action: record.underWay.kind, next: storedCommand(record.underWay.command) };
+  if (killed?.resume !== undefined && !notResumedFromLog.test(killed.action))
+    return { action: killed.action, next: killed.resume };
+  if (record === undefined) return undefined;
+  if (record.completedAt === undefined) return { action: 'bootstrap', ...refusals.notBootstrapped() };
+  const { moving = [] } = record;
+  if (moving.length === 0) return undefined;
+  // Files that a topology names are relative to it, so the stored copy of such a topology cannot be applied in place.
+  const file = (await state.names('cfssl')).length === 0 ? state.file('cluster.yaml') : 'FILE';
+  return { action: 'apply', ...refusals.finishApply({ file }) };
+}

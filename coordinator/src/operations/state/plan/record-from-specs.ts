@@ -1,0 +1,53 @@
+/** Rebuilds the cluster record from the member specs that the agents hold. Pure. */
+import type { MemberSpec } from '@etcd-agent/protocol';
+import type { ClusterRecord } from '../../../store/state/records.js';
+
+/** Matches no specs, so the next change publishes a new generation. Until then, a refresh can be repeated. */
+export const unknownDigest = '0'.repeat(64);
+
+export interface SpecFacts {
+  readonly stored: ClusterRecord | undefined;
+  readonly newest: MemberSpec;
+  /** Of every agent that answered. */
+  readonly specs: readonly MemberSpec[];
+  /** Nodes whose current certificate is neither stored nor available from their agent. */
+  readonly unidentified: readonly string[];
+  /** If any node has data, the bootstrap counts as complete, so that no member starts empty again. */
+  readonly hasData: boolean;
+  readonly now: string;
+}
+
+/** `nodes` are the names in the refreshed topology. */
+export function recordFromSpecs(facts: SpecFacts, nodes: readonly string[]): ClusterRecord {
+  const { stored, newest, specs, unidentified, hasData, now } = facts;
+  const { bootstrapId, token, clusterId, previous = [] } = newest.cluster;
+  // After a restore, the stored record describes the previous incarnation.
+  const same = stored?.bootstrapId === bootstrapId ? stored : undefined;
+  const members = newest.initialCluster.filter(({ name }) => nodes.includes(name));
+  const replaces = members.flatMap(({ name, memberId }) => {
+    const spec = specs.find(({ node, cluster }) => node === name && cluster.bootstrapId === bootstrapId);
+    if (spec !== undefined)
+      return spec.replaces === undefined ? [] : [{ node: name, memberId: spec.replaces }];
+    // Specs can be published without a node's certificate only while that node is waiting to join.
+    if (unidentified.includes(name) && !newest.unwanted.includes(name)) return [{ node: name, memberId }];
+    return same?.replaces.filter(({ node }) => node === name) ?? [];
+  });
+  const moving = newest.agents.flatMap(({ name, clientURLs: [, clientURL] }) =>
+    clientURL === undefined ? [] : [{ node: name, clientURL }],
+  );
+  return {
+    ...{ bootstrapId, token, clusterId, previous, members, replaces },
+    etcdVersion: newest.etcd.version,
+    generation: newest.generation,
+    specsSha256: unknownDigest,
+    unwanted: newest.unwanted,
+    moving: moving.length === 0 ? undefined : moving,
+    underWay: newest.hold,
+    switchTo: same?.underWay?.id === newest.hold?.id ? same?.switchTo : undefined,
+    pinsKeys: newest.agents.some(({ publicKeySha256 }) => publicKeySha256 !== undefined) || undefined,
+    revisions: same?.revisions,
+    undoes: same?.undoes,
+    recordedAt: same?.recordedAt ?? now,
+    completedAt: same?.completedAt ?? (hasData ? now : undefined),
+  };
+}

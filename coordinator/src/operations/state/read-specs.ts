@@ -1,0 +1,91 @@
+/** Collects the member specs of all agents, including those that were added, moved or re-enrolled after this state was copied. */
+import { readCertificate } from '@etcd-agent/pki';
+import type { MemberSpec } from '@etcd-agent/protocol';
+import { reachAgents, type Silent } from '../../cluster/core/ask-agents.js';
+import { type Cluster, credentialsOf } from '../../cluster/core/open-cluster.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { dialNode, matchesPin, type NodeLink } from '../../cluster/link/dial-node.js';
+import { type NodeAddress, nodeAddressesOf } from '../../store/topology/node-addresses.js';
+
+type Agent = MemberSpec['agents'][number];
+
+interface Answer {
+  readonly spec: MemberSpec | null;
+  readonly certificate: string;
+  readonly hasData: boolean;
+}
+
+export interface AgentSpecs {
+  readonly newest: MemberSpec | undefined;
+  /** By node. */
+  readonly answers: ReadonlyMap<string, Answer>;
+  readonly silent: readonly Silent[];
+}
+
+/**
+ * Trust starts at the agents whose keys are in the state. Any other agent must present a certificate of the agent CA that the newest
+ * spec pins.
+ */
+export async function readSpecs(cluster: Cluster, start: readonly NodeAddress[]): Promise<AgentSpecs> {
+  const credentials = await credentialsOf(cluster);
+  const { links, failures } = await reachAgents(cluster, start, true);
+  const answers = new Map<string, Answer>();
+  const silent = new Map(failures.map((each) => [each.nodeAddress.name, each]));
+  const ask = async (nodeAddress: NodeAddress, link: NodeLink | Promise<NodeLink>) => {
+    try {
+      answers.set(nodeAddress.name, await answerOf(await link));
+      silent.delete(nodeAddress.name);
+    } catch (error) {
+      silent.set(nodeAddress.name, { nodeAddress, failure: nodeFailure(nodeAddress, error) });
+    }
+  };
+  const follow = (agent: Agent) => {
+    const nodes = [{ name: agent.name, address: agent.address, agentPort: agent.port }];
+    const nodeAddress = nodeAddressesOf({ ...cluster.topology, nodes })[0]!;
+    return ask(nodeAddress, dialNode(nodeAddress, cluster.topology.name, credentials, agent));
+  };
+
+  await Promise.all(links.map((link) => ask(link.nodeAddress, link)));
+  let newest: MemberSpec | undefined;
+  // An agent that is found this way may hold a newer spec still.
+  for (
+    let next = newestOf(answers);
+    next !== undefined && next.generation > (newest?.generation ?? 0);
+    next = newestOf(answers)
+  ) {
+    newest = next;
+    await Promise.all(
+      next.agents.filter((agent) => !isPinned(answers.get(agent.name)?.certificate, agent)).map(follow),
+    );
+  }
+  const isWanted = (node: string) =>
+    newest === undefined ||
+    (newest.agents.some(({ name }) => name === node) && !newest.unwanted.includes(node));
+  return {
+    newest,
+    answers,
+    silent: [...silent.values()].filter(({ nodeAddress }) => isWanted(nodeAddress.name)),
+  };
+}
+
+export function isPinned(certificate: string | undefined, agent: Agent): certificate is string {
+  return certificate !== undefined && matchesPin(readCertificate(certificate), agent);
+}
+
+async function answerOf(link: NodeLink): Promise<Answer> {
+  try {
+    const [{ spec }, { dataDir }] = await Promise.all([
+      link.call('spec.get', {}),
+      link.call('node.observe', {}),
+    ]);
+    return { spec, certificate: link.certificate, hasData: dataDir.kind === 'ours' };
+  } finally {
+    link.close();
+  }
+}
+
+function newestOf(answers: AgentSpecs['answers']): MemberSpec | undefined {
+  return [...answers.values()]
+    .flatMap(({ spec }) => spec ?? [])
+    .sort((a, b) => b.generation - a.generation)[0];
+}

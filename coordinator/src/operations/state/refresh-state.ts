@@ -1,0 +1,161 @@
+/** Brings a stale state up to date from the agents' member specs. Only the state directory changes. */
+import { isDeepStrictEqual } from 'node:util';
+import type { MemberSpec } from '@etcd-agent/protocol';
+import type { CommandContext } from '../../base/context.js';
+import type { Silent } from '../../cluster/core/ask-agents.js';
+import { keepRecord } from '../../cluster/core/cluster-record.js';
+import {
+  type Cluster,
+  openCluster,
+  parseStoredTopology,
+  readClusterRecord,
+} from '../../cluster/core/open-cluster.js';
+import { memberSpecs, specDigests } from '../../cluster/core/specs.js';
+import { burnToken } from '../../cluster/link/join-tokens.js';
+import { enrolledNodes, keepNode, readNode } from '../../cluster/link/node-records.js';
+import type { ClusterRecord, NodeRecord } from '../../store/state/records.js';
+import { changeLine, differences } from '../../store/topology/differences.js';
+import { topologyFromSpecs } from '../../store/topology/from-specs.js';
+import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
+import { readTopology, type Topology } from '../../store/topology/read.js';
+import { runChange } from '../runner/run-change.js';
+import { recordFromSpecs, type SpecFacts, unknownDigest } from './plan/record-from-specs.js';
+import { type AgentSpecs, isPinned, readSpecs } from './read-specs.js';
+
+export interface RefreshRequest {
+  /** A topology with the agents' current addresses, if none is left at a stored one. */
+  readonly file?: string | undefined;
+  readonly dryRun?: boolean;
+}
+
+export interface Refreshed {
+  readonly generation: number;
+  /** The agents knew more than this state. */
+  readonly newer: boolean;
+  readonly changes: readonly string[];
+  readonly answered: number;
+  readonly silent: readonly Silent[];
+  readonly notes: readonly string[];
+}
+
+interface Update extends SpecFacts {
+  readonly text: string;
+  readonly topology: Topology;
+  /** Identities that the state lacks. */
+  readonly enrolled: readonly NodeRecord[];
+}
+
+export async function refreshState(
+  context: CommandContext,
+  { file, dryRun = false }: RefreshRequest,
+): Promise<Refreshed> {
+  const { observed, plan, steps, notes } = await runChange(
+    context,
+    {
+      action: 'state refresh',
+      observe: () =>
+        context.progress.phase('Read the member specs from the agents', () =>
+          observe(context.stateDir, file),
+        ),
+      plan: ({ update }) =>
+        update &&
+        recordFromSpecs(
+          update,
+          update.topology.nodes.map(({ name }) => name),
+        ),
+      outline: (_, { cluster, update }) => ({
+        steps: update === undefined ? [] : changesOf(cluster, update),
+      }),
+      execute: (record, { cluster, update }, { step }) =>
+        step('update the state', () => store(cluster, update!, record!)),
+    },
+    { dryRun },
+  );
+  const { answers, silent } = observed.agents;
+  return {
+    generation: (plan ?? observed.stored)?.generation ?? 0,
+    newer: plan !== undefined,
+    changes: steps,
+    answered: answers.size,
+    silent,
+    notes,
+  };
+}
+
+async function observe(stateDir: string, file: string | undefined) {
+  const cluster = await openCluster(stateDir);
+  const stored = await readClusterRecord(cluster.state);
+  const start = file === undefined ? cluster.nodeAddresses : nodeAddressesOf(readTopology(file).topology);
+  const agents = await readSpecs(cluster, start);
+  return { cluster, stored, agents, update: await updateOf(cluster, stored, agents) };
+}
+
+/** Undefined if the state is current. */
+async function updateOf(
+  { state, topology }: Cluster,
+  stored: ClusterRecord | undefined,
+  { newest, answers }: AgentSpecs,
+): Promise<Update | undefined> {
+  if (newest === undefined || newest.generation < (stored?.generation ?? 0)) return undefined;
+  if (newest.generation === stored?.generation && stored.specsSha256 !== unknownDigest) return undefined;
+  const now = new Date().toISOString();
+  const enrolled: NodeRecord[] = [];
+  const unidentified: string[] = [];
+  for (const agent of newest.agents) {
+    const { name, certificateSha256 } = agent;
+    if ((await readNode(state, name))?.certificateSha256 === certificateSha256) continue;
+    const certificate = answers.get(name)?.certificate;
+    if (isPinned(certificate, agent))
+      enrolled.push({ name, certificate, certificateSha256, enrolledAt: now });
+    else unidentified.push(name);
+  }
+  const specs = newest.agents.flatMap(({ name }) => answers.get(name)?.spec ?? []);
+  const before = stored?.readdressing?.topology ?? (await state.text('cluster.yaml'))!;
+  const text = topologyFromSpecs(before, topology, newest, specs);
+  return {
+    ...{ stored, newest, specs, enrolled, unidentified, now, text },
+    topology: await parseStoredTopology(state, text),
+    hasData: [...answers.values()].some(({ hasData }) => hasData),
+  };
+}
+
+function changesOf(cluster: Cluster, { stored, newest, topology, enrolled, unidentified }: Update): string[] {
+  const { clusterId } = newest.cluster;
+  return [
+    `generation: ${stored?.generation ?? 0} -> ${newest.generation}`,
+    ...(stored?.clusterId === clusterId
+      ? []
+      : [`cluster ID: ${stored?.clusterId ?? 'none'} -> ${clusterId}`]),
+    ...differences(cluster.topology, topology).map(changeLine),
+    ...enrolled.map(({ name }) => `${name}: new agent certificate`),
+    ...unidentified.map((name) => `${name}: agent certificate unknown until its agent answers`),
+  ];
+}
+
+/** The record comes last: if this is interrupted, the state is still recognized as stale. */
+async function store({ state }: Cluster, update: Update, record: ClusterRecord): Promise<void> {
+  for (const node of update.enrolled) {
+    await burnToken(state, node.name);
+    await keepNode(state, node);
+  }
+  // Publishing a superseded certificate would make the agents trust it again.
+  for (const name of update.unidentified) await state.remove('nodes', `${name}.json`);
+  await state.write(update.text, 'cluster.yaml');
+  await keepRecord(state, record, update.stored?.bootstrapId === record.bootstrapId ? 'next' : 'new');
+  await storeDigests(await openCluster(state.path), record, update.specs);
+}
+
+/** If the state now yields exactly the specs of all agents, there is nothing to publish. */
+async function storeDigests(
+  cluster: Cluster,
+  record: ClusterRecord,
+  specs: readonly MemberSpec[],
+): Promise<void> {
+  const names = cluster.nodeAddresses.map(({ name }) => name);
+  const inputs = { ...cluster, record, certificates: await enrolledNodes(cluster.state, names) };
+  if (
+    inputs.certificates.size === names.length &&
+    isDeepStrictEqual(memberSpecs(inputs, record.generation), specs)
+  )
+    await keepRecord(cluster.state, { ...record, ...specDigests(inputs) }, 'next');
+}

@@ -1,0 +1,130 @@
+/** Edits a topology to match the member specs that the agents hold. Comments and keys that specs lack are preserved. Pure. */
+import { isDeepStrictEqual } from 'node:util';
+import type { MemberSpec } from '@etcd-agent/protocol';
+import { isMap, parseDocument } from 'yaml';
+import { canonicalAddress } from './addresses.js';
+import { healingPolicy, healingSettings } from './healing-settings.js';
+import { nodeAddressesOf } from './node-addresses.js';
+import type { TopologyFile } from './schema.js';
+import { snapshotPolicy, snapshotSettings } from './snapshot-settings.js';
+
+type Values = Readonly<Record<string, unknown>>;
+type Node = TopologyFile['nodes'][number];
+
+export function topologyFromSpecs(
+  text: string,
+  stored: TopologyFile,
+  newest: MemberSpec,
+  specs: readonly MemberSpec[],
+): string {
+  const document = parseDocument(text);
+  let isEdited = false;
+  const update = (path: readonly (string | number)[], before: Values, after: Values) => {
+    for (const key of Object.keys({ ...before, ...after })) {
+      if (isDeepStrictEqual(before[key], after[key])) continue;
+      isEdited = true;
+      if (path.length > 0 && !isMap(document.getIn(path))) document.setIn(path, document.createNode({}));
+      if (after[key] === undefined) document.deleteIn([...path, key]);
+      else document.setIn([...path, key], document.createNode(after[key]));
+    }
+  };
+
+  const { dataDir, clientPort, peerPort, listenClient, install } = stored.etcd;
+  const ports = newest.agents.map((agent) => portsOf(agent, newest));
+  const agent = { port: shared(ports.map((each) => each.agentPort)) ?? stored.agent.port };
+  const etcd = {
+    ...{ dataDir, listenClient, install, ...commonSettings(newest, specs) },
+    clientPort: shared(ports.map((each) => each.clientPort)) ?? clientPort,
+    peerPort: shared(ports.map((each) => each.peerPort)) ?? peerPort,
+  };
+  update(['agent'], stored.agent, agent);
+  update(['etcd'], stored.etcd, etcd);
+  update(['healing'], healingSettings(healingPolicy(stored.healing)), healingSettings(newest.healing));
+  update(
+    [],
+    { snapshots: stored.snapshots && snapshotSettings(snapshotPolicy(stored.snapshots)) },
+    { snapshots: newest.snapshots && snapshotSettings(newest.snapshots) },
+  );
+
+  const nodes = nodesOf({ ...stored, agent, etcd }, newest, specs);
+  const names = (list: readonly Node[]) => list.map(({ name }) => name).join();
+  if (names(nodes) !== names(stored.nodes)) update([], { nodes: stored.nodes }, { nodes });
+  else for (const [at, node] of nodes.entries()) update(['nodes', at], stored.nodes[at]!, node);
+  return isEdited ? document.toString({ lineWidth: 0 }) : text;
+}
+
+/** The nodes whose etcd settings differ from those that `topologyFromSpecs` writes, as during an unfinished apply. */
+export function deviatingSettings(newest: MemberSpec, specs: readonly MemberSpec[]) {
+  const common = commonSettings(newest, specs);
+  return currentSettings(newest, specs).filter(({ settings }) => !isDeepStrictEqual(settings, common));
+}
+
+/** Specs do not say which settings are the new ones, so the most widely used ones count. */
+function commonSettings(newest: MemberSpec, specs: readonly MemberSpec[]) {
+  const all = currentSettings(newest, specs).map(({ settings }) => settings);
+  const count = (settings: Values) => all.filter((each) => isDeepStrictEqual(each, settings)).length;
+  return [...all].sort((a, b) => count(b) - count(a))[0] ?? settingsOf(newest);
+}
+
+function currentSettings(newest: MemberSpec, specs: readonly MemberSpec[]) {
+  return specs
+    .filter(({ node }) => !newest.unwanted.includes(node))
+    .map((spec) => ({ node: spec.node, settings: settingsOf(spec) }));
+}
+
+function settingsOf({ etcd }: MemberSpec) {
+  const {
+    version: _version,
+    dataDir: _dataDir,
+    listenPeerURLs: _listenPeer,
+    listenClientURLs: _listenClient,
+    initialAdvertisePeerURLs: _peer,
+    advertiseClientURLs: _client,
+    ...settings
+  } = etcd;
+  return settings;
+}
+
+/** A node overrides only what differs from the defaults of `topology`. */
+function nodesOf(topology: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]): Node[] {
+  const enrolled = newest.agents.map((agent) => {
+    const { name, address } = agent;
+    const node = { ...topology.nodes.find((each) => each.name === name), name, address };
+    const resolved = nodeAddressesOf({ ...topology, nodes: [node] })[0]!;
+    // Only its own spec has a node's data directory and listeners.
+    const own = specs.find((spec) => spec.node === name)?.etcd;
+    const actual = { ...portsOf(agent, newest), dataDir: own?.dataDir ?? resolved.dataDir };
+    const overrides = Object.entries(actual).filter(
+      ([key, value]) => resolved[key as keyof typeof actual] !== value,
+    );
+    const listens = own === undefined ? undefined : extraHosts(own.listenClientURLs, own.advertiseClientURLs);
+    if (
+      listens !== undefined &&
+      !isDeepStrictEqual(listens, extraHosts(resolved.listenClientURLs, [resolved.clientURL]))
+    )
+      node.listenClient = listens.length === 0 ? [canonicalAddress(address)] : listens;
+    return { ...node, ...Object.fromEntries(overrides) };
+  });
+  const notEnrolled = topology.nodes.filter(
+    ({ name }) =>
+      newest.initialCluster.some((each) => each.name === name) &&
+      !enrolled.some((each) => each.name === name),
+  );
+  return [...enrolled, ...notEnrolled];
+}
+
+function portsOf({ name, port, clientURLs }: MemberSpec['agents'][number], { initialCluster }: MemberSpec) {
+  const portIn = ([url]: readonly string[]) => Number(url!.split(':').at(-1));
+  const { peerURLs } = initialCluster.find((member) => member.name === name)!;
+  return { agentPort: port, clientPort: portIn(clientURLs), peerPort: portIn(peerURLs) };
+}
+
+function extraHosts(listenURLs: readonly string[], advertised: readonly string[]): string[] {
+  return listenURLs
+    .filter((url) => !advertised.includes(url))
+    .map((url) => new URL(url).hostname.replace(/^\[|\]$/g, ''));
+}
+
+function shared(values: readonly number[]): number | undefined {
+  return values.length > 1 && new Set(values).size === 1 ? values[0] : undefined;
+}

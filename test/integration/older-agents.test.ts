@@ -1,0 +1,155 @@
+/** Real agents of earlier releases, with the current coordinator and alongside current agents. */
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { pasteNext } from '../support/advice.js';
+import {
+  expectEnd,
+  expectWhole,
+  freePorts,
+  programs,
+  runProgram,
+  type TestCluster,
+  type TestNode,
+  testCluster,
+  waitFor,
+} from '../support/index.js';
+import { hasRelease, type Release, releasedPrograms } from '../support/releases.js';
+
+let cluster: TestCluster;
+let release: Release;
+
+/** etcd0 and etcd1 run the agent of `commit`; etcd2 runs the current one. */
+function withAgentsOf(commit: string, tests: () => void): void {
+  if (!hasRelease(commit)) {
+    test.skip(`agents of ${commit} (not run here: the git history lacks that commit)`);
+    return;
+  }
+  describe(`agents of ${commit}`, () => {
+    beforeAll(async () => {
+      release = await releasedPrograms(commit);
+      cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s, hold: 1s }' });
+      for (const node of cluster.nodes.slice(0, 2)) node.agentProgram = release.agent;
+      await cluster.prepare();
+      await expectWhole(cluster, await cluster.bootstrap());
+      expectEnd(await cluster.etcdctl(['put', 'key', 'value']), 0);
+      return () => cluster.close();
+    });
+    tests();
+  });
+}
+
+withAgentsOf('9bfa68d', () => {
+  test('status shows the version of each agent', async () => {
+    const current = /\d+\.\d+\.\d+/.exec((await runProgram(programs.agent, ['--version'])).stdout)![0];
+    expect(current).not.toBe('0.1.0');
+    expect((await status()).agents.map(({ version }) => version)).toEqual(['0.1.0', '0.1.0', current]);
+    expect((await cluster.must(['status'])).stdout).toMatch(/^etcd0 +\S+ +0\.1\.0 +yes/m);
+  });
+
+  test('a settings change proceeds, with a warning that it is not rehearsed', async () => {
+    const pids = cluster.etcdPids();
+    expectEnd(await apply(withSetting), 0, /not rehearsed/);
+    for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
+    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+  });
+
+  test('ports change on an older and on a current agent', async () => {
+    const moved = [cluster.node('etcd0'), cluster.node('etcd2')];
+    const { edit, ports } = await otherPorts(moved);
+    expectEnd(await apply(edit), 0);
+    for (const [at, node] of moved.entries()) Object.assign(node.ports, ports[at]);
+    expect((await status()).members).toMatchObject(
+      cluster.nodes.map(({ peerURL, clientURL }) => ({
+        peerURLs: [peerURL],
+        clientURLs: [clientURL],
+        health: 'healthy',
+      })),
+    );
+  });
+
+  test('restart restarts every member', async () => {
+    const pids = cluster.etcdPids();
+    await cluster.must(['restart', '--yes']);
+    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+  });
+
+  test.each(['etcd1', 'etcd2'])('the wiped member %s is repaired', async (name) => {
+    const node = cluster.node(name);
+    const member = async () => (await status()).members.find((each) => each.name === name);
+    const { id } = (await member())!;
+    node.pauseAgent();
+    await node.killEtcd();
+    rmSync(node.dataDir, { recursive: true });
+    node.resumeAgent();
+    const isRepaired = async () => {
+      const now = await member();
+      return now?.id !== id && now?.role === 'voter' && now.health === 'healthy';
+    };
+    await waitFor(`the repair of ${name}`, isRepaired, 90_000, 1_000);
+    expect((await cluster.etcdctl(['get', 'key', '--print-value-only'], [node])).stdout).toBe('value\n');
+  });
+
+  test('the older coordinator still reads the state and the current agent', async () => {
+    const older = (...args: string[]) =>
+      runProgram(release.coordinator, ['--state', cluster.stateDir, ...args]);
+    for (const args of [['status'], ['heal', 'status'], ['events']]) expectEnd(await older(...args), 0);
+  });
+});
+
+withAgentsOf('27d9949', () => {
+  test('a port change and an upgrade are refused before anything changes', async () => {
+    const snapshot = () => [cluster.record(), cluster.etcdPids(), storedTopology()];
+    const before = snapshot();
+    const { edit } = await otherPorts(cluster.nodes);
+    const refusal = ['requires a newer etcd-agent on etcd0, etcd1', 'nothing was changed'];
+    for (const more of [['--dry-run'], []]) {
+      expectEnd(await apply(edit, ...more), 6, ...refusal);
+      expectEnd(await cluster.coordinator(['upgrade', '--yes', ...more]), 6, ...refusal);
+    }
+    expect(snapshot()).toEqual(before);
+  });
+
+  test('restart --pending restarts the members whose agent cannot report a pending restart', async () => {
+    const pids = cluster.etcdPids();
+    const applied = await apply(withSetting, '--no-restart');
+    expectEnd(applied, 0, 'restart --pending');
+    expect(restartedSince(pids)).toEqual([]);
+    expectEnd(await pasteNext(applied, '--yes'), 0);
+    expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
+    expect((await cluster.must(['status'])).stderr).not.toContain('next:');
+  });
+});
+
+function storedTopology(): string {
+  return readFileSync(join(cluster.stateDir, 'cluster.yaml'), 'utf8');
+}
+
+function apply(edit: (text: string) => string, ...more: string[]) {
+  cluster.writeTopology(edit(storedTopology()));
+  return cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes', ...more]);
+}
+
+function withSetting(text: string): string {
+  return text.replace('etcd: {', 'etcd: { snapshotCount: 5000,');
+}
+
+async function otherPorts(nodes: readonly TestNode[]) {
+  const free = await freePorts(nodes.length * 2);
+  const ports = nodes.map((_, at) => ({ client: free[at * 2]!, peer: free[at * 2 + 1]! }));
+  const keys = ({ client, peer }: (typeof ports)[number]) => `clientPort: ${client}, peerPort: ${peer}`;
+  const edit = (text: string) =>
+    nodes.reduce((edited, node, at) => edited.replace(keys(node.ports), keys(ports[at]!)), text);
+  return { ports, edit };
+}
+
+function restartedSince(pids: ReturnType<TestCluster['etcdPids']>): string[] {
+  return cluster.nodes.filter((node) => node.etcdPid() !== pids[node.name]).map(({ name }) => name);
+}
+
+async function status() {
+  return JSON.parse((await cluster.coordinator(['status', '-o', 'json'])).stdout) as {
+    agents: { version: string }[];
+    members: { name: string; id: string; role: string; health: string }[];
+  };
+}

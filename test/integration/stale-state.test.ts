@@ -1,0 +1,127 @@
+/** A copy of the state that missed changes to the cluster, and a state whose last change was killed. */
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { beforeAll, expect, test } from 'vitest';
+import { pasteNext } from '../support/advice.js';
+import {
+  expectEnd,
+  fingerprint,
+  freePorts,
+  type TestCluster,
+  testCluster,
+  waitFor,
+} from '../support/index.js';
+
+let cluster: TestCluster;
+const path = (name: string) => join(cluster.dir, name);
+const sealed = () => [path('state.sealed'), '--passphrase-file', path('passphrase')];
+const on = (state: string, ...args: string[]) => cluster.coordinator(args, { stateDir: path(state) });
+const edit = (from: string, to: string) =>
+  cluster.writeTopology(readFileSync(cluster.topologyFile, 'utf8').replace(from, to));
+const apply = () => ['apply', '-f', cluster.topologyFile, '--yes'];
+
+beforeAll(async () => {
+  cluster = await testCluster({ version: '3.5.30', healing: '{ watch: 1s }' });
+  await cluster.prepare(2);
+  expectEnd(await cluster.bootstrap(), 0);
+  writeFileSync(path('passphrase'), 'correct horse battery staple\n');
+  await cluster.must(['state', 'export', ...sealed()]);
+  cpSync(cluster.stateDir, path('copy'), { recursive: true });
+
+  cluster.writeTopology(cluster.topologyText(undefined, '{ watch: 1s, hang: 45s }'));
+  await cluster.coordinator(apply());
+  await cluster.giveTokens(['etcd2']);
+  await cluster.startAgents();
+  expectEnd(await cluster.bootstrap(), 0);
+});
+
+test('status names a killed apply, not a running one, until its advice is followed', async () => {
+  const ports = await freePorts(2);
+  for (const [at, port] of ports.entries())
+    edit(`clientPort: ${cluster.nodes[at]!.ports.client}`, `clientPort: ${port}`);
+  edit('etcd: {', 'etcd: { snapshotCount: 5000,');
+  const { generation } = cluster.record()!;
+  const running = cluster.startCoordinator(apply());
+  await waitFor('the first step', () => cluster.record()!.generation > generation, 60_000, 5);
+  running.kill('SIGSTOP');
+  expect((await cluster.coordinator(['status'])).stdout).not.toMatch(/unfinished|is stale/);
+  running.kill('SIGKILL');
+  await running.ended;
+
+  const status = await cluster.coordinator(['status']);
+  expect(status.stdout).toContain('unfinished change: apply');
+  expectEnd(await pasteNext(status, '--yes'), 0);
+  expect((await cluster.must(['status'])).stderr).not.toContain('next:');
+});
+
+test('the advice also ends if the command was killed after its last step', async () => {
+  const log = join(cluster.stateDir, 'audit.jsonl');
+  writeFileSync(log, readFileSync(log, 'utf8').replace(/.*"ended".*\n$/, ''));
+  expectEnd(await pasteNext(await cluster.must(['status'])), 0);
+  expect((await cluster.must(['status'])).stderr).not.toContain('next:');
+});
+
+test('no plan is made from a stale state', async () => {
+  await cluster.must(['snapshot', 'save', path('snapshot.db')]);
+  const commands = [
+    apply(),
+    ['restart'],
+    ['upgrade'],
+    ['recover'],
+    ['restore', path('snapshot.db')],
+    ['member', 'remove', 'etcd1'],
+    ['defrag'],
+  ];
+  for (const command of commands)
+    expect
+      .soft(await on('copy', ...command, '--dry-run'), command[0])
+      .toMatchObject({ code: 6, stderr: expect.stringContaining('state refresh') });
+});
+
+test('status names a stale state, and the printed command catches up with ports, settings and nodes', async () => {
+  const status = await on('copy', 'status');
+  expectEnd(status, 3);
+  expect(status.stdout).toContain('this state is stale');
+  expect(status.stdout.match(/ healthy /g)).toHaveLength(3);
+  expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM|recover/);
+
+  const before = fingerprint(path('copy'));
+  expect((await on('copy', 'state', 'refresh', '--dry-run')).stdout).toContain(
+    'etcd.snapshotCount: null -> 5000',
+  );
+  expect(fingerprint(path('copy'))).toEqual(before);
+  expectEnd(await pasteNext(status), 0);
+  await expectCurrent('copy');
+});
+
+test('an import catches up with a restore, and later with an added node whose agent was down', async () => {
+  await cluster.must(['restore', path('snapshot.db'), '--yes', '--confirm', cluster.name]);
+  await cluster.node('etcd2').endAgent();
+  const imported = await on('imported', 'state', 'import', ...sealed());
+  expectEnd(imported, 5, 'etcd2');
+  await cluster.startAgents();
+  expectEnd(await pasteNext(imported), 0);
+  await expectCurrent('imported');
+  expectEnd(await on('imported', 'restart', 'etcd2', '--yes'), 0);
+});
+
+test('if no agent is left at a stored address, refresh finds them through a topology file', async () => {
+  const ports = [...(await freePorts(3))];
+  const stored = path('copy/cluster.yaml');
+  writeFileSync(
+    stored,
+    readFileSync(stored, 'utf8').replace(/agentPort: \d+/g, () => `agentPort: ${ports.pop()}`),
+  );
+  expectEnd(await on('copy', 'state', 'refresh'), 5, 'add -f');
+  expectEnd(await on('copy', 'state', 'refresh', '-f', cluster.topologyFile), 0);
+  await expectCurrent('copy');
+});
+
+async function expectCurrent(state: string): Promise<void> {
+  const { generation, clusterId, members } = cluster.record()!;
+  expect(cluster.record(path(state))).toMatchObject({ generation, clusterId, members });
+  const status = await on(state, 'status');
+  expectEnd(status, 0);
+  expect(status.stderr).not.toContain('next:');
+  expectEnd(await on(state, ...apply(), '--dry-run', '--exit-code'), 0);
+}

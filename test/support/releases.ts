@@ -1,0 +1,80 @@
+/** The programs of earlier releases, bundled from git history with the installed dependencies and cached in .cache/releases. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { basename, join } from 'node:path';
+import { build } from 'esbuild';
+import { root } from './programs.js';
+
+const cache = join(root, '.cache', 'releases');
+const names = ['agent', 'coordinator'] as const;
+
+export type Release = Readonly<Record<(typeof names)[number], string>>;
+
+/** False in a shallow clone or a source archive. */
+export function hasRelease(commit: string): boolean {
+  return (
+    existsSync(join(cache, commit)) ||
+    spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status === 0
+  );
+}
+
+export async function releasedPrograms(commit: string): Promise<Release> {
+  const dir = join(cache, commit);
+  if (!existsSync(dir)) {
+    mkdirSync(cache, { recursive: true });
+    const scratch = mkdtempSync(`${dir}-`);
+    try {
+      await bundle(commit, scratch);
+      renameSync(join(scratch, 'out'), dir);
+    } catch (error) {
+      // A concurrent test run may have finished first.
+      if (!existsSync(dir)) throw error;
+    } finally {
+      rmSync(scratch, { recursive: true });
+    }
+  }
+  return { agent: join(dir, 'agent', 'main.js'), coordinator: join(dir, 'coordinator', 'main.js') };
+}
+
+async function bundle(commit: string, source: string): Promise<void> {
+  const archive = join(source, 'source.tar');
+  execFileSync('git', ['archive', '-o', archive, commit, ...names, 'packages', 'tsconfig.base.json'], {
+    cwd: root,
+  });
+  execFileSync('tar', ['-xf', archive, '-C', source]);
+  const projects = [...names, ...readdirSync(join(source, 'packages')).map((name) => `packages/${name}`)];
+  for (const name of names) {
+    const out = join(source, 'out', name);
+    await build({
+      entryPoints: [join(source, name, 'src', 'main.ts')],
+      outfile: join(out, 'bundle', 'main.cjs'),
+      bundle: true,
+      platform: 'node',
+      alias: Object.fromEntries(
+        projects.map((path) => [`@etcd-agent/${basename(path)}`, join(source, path, 'src', 'index.ts')]),
+      ),
+      nodePaths: projects.map((path) => join(root, path, 'node_modules')),
+      define: {
+        'import.meta.dirname': '__dirname',
+        'import.meta.filename': '__filename',
+        'import.meta.url': 'urlOfBundle',
+      },
+      banner: {
+        js: "'use strict';\nconst urlOfBundle = require('node:url').pathToFileURL(__filename).href;",
+      },
+      logLevel: 'error',
+    });
+    cpSync(join(source, name, 'package.json'), join(out, 'package.json'));
+    cpSync(join(root, name, 'proto'), join(out, 'proto'), { recursive: true });
+    writeFileSync(join(out, 'main.js'), "import './bundle/main.cjs';\n");
+  }
+}
