@@ -30,8 +30,8 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
     return { action: killed.action, next: killed.resume };
   if (record === undefined) return undefined;
   if (record.completedAt === undefined) return { action: 'bootstrap', ...refusals.notBootstrapped() };
-  const { moving = [] } = record;
-  if (moving.length === 0) return undefined;
+  const { moving = [], rollout = [] } = record;
+  if (moving.length + rollout.length === 0) return undefined;
   // Files that a topology names are relative to it, so the stored copy of such a topology cannot be applied in place.
   const file = (await state.names('cfssl')).length === 0 ? state.file('cluster.yaml') : 'FILE';
   return { action: 'apply', ...refusals.finishApply({ file }) };

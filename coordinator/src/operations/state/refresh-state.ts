@@ -17,7 +17,7 @@ import type { ClusterRecord, NodeRecord } from '../../store/state/records.js';
 import { changeLine, differences } from '../../store/topology/differences.js';
 import { topologyFromSpecs } from '../../store/topology/from-specs.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
-import { readTopology, type Topology } from '../../store/topology/read.js';
+import { readTopology } from '../../store/topology/read.js';
 import { runChange } from '../runner/run-change.js';
 import { recordFromSpecs, type SpecFacts, unknownDigest } from './plan/record-from-specs.js';
 import { type AgentSpecs, isPinned, readSpecs } from './read-specs.js';
@@ -40,7 +40,6 @@ export interface Refreshed {
 
 interface Update extends SpecFacts {
   readonly text: string;
-  readonly topology: Topology;
   /** Identities that the state lacks. */
   readonly enrolled: readonly NodeRecord[];
 }
@@ -57,12 +56,7 @@ export async function refreshState(
         context.progress.phase('Read the member specs from the agents', () =>
           observe(context.stateDir, file),
         ),
-      plan: ({ update }) =>
-        update &&
-        recordFromSpecs(
-          update,
-          update.topology.nodes.map(({ name }) => name),
-        ),
+      plan: ({ update }) => update && recordFromSpecs(update),
       outline: (_, { cluster, update }) => ({
         steps: update === undefined ? [] : changesOf(cluster, update),
       }),

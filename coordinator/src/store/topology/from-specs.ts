@@ -33,7 +33,7 @@ export function topologyFromSpecs(
   const ports = newest.agents.map((agent) => portsOf(agent, newest));
   const agent = { port: shared(ports.map((each) => each.agentPort)) ?? stored.agent.port };
   const etcd = {
-    ...{ dataDir, listenClient, install, ...commonSettings(newest, specs) },
+    ...{ dataDir, listenClient, install, ...baseSettings(stored, newest, specs) },
     clientPort: shared(ports.map((each) => each.clientPort)) ?? clientPort,
     peerPort: shared(ports.map((each) => each.peerPort)) ?? peerPort,
   };
@@ -53,17 +53,22 @@ export function topologyFromSpecs(
   return isEdited ? document.toString({ lineWidth: 0 }) : text;
 }
 
-/** The nodes whose etcd settings differ from those that `topologyFromSpecs` writes, as during an unfinished apply. */
-export function deviatingSettings(newest: MemberSpec, specs: readonly MemberSpec[]) {
-  const common = commonSettings(newest, specs);
-  return currentSettings(newest, specs).filter(({ settings }) => !isDeepStrictEqual(settings, common));
+/** The nodes whose etcd settings differ from the topology, as during an unfinished apply. */
+export function deviatingSettings(topology: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
+  return currentSettings(newest, specs).filter(({ settings }) => !hasSettings(topology, settings));
 }
 
-/** Specs do not say which settings are the new ones, so the most widely used ones count. */
-function commonSettings(newest: MemberSpec, specs: readonly MemberSpec[]) {
+/** If the specs differ, the stored settings are the ones to roll back to. If no node has those, the most widely used ones are. */
+function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   const all = currentSettings(newest, specs).map(({ settings }) => settings);
   const count = (settings: Values) => all.filter((each) => isDeepStrictEqual(each, settings)).length;
-  return [...all].sort((a, b) => count(b) - count(a))[0] ?? settingsOf(newest);
+  const [commonest = settingsOf(newest)] = [...all].sort((a, b) => count(b) - count(a));
+  return all.find((settings) => hasSettings(stored, settings)) ?? commonest;
+}
+
+function hasSettings({ etcd }: TopologyFile, settings: Values): boolean {
+  const { dataDir: _, clientPort: __, peerPort: ___, install: ____, listenClient: _____, ...own } = etcd;
+  return isDeepStrictEqual(own, settings);
 }
 
 function currentSettings(newest: MemberSpec, specs: readonly MemberSpec[]) {

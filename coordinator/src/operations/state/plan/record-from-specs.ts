@@ -1,12 +1,16 @@
 /** Rebuilds the cluster record from the member specs that the agents hold. Pure. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../../store/state/records.js';
+import { deviatingSettings } from '../../../store/topology/from-specs.js';
+import type { Topology } from '../../../store/topology/read.js';
 
 /** Matches no specs, so the next change publishes a new generation. Until then, a refresh can be repeated. */
 export const unknownDigest = '0'.repeat(64);
 
 export interface SpecFacts {
   readonly stored: ClusterRecord | undefined;
+  /** The refreshed topology. */
+  readonly topology: Topology;
   readonly newest: MemberSpec;
   /** Of every agent that answered. */
   readonly specs: readonly MemberSpec[];
@@ -17,13 +21,14 @@ export interface SpecFacts {
   readonly now: string;
 }
 
-/** `nodes` are the names in the refreshed topology. */
-export function recordFromSpecs(facts: SpecFacts, nodes: readonly string[]): ClusterRecord {
-  const { stored, newest, specs, unidentified, hasData, now } = facts;
+export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
+  const { stored, topology, newest, specs, unidentified, hasData, now } = facts;
   const { bootstrapId, token, clusterId, previous = [] } = newest.cluster;
   // After a restore, the stored record describes the previous incarnation.
   const same = stored?.bootstrapId === bootstrapId ? stored : undefined;
-  const members = newest.initialCluster.filter(({ name }) => nodes.includes(name));
+  const members = newest.initialCluster.filter(({ name }) =>
+    topology.nodes.some((node) => node.name === name),
+  );
   const replaces = members.flatMap(({ name, memberId }) => {
     const spec = specs.find(({ node, cluster }) => node === name && cluster.bootstrapId === bootstrapId);
     if (spec !== undefined)
@@ -35,6 +40,7 @@ export function recordFromSpecs(facts: SpecFacts, nodes: readonly string[]): Clu
   const moving = newest.agents.flatMap(({ name, clientURLs: [, clientURL] }) =>
     clientURL === undefined ? [] : [{ node: name, clientURL }],
   );
+  const rollout = deviatingSettings(topology, newest, specs);
   return {
     ...{ bootstrapId, token, clusterId, previous, members, replaces },
     etcdVersion: newest.etcd.version,
@@ -42,6 +48,7 @@ export function recordFromSpecs(facts: SpecFacts, nodes: readonly string[]): Clu
     specsSha256: unknownDigest,
     unwanted: newest.unwanted,
     moving: moving.length === 0 ? undefined : moving,
+    rollout: rollout.length === 0 ? undefined : rollout,
     underWay: newest.hold,
     switchTo: same?.underWay?.id === newest.hold?.id ? same?.switchTo : undefined,
     pinsKeys: newest.agents.some(({ publicKeySha256 }) => publicKeySha256 !== undefined) || undefined,

@@ -1,0 +1,43 @@
+import { expect, test } from 'vitest';
+import { settleInterrupted } from '../../store/audit/audit-log.js';
+import { beginOperation } from '../../store/audit/operation.js';
+import { finishedCluster } from '../../testing/fake-agents.js';
+import { unfinishedChange } from './unfinished-change.js';
+
+async function killedUpgrade() {
+  const { state } = (await finishedCluster()).cluster;
+  await beginOperation(state, { action: 'upgrade', resume: 'coordinator upgrade' });
+  return state;
+}
+
+test('a killed change is reported across unrelated commands, but not while the lock is held', async () => {
+  const state = await killedUpgrade();
+  await (await beginOperation(state, { action: 'snapshot save' })).finish('ok');
+  expect((await unfinishedChange(state))?.next).toMatch(/coordinator upgrade$/);
+  expect(await state.whileLocked('test', () => unfinishedChange(state))).toBeUndefined();
+});
+
+test('a later change supersedes it', async () => {
+  const state = await killedUpgrade();
+  await (await beginOperation(state, { action: 'restore', resume: 'coordinator restore --resume' })).finish(
+    'ok',
+  );
+  expect(await unfinishedChange(state)).toBeUndefined();
+});
+
+test('a repeated run with nothing to do settles it', async () => {
+  const state = await killedUpgrade();
+  await settleInterrupted(state, 'upgrade');
+  expect(await unfinishedChange(state)).toBeUndefined();
+});
+
+test.each([
+  { moving: [{ node: 'n0', clientURL: 'https://127.0.0.1:2379' }] },
+  { rollout: [{ node: 'n0', settings: { heartbeatInterval: 100, electionTimeout: 1_000 } }] },
+])('a record with %j is an unfinished apply', async (fields) => {
+  const { cluster, record } = await finishedCluster();
+  await cluster.state.writeJson({ ...record, ...fields }, 'bootstrap.json');
+  expect((await unfinishedChange(cluster.state))?.next).toContain(
+    `apply -f ${cluster.state.file('cluster.yaml')}`,
+  );
+});

@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest';
+import { memberSpecs } from '../../../cluster/core/specs.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
+import { topologyFromSpecs } from '../../../store/topology/from-specs.js';
+import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
+import { parseTopology } from '../../../store/topology/read.js';
+import { recordOf } from '../../../testing/situations.js';
+import { threeNodes } from '../../../testing/topologies.js';
+import { recordFromSpecs } from './record-from-specs.js';
+
+const parse = (text: string) => parseTopology(text, 'c.yaml', () => '').topology;
+
+function specsOf(text: string, fields: Partial<ClusterRecord>) {
+  const topology = parse(text);
+  const nodeAddresses = nodeAddressesOf(topology);
+  const pins = { certificateSha256: 'a'.repeat(64), publicKeySha256: 'b'.repeat(64) };
+  const certificates = new Map(nodeAddresses.map(({ name }) => [name, pins]));
+  return memberSpecs(
+    { topology, nodeAddresses, certificates, record: { ...recordOf(nodeAddresses, true), ...fields } },
+    9,
+  );
+}
+
+/** Also asserts that the refreshed state yields the agents' specs. */
+function refreshed(stale: string, current: string, fields: Partial<ClusterRecord> = {}) {
+  const specs = specsOf(current, fields);
+  const newest = specs[0]!;
+  const text = topologyFromSpecs(stale, parse(stale), newest, specs);
+  const record = recordFromSpecs({
+    stored: undefined,
+    topology: parse(text),
+    newest,
+    specs,
+    unidentified: [],
+    hasData: true,
+    now: '2026-01-01T00:00:00.000Z',
+  });
+  expect(specsOf(text, record)).toEqual(specs);
+  return { text, record };
+}
+
+test.each([
+  ['shared ports', `${threeNodes}etcd: { clientPort: 3379, peerPort: 3380 }\nagent: { port: 3400 }`],
+  ['one node', threeNodes.replace('10.0.0.11', '10.0.1.11, peerPort: 3380, dataDir: /srv/etcd')],
+  ['IPv6 addresses', threeNodes.replace(/10\.0\.0\.(\d+)/g, '"fd00::$1"')],
+  ['listeners', `${threeNodes}etcd: { listenClient: [127.0.0.1, "::1"] }`],
+  ['a wildcard listener', `${threeNodes}etcd: { listenClient: [0.0.0.0] }`],
+  ['settings', `${threeNodes}etcd: { electionTimeout: 5000, options: { ETCD_MAX_TXN_OPS: 256 } }`],
+  ['policies', `${threeNodes}healing: { mode: watch, hang: 90s }\nsnapshots: { every: 6h }`],
+  ['the node list', threeNodes.replace(/.*n1.*\n/, '')],
+])('a change to %s is refreshed in both directions', (_, other) => {
+  expect(refreshed(`# kept\n${threeNodes}`, other).text).toMatch(/^# kept.*n0\.example/s);
+  expect(refreshed(other, threeNodes).record.rollout).toBeUndefined();
+  expect(refreshed(other, other).text).toBe(other);
+});
+
+test('settings of an unfinished apply become its rollout, even on most nodes', () => {
+  const settings = { heartbeatInterval: 500, electionTimeout: 5_000 };
+  const rollout = ['n0', 'n1'].map((node) => ({ node, settings }));
+  expect(refreshed(threeNodes, threeNodes, { rollout })).toMatchObject({
+    text: threeNodes,
+    record: { rollout },
+  });
+});
