@@ -38,4 +38,11 @@ export const shortRuns = {
         beside(name, oursMs, floorMs, ratio, `≤ floor + ${beyondMs} ms`),
       ),
   },
+  rolling: {
+    args: ['--rounds', '3'],
+    rows: ({ results }) =>
+      results.map(({ name, oursMs, floorMs, ratio, target }) =>
+        beside(name, oursMs, floorMs, ratio, target && `≤ ${target.max} ${target.unit}`.trim()),
+      ),
+  },
 };

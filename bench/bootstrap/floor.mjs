@@ -3,6 +3,7 @@ import { mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stepMsMax } from './arguments.mjs';
 import { end, start } from './owned-processes.mjs';
+import { freePorts } from './ports.mjs';
 import { writeThrough } from './write-through.mjs';
 
 /** The etcd.conf files of a cluster of the product, as environments for a new cluster of the same shape. */
@@ -45,4 +46,21 @@ export async function runFloor(members, { dir, etcd }) {
     'SIGKILL',
   );
   return ms;
+}
+
+/** Milliseconds from the start of a single etcd with this member's settings and a 50 ms election timeout to its first write. */
+export async function runSingleFloor(member, options) {
+  const [clientPort, peerPort] = await freePorts(2);
+  const [clientURL, peerURL] = [clientPort, peerPort].map((port) => `https://127.0.0.1:${port}`);
+  const values = {
+    ...member.values,
+    ETCD_LISTEN_CLIENT_URLS: clientURL,
+    ETCD_ADVERTISE_CLIENT_URLS: clientURL,
+    ETCD_LISTEN_PEER_URLS: peerURL,
+    ETCD_INITIAL_ADVERTISE_PEER_URLS: peerURL,
+    ETCD_INITIAL_CLUSTER: `${member.name}=${peerURL}`,
+    ETCD_HEARTBEAT_INTERVAL: '10',
+    ETCD_ELECTION_TIMEOUT: '50',
+  };
+  return runFloor([{ ...member, clientPort, values }], options);
 }

@@ -28,9 +28,9 @@ export async function enrolledCluster({ dir, etcd, timing, key }) {
     clientPort: ports[index * 3 + 1],
     peerPort: ports[index * 3 + 2],
   }));
-  const cluster = { nodes, state, agents: [] };
-  clusters.add(cluster);
   const topology = join(dir, 'cluster.yaml');
+  const cluster = { nodes, state, topology, agents: [] };
+  clusters.add(cluster);
   writeFileSync(topology, topologyText(nodes, timing, key));
   await coordinator(state, ['init', '-f', topology]);
   for (const node of nodes) await giveToken(node, state, etcd);
@@ -68,6 +68,16 @@ export async function bootstrap({ state }) {
 /** `coordinator restart`: every member, one at a time. Milliseconds from its start to its exit. */
 export async function restartAll({ state }) {
   return (await coordinator(state, ['restart', '--yes'])).wallMs;
+}
+
+/** `coordinator apply` of the initial topology plus these etcd options. Returns `wallMs` and the stderr `lines`. */
+export function applyOptions({ state, topology }, options, flags) {
+  const file = `${topology}.edited`;
+  writeFileSync(
+    file,
+    readFileSync(topology, 'utf8').replace('etcd: {', `etcd: { options: ${JSON.stringify(options)},`),
+  );
+  return coordinator(state, ['apply', '-f', file, ...flags]);
 }
 
 /** `coordinator status`: every agent asks its etcd. */

@@ -1,4 +1,4 @@
-// The arguments of a benchmark that only takes rounds.
+// The arguments of a benchmark that takes rounds; the caller validates `moreOptions`.
 import { parseArgs } from 'node:util';
 
 export const usage = (name, rounds) => `npm run bench -- ${name} [options]
@@ -7,12 +7,13 @@ export const usage = (name, rounds) => `npm run bench -- ${name} [options]
 The etcd is ETCD_BIN.
 `;
 
-export function readArguments(args, rounds) {
+export function readArguments(args, rounds, moreOptions = {}) {
   let values;
   try {
     ({ values } = parseArgs({
       args,
       options: {
+        ...moreOptions,
         rounds: { type: 'string', default: String(rounds) },
         output: { type: 'string', short: 'o', default: 'table' },
         help: { type: 'boolean', short: 'h', default: false },
@@ -26,5 +27,5 @@ export function readArguments(args, rounds) {
   if (!['table', 'json'].includes(values.output)) return { kind: 'usage', problem: `-o ${values.output}` };
   const etcd = process.env.ETCD_BIN;
   if (!etcd) return { kind: 'usage', problem: 'ETCD_BIN is not set' };
-  return { kind: 'run', rounds: Number(values.rounds), output: values.output, etcd };
+  return { kind: 'run', rounds: Number(values.rounds), output: values.output, etcd, values };
 }

@@ -4,14 +4,14 @@ import { untilDone } from './watched-command.mjs';
 const keysPerTransaction = 128;
 const writers = 8;
 const writeMsMax = 120_000;
-const value = Buffer.alloc(100, 'v');
 
 export const prefix = '/kubernetes.io';
 
 /** Writes so many through these endpoints. */
-export async function fillKeys(endpoints, count) {
+export async function fillKeys(endpoints, count, { valueBytes = 100, first = 0 } = {}) {
+  const value = Buffer.alloc(valueBytes, 'v');
   const began = performance.now();
-  let next = 0;
+  let next = first;
   const write = async (_, index) => {
     while (next < count) {
       const from = next;
@@ -21,7 +21,9 @@ export async function fillKeys(endpoints, count) {
     }
   };
   await Promise.all(Array.from({ length: writers }, write));
-  process.stderr.write(`${count} keys written in ${((performance.now() - began) / 1000).toFixed(0)} s\n`);
+  process.stderr.write(
+    `${count - first} keys written in ${((performance.now() - began) / 1000).toFixed(0)} s\n`,
+  );
 }
 
 function keyOf(at) {

@@ -9,7 +9,7 @@ const pauseMs = 5;
 const avoidMs = 300;
 
 /** Starts writing. `stop()` resolves with how many were confirmed and the longest stall in milliseconds. */
-export function steadyWrites(endpoints) {
+export function steadyWrites(endpoints, timeoutMs = writeMsMax) {
   let stopped = false;
   const avoidUntil = new Map();
   const result = { acknowledged: 0, longestStallMs: 0 };
@@ -20,7 +20,7 @@ export function steadyWrites(endpoints) {
       const all = usable.length === 0 ? endpoints : usable;
       const endpoint = all[tries % all.length];
       try {
-        await endpoint.put(`steady/${tries}`, 'x'.repeat(100), writeMsMax);
+        await endpoint.put(`steady/${tries}`, 'x'.repeat(100), timeoutMs);
         const nowMs = performance.now();
         result.acknowledged += 1;
         if (lastMs !== undefined) result.longestStallMs = Math.max(result.longestStallMs, nowMs - lastMs);
