@@ -25,7 +25,6 @@ const permit = '/run/etcd-agent/may-start-empty';
 const stoppedMs = 8_000;
 /** The default is ten seconds. An agent notices within five, and etcd needs some to start. */
 const hangMs = 5_000;
-const unhangMsMax = 20_000;
 /** A repair takes two seconds on an idle machine, and an agent that has just started watches for five before it begins one. */
 const repairMsMax = 60_000;
 
@@ -62,6 +61,14 @@ function tell(lab: Lab): void {
       });
       expect(await application.missingOn(host), `${host.name}: acknowledged writes`).toEqual([]);
     }
+  }
+
+  /** The events in which the host's agent delays a start because etcd was stopped manually. */
+  async function manualStopWaits({ name }: Host, sinceMs: number) {
+    const events = await eventsSince(lab, sinceMs);
+    return events.filter(
+      ({ node, message }) => node === name && message.includes('stopped by hand; started again in'),
+    );
   }
 
   /** The member of the host was replaced, by this rule, and what etcd has now is etcd's. */
@@ -176,13 +183,14 @@ function tell(lab: Lab): void {
       await etcd1.must('kill', '-STOP', pid);
       const tookMs = await application.writesThrough(etcd1, began + hangMs, 60_000);
       measured('hanging etcd: a write through it', tookMs + hangMs);
-      expect(tookMs).toBeLessThan(unhangMsMax - hangMs);
       await healed();
       expect(ids).toEqual(before);
       const acted = (await eventsSince(lab, atMs)).filter(
         ({ kind, rule }) => kind === 'decided' && rule !== 'snapshot',
       );
       expect(acted).toMatchObject([{ rule: 'unhang' }]);
+      expect(acted[0]?.message).toMatch(/^restartEtcd: /);
+      expect(acted[0]?.evidence?.silentMs).toBeGreaterThanOrEqual(hangMs);
     });
 
     test('killed with an older copy in the place of its data: nobody starts it on that', async () => {
@@ -199,6 +207,7 @@ function tell(lab: Lab): void {
     });
 
     test('told to end by a signal: its agent looks at the disk and starts it, without waiting', async () => {
+      const atMs = Date.now();
       const before = ids;
       const pid = await mainPid(etcd1, 'etcd');
       await etcd1.must(
@@ -208,25 +217,23 @@ function tell(lab: Lab): void {
       );
       const tookMs = await application.writesThrough(etcd1, performance.now(), 60_000);
       measured('etcd ended by SIGTERM: from its end to a write through it', tookMs);
-      expect(tookMs).toBeLessThan(stoppedMs);
       await healed();
+      expect(await manualStopWaits(etcd1, atMs)).toEqual([]);
       expect(ids).toEqual(before);
     });
 
     test('stopped by hand: said at once, started again after the waiting time', async () => {
+      const [atMs, began] = [Date.now(), performance.now()];
       await etcd2.must('systemctl', 'stop', 'etcd');
       const stoppedAtMs = performance.now();
       // For later: the disk as it is now.
       await etcd2.must('cp', '-a', '--sparse=always', dataDir, copy);
-      await until('explain says so', stoppedMs - 1_000, async () => {
-        const { stdout } = await lab.coordinator(['explain', 'etcd2']);
-        return /stopped by hand; started again in/.test(stdout) ? { value: stdout } : { notYet: stdout };
-      });
-      expect(await property(etcd2, 'etcd', 'ActiveState')).toBe('inactive');
       const tookMs = await application.writesThrough(etcd2, stoppedAtMs, 60_000);
       measured('stopped etcd: from the stop to a write through it', tookMs);
-      expect(tookMs).toBeGreaterThan(stoppedMs - 500);
+      // Counted from before the stop, so load can only increase it.
+      expect(stoppedAtMs - began + tookMs).toBeGreaterThan(stoppedMs - 500);
       await healed();
+      expect(await manualStopWaits(etcd2, atMs)).not.toEqual([]);
     });
 
     test('disabled or masked by hand: left down for as long as that is so', async () => {

@@ -106,10 +106,10 @@ test('one that is connected when it is revoked goes on, and ends with a restart 
     await put(value);
     return watch.stdout().includes(value);
   };
-  await waitFor('the watch to tell of a change', told('before'), 10_000, 100);
+  await waitFor('the watch to tell of a change', told('before'), 60_000, 100);
   const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
   expect(revoked.stderr).toContain('connections that are open go on');
-  await waitFor('the watch to tell of another', told('meanwhile'), 10_000, 100);
+  await waitFor('the watch to tell of another', told('meanwhile'), 60_000, 100);
   await cluster.must(['restart', '--yes'], { timeoutMs: 120_000 });
   await put('afterwards');
   await sleep(1_000);

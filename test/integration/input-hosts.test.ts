@@ -229,7 +229,7 @@ describe('a host', () => {
     const outcome = await cluster.bootstrap();
     expect(outcome.code, describeOutcome(outcome)).toBe(5);
     expect(outcome.stderr).toMatch(/error: the agent of etcd1 cannot be reached/);
-    expect(outcome.tookMs).toBeLessThan(30_000);
+    expect(outcome.stderr).toContain('the handshake was not over after 10000 ms');
   });
 
   it('with all of these put right becomes a cluster: nothing of it was spoilt', async () => {

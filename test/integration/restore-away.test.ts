@@ -79,13 +79,15 @@ test('taken back, all nodes have the data of before, above every revision that c
 });
 
 test('the same snapshot once more goes on above that, and only what was written is lost; clients that watch hold nothing up', async () => {
+  const logs = () => world.nodes.map((node) => node.read('agent', 'etcd.log')!);
+  const shutdowns = () => logs().map((log) => log.match(/received .*signal.* shutting down/g)?.length);
+  const before = shutdowns();
   const watches = await watchKeys(world.cluster, world.nodes);
   const seen = await world.revision();
   const outcome = await world.restore();
   for (const watch of watches) watch.kill('SIGKILL');
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
-  const [, stopSeconds] = /Stop etcd and move its data aside: done \((\S+) s\)/.exec(outcome.stderr)!;
-  expect(Number(stopSeconds), "etcd's own wait for them is 7 s at least").toBeLessThan(6);
+  expect(shutdowns(), 'etcd is killed: a graceful shutdown would wait for the watchers').toEqual(before);
   expect(outcome.stderr).toMatch(/: the \d{1,3} newest revisions are lost/);
   await world.settled();
   expect(await world.revision()).toBeGreaterThan(seen);

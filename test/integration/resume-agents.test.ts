@@ -31,7 +31,9 @@ test('one agent killed at every phase in turn: each time an error that names it,
       expectEnd(outcome, outcome.code ?? 0, victim.name, 'next:');
       expect([1, 3, 4, 5], describeOutcome(outcome)).toContain(outcome.code);
     }
-    expect(outcome.tookMs).toBeLessThan(60_000);
+    expect(outcome.stderr, 'a closed link is noticed without a request timeout').not.toMatch(
+      new RegExp(`${victim.name}.* was not answered within`),
+    );
     await victim.startAgent();
     const record = cluster.record();
     if (record !== undefined) ids.add(record.bootstrapId);
@@ -94,7 +96,7 @@ describe.concurrent('an agent that hangs', () => {
       cluster.nodes[1]!.pauseAgent();
       const outcome = await cluster.bootstrap();
       expectEnd(outcome, 5, 'etcd1', 'next:');
-      expect(outcome.tookMs).toBeLessThan(45_000);
+      expect(outcome.stderr).toContain('the handshake was not over after 10000 ms');
       cluster.nodes[1]!.resumeAgent();
       await expectWhole(cluster, await cluster.bootstrap());
     },
@@ -112,7 +114,9 @@ describe.concurrent('an agent that hangs', () => {
       expect(struck, describeOutcome(outcome)).toBe(true);
       expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
       expectEnd(outcome, outcome.code ?? 0, 'etcd1', 'next:');
-      expect(outcome.tookMs).toBeLessThan(75_000);
+      // Either the request times out, or missed pings close the link first.
+      expect(outcome.stderr).toMatch(/was not answered within \d+ ms|the link was closed/);
+      expect(outcome.signal).toBeNull();
       cluster.nodes[1]!.resumeAgent();
       await expectWhole(cluster, await cluster.bootstrap());
     },

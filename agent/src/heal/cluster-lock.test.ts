@@ -47,7 +47,7 @@ const lock = (by: string, act: (isLocked: boolean) => Promise<void>) =>
 it('is renewed for as long as something runs under it, and its newest lease is given back', async () => {
   await lock('etcd0', async (isLocked) => {
     expect(isLocked).toBe(true);
-    await expect.poll(() => taken).toBeGreaterThan(2);
+    await expect.poll(() => taken, { timeout: 60_000 }).toBeGreaterThan(2);
   });
   expect(released).toEqual([taken]);
 });

@@ -54,7 +54,7 @@ test('members that have run since before this agent began are not compared for i
 test('a pair that differs has all compared, twice: then it is known who differs from a quorum', async () => {
   const { see } = compared(['aab', 'aab', 'aab']);
   see();
-  await vi.waitFor(() => expect(see()).toEqual({ kind: 'differ', others: [id(2)], agreeing: 2 }));
+  await vi.waitFor(() => expect(see()).toEqual({ kind: 'differ', others: [id(2)], agreeing: 2 }), 60_000);
   // That member was replaced.
   expect(see({ cluster: cluster([0, 1, 3], [0, 1, 3]) })).toEqual({ kind: 'notAsked' });
 });

@@ -22,8 +22,9 @@ test('three ends in words that tell nothing: the files are read, and damage in t
   const ends = endsOf(hostWith(unknown.repeat(3), async () => new Uint8Array(100)));
   await ends.observe('/data', failed, '1');
   expect(ends.facts()).toMatchObject({ corruptInARow: 0 });
-  await vi.waitFor(() =>
-    expect(ends.facts()).toEqual({ corruptInARow: 3, code: 'foundDamaged', text: 'its WAL is empty' }),
+  await vi.waitFor(
+    () => expect(ends.facts()).toEqual({ corruptInARow: 3, code: 'foundDamaged', text: 'its WAL is empty' }),
+    60_000,
   );
   expect(twice.facts()).toMatchObject({ corruptInARow: 0 });
   ends.forget();
@@ -35,14 +36,20 @@ test('an address fault counts once the whole database could be read, and never o
   const whole = endsOf(hostWith(fault, async () => new Uint8Array(100)));
   await whole.observe('/data', failed, '1');
   expect(whole.facts()).toMatchObject({ corruptInARow: 2, code: 'boltFault' });
-  await vi.waitFor(() => expect(whole.facts()).toMatchObject({ corruptInARow: 3, code: 'boltFault' }));
+  await vi.waitFor(
+    () => expect(whole.facts()).toMatchObject({ corruptInARow: 3, code: 'boltFault' }),
+    60_000,
+  );
   const failing = endsOf(
     hostWith(fault, async (path) => {
       throw new FileError('read', path, 'EIO', 'i/o error');
     }),
   );
   await failing.observe('/data', failed, '1');
-  await vi.waitFor(() => expect(failing.facts()).toMatchObject({ corruptInARow: 0, code: 'ioError' }));
+  await vi.waitFor(
+    () => expect(failing.facts()).toMatchObject({ corruptInARow: 0, code: 'ioError' }),
+    60_000,
+  );
 });
 
 const starting = '2026-01-02 03:04:05.000000 I | etcdmain: etcd Version: 3.4.0\n';

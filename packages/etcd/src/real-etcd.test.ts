@@ -231,10 +231,9 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         () => admins[0]!.linearizableRead(),
         () => admins[0]!.memberList({ linearizable: true }),
       ]) {
-        const started = performance.now();
-        await expectKind(call(), ['deadline', 'noLeader']);
-        // Without a deadline of ours it would wait for etcd's own, of seven seconds.
-        expect(performance.now() - started).toBeLessThan(deadlineMs + 2_500);
+        const error = await expectKind(call(), ['deadline', 'noLeader']);
+        // This is the message of etcd's own timeout, which fires after seven seconds if the call has no deadline.
+        expect(error.message).not.toContain('request timed out');
       }
     });
   },
@@ -290,10 +289,12 @@ describe('what a real etcd makes of a wrong environment', () => {
 describe('a client of an endpoint without etcd', () => {
   it('says unreachable at once where nothing listens', async () => {
     const [port] = await freePorts(1);
-    const started = performance.now();
-    // At once is long before the deadline.
-    await expectFailure({ ...asClient(`https://127.0.0.1:${port}`), deadlineMs: 60_000 }, 'unreachable');
-    expect(performance.now() - started).toBeLessThan(15_000);
+    const error = await expectFailure(
+      { ...asClient(`https://127.0.0.1:${port}`), deadlineMs: 60_000 },
+      'unreachable',
+    );
+    expect(error.message).toContain('ECONNREFUSED');
+    expect(String(error.cause)).not.toContain('DEADLINE_EXCEEDED');
   });
 
   it('gives up at its deadline where connections are taken and never answered', async () => {
@@ -301,10 +302,9 @@ describe('a client of an endpoint without etcd', () => {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as { port: number };
     const started = performance.now();
-    await expectFailure(asClient(`https://127.0.0.1:${port}`), 'unreachable');
-    const took = performance.now() - started;
-    expect(took).toBeGreaterThan(deadlineMs - 100);
-    expect(took).toBeLessThan(deadlineMs + 15_000);
+    const error = await expectFailure(asClient(`https://127.0.0.1:${port}`), 'unreachable');
+    expect(error.message).toContain('no connection in time');
+    expect(performance.now() - started).toBeGreaterThan(deadlineMs - 100);
     server.close();
   });
 
@@ -368,10 +368,10 @@ async function addLearner(raw: Awaited<ReturnType<typeof rawClient>>, url: strin
   }
 }
 
-async function expectFailure(connection: EtcdConnection, kind: EtcdError['kind']): Promise<void> {
+async function expectFailure(connection: EtcdConnection, kind: EtcdError['kind']): Promise<EtcdError> {
   const admin = await connectEtcd(connection);
   try {
-    await expectKind(admin.status(), kind);
+    return await expectKind(admin.status(), kind);
   } finally {
     admin.close();
   }
@@ -380,11 +380,12 @@ async function expectFailure(connection: EtcdConnection, kind: EtcdError['kind']
 async function expectKind(
   call: Promise<unknown>,
   kinds: EtcdError['kind'] | EtcdError['kind'][],
-): Promise<void> {
+): Promise<EtcdError> {
   const error = await call.then(
     () => expect.unreachable('the call succeeded'),
     (thrown: unknown) => thrown as EtcdError,
   );
   expect(error).toBeInstanceOf(EtcdError);
   expect([kinds].flat(), error.message).toContain(error.kind);
+  return error;
 }

@@ -7,7 +7,7 @@ import { expect } from 'vitest';
 import { sleep, type TestNode } from '../../support/index.js';
 import type { Written } from './writer.js';
 
-const pollMs = 100;
+const pollMs = 200;
 /** Errors that neither a restart nor an election explains. */
 const rejections: readonly EtcdErrorKind[] = ['tls', 'permissionDenied', 'alarmed', 'tooLarge'];
 /** etcd logs this after it has committed an entry through raft, and before it answers a client. */
@@ -44,14 +44,19 @@ export async function quorumLossesDuring(
   let finished = false;
   const watch = async () => {
     for (; !finished; await sleep(pollMs)) {
-      const before = nodes.filter(isInService);
+      const before = nodes.filter((node) => node.etcdPid() !== undefined && isReady(node));
       if (before.length === nodes.length) continue;
       const lists = await memberLists(before);
-      // A node counts as down only if both samples agree, so consecutive restarts never appear to overlap.
-      const up = nodes.filter((node) => before.includes(node) || isInService(node));
       // A single list may lag behind a membership change.
-      if (up.length === 0 || (lists.length > 0 && lists.every((list) => !hasQuorum(list, up))))
-        losses.add(`in service: ${up.map(({ name }) => name).join(', ') || 'none'}`);
+      const isLoss = (up: readonly TestNode[]) =>
+        up.length === 0 || (lists.length > 0 && lists.every((list) => !hasQuorum(list, up)));
+      if (!isLoss(before)) continue;
+      // A node counts as down only if both samples agree, so consecutive restarts never appear to overlap.
+      // The second one scans the process table, because etcd may serve before its agent has recorded the pid.
+      const up = nodes.filter(
+        (node) => before.includes(node) || (isReady(node) && node.etcdPids().length > 0),
+      );
+      if (isLoss(up)) losses.add(`in service: ${up.map(({ name }) => name).join(', ') || 'none'}`);
     }
   };
   await Promise.all([
@@ -63,14 +68,12 @@ export async function quorumLossesDuring(
   return [...losses];
 }
 
-function isInService(node: TestNode): boolean {
+function isReady(node: TestNode): boolean {
   const log = node.read('agent', 'etcd.log');
   if (log === undefined) return false;
   // A new member votes before its first ready line.
   const readyAt = log.lastIndexOf(readyLine);
-  if (readyAt >= 0 && notReadyLines.some((line) => log.includes(line, readyAt))) return false;
-  // etcd may serve before its agent has recorded the pid.
-  return node.etcdPid() !== undefined || node.etcdPids().length > 0;
+  return readyAt < 0 || !notReadyLines.some((line) => log.includes(line, readyAt));
 }
 
 function hasQuorum(list: readonly Member[], up: readonly TestNode[]): boolean {

@@ -61,6 +61,7 @@ export async function compareWithCfssl(files: {
   csr: string;
   profile?: string;
 }) {
+  const beganMs = Date.now();
   const [theirs, made] = [gencert(files), await ours(files)];
   for (const [mine, real] of [
     [made.authority.certificate, theirs.ca.cert],
@@ -68,8 +69,8 @@ export async function compareWithCfssl(files: {
   ] as const) {
     expect(fieldsOf(mine)).toEqual(fieldsOf(real));
     const apartMs = readCertificate(mine).notBefore.getTime() - readCertificate(real).notBefore.getTime();
-    // Keys of 4096 bits were made in between, on a machine that has other things to do.
-    expect(Math.abs(apartMs)).toBeLessThanOrEqual(10 * minuteMs);
+    // Both round the time of issue to a minute.
+    expect(Math.abs(apartMs)).toBeLessThanOrEqual(Date.now() - beganMs + minuteMs);
     expect(apartMs % minuteMs, 'both start on a whole minute').toBe(0);
   }
   expect(made.key.split('\n')[0]).toBe(theirs.leaf.key.split('\n')[0]);

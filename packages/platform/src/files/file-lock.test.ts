@@ -17,12 +17,14 @@ const holder = `
 
 test('a lock held by another process is refused with its pid, since when and what for', async () => {
   const path = join(temporaryDirectory(), 'lock');
+  const beforeMs = Date.now();
   const child = runChildProgram(holder, [path]);
   await child.line();
   const error = await acquireLock(path, 'mine').catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(LockedError);
   expect(error).toMatchObject({ path, holderPid: child.pid, purpose: 'bootstrap of etcd-cluster' });
-  expect(Date.now() - (error as LockedError).since.getTime()).toBeLessThan(60_000);
+  expect((error as LockedError).since.getTime()).toBeGreaterThanOrEqual(beforeMs);
+  expect((error as LockedError).since.getTime()).toBeLessThanOrEqual(Date.now());
 });
 
 test('looking tells who holds the lock and leaves nothing behind, so that a taker never fails for it', async () => {
@@ -31,10 +33,12 @@ test('looking tells who holds the lock and leaves nothing behind, so that a take
   expect(await lockHolder(join(directory, 'nowhere', 'lock'))).toBeUndefined();
   expect(await lockHolder(path)).toBeUndefined();
   expect(readdirSync(directory)).toEqual([]);
+  const beforeMs = Date.now();
   const lock = await acquireLock(path, 'mine');
   const holder = await lockHolder(path);
   expect(holder).toMatchObject({ pid: process.pid, purpose: 'mine' });
-  expect(Date.now() - holder!.since.getTime()).toBeLessThan(60_000);
+  expect(holder!.since.getTime()).toBeGreaterThanOrEqual(beforeMs);
+  expect(holder!.since.getTime()).toBeLessThanOrEqual(Date.now());
   await lock.release();
   expect(await lockHolder(path)).toBeUndefined();
   expect(readdirSync(directory)).toEqual(['lock.1']);

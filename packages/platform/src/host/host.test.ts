@@ -1,5 +1,4 @@
 /** What is asked of the host: programs, ports, accounts, facts, time. */
-
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { totalmem } from 'node:os';
@@ -39,10 +38,9 @@ test('a program gets a plain environment, nothing of ours', async () => {
 });
 
 test('a program that hangs is ended at its deadline with what it started', async () => {
-  const startedMs = performance.now();
-  const script = 'sleep 600 & echo $!; wait';
+  // The sleep outlasts the test timeout, so only a kill lets the test pass.
+  const script = 'sleep 900 & echo $!; wait';
   const result = await runProgram('/bin/sh', ['-c', script], { timeoutMs: 300 });
-  expect(performance.now() - startedMs).toBeLessThan(60_000);
   expect(result).toMatchObject({ kind: 'timedOut', timeoutMs: 300 });
   await eventually(async () => (await processIdentity(Number(result.stdout))).kind === 'gone');
   expect(describeResult('sleep', result)).toContain('did not finish within 300 ms');

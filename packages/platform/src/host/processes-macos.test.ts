@@ -1,9 +1,17 @@
-import { expect, it } from 'vitest';
+import { spawn } from 'node:child_process';
+import { expect, it, onTestFinished } from 'vitest';
 import { startSeconds } from './processes-macos.js';
 
 // `ps` of Linux has the same columns.
-it('tells when this process was started, and that another is gone', async () => {
-  const startedS = Date.now() / 1_000 - process.uptime();
-  expect(Math.abs((await startSeconds(process.pid))! - startedS)).toBeLessThan(3);
+it('tells when a process was started, and that another is gone', async () => {
+  const beforeS = Date.now() / 1_000;
+  const child = spawn('sleep', ['600']);
+  const afterS = Date.now() / 1_000;
+  onTestFinished(() => void child.kill());
+  // `ps` rounds both the boot time and the start time to seconds.
+  const roundingS = 3;
+  const startedS = await startSeconds(child.pid!);
+  expect(startedS).toBeGreaterThan(beforeS - roundingS);
+  expect(startedS).toBeLessThan(afterS + roundingS);
   expect(await startSeconds(2 ** 22 + 1)).toBeUndefined();
 });

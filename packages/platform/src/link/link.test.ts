@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { connect as connectTcp } from 'node:net';
+import { connect as connectTcp, Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { LinkChannel, LinkLimits } from './link-channel.js';
 import { DialError, type DialOptions, dialLink } from './link-client.js';
 import { type Admission, type LinkServer, listenLink, type UpgradeRequest } from './link-server.js';
@@ -39,6 +39,7 @@ afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 let running: LinkServer | undefined;
 afterEach(async () => {
+  vi.useRealTimers();
   await running?.close();
   running = undefined;
 });
@@ -126,13 +127,15 @@ describe('a dial says where it ended', () => {
     const silent = createServer(() => {}).listen(0, '127.0.0.1');
     await new Promise((resolve) => silent.once('listening', resolve));
     const { port } = silent.address() as { port: number };
-    const began = performance.now();
-    const error = await failure(
-      dialLink({ ...options(), port, limits: { ...limits, handshakeMsMax: 5_000 } }),
-    );
-    expect(error.stage).toBe('timeout');
-    // Once, and not once more for every part of the handshake.
-    expect(performance.now() - began).toBeLessThan(9_900);
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    const failed = vi.fn();
+    dialLink({ ...options(), port }).catch(failed);
+    // One deadline covers the whole handshake: it does not restart when TCP connects and TLS begins.
+    vi.advanceTimersByTime(limits.handshakeMsMax - 1);
+    await new Promise((resolve) => silent.once('connection', (socket) => socket.once('data', resolve)));
+    expect(failed).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1);
+    expect(failed).toHaveBeenCalledWith(expect.objectContaining({ stage: 'timeout' }));
     silent.close();
   });
 });
@@ -156,12 +159,13 @@ it('a listener that takes a new identity shows it to the next caller', async () 
   );
 });
 
-it('a client that never finishes the handshake is dropped in bounded time', async () => {
+it('a client that never finishes the handshake is dropped at the configured timeout', async () => {
+  const setSocketTimeout = vi.spyOn(Socket.prototype, 'setTimeout');
+  onTestFinished(() => setSocketTimeout.mockRestore());
   await serve(impatient);
   const socket = connectTcp(running!.port, '127.0.0.1');
-  const began = Date.now();
   await new Promise((resolve) => socket.once('close', resolve).resume());
-  expect(Date.now() - began).toBeLessThan(impatient.handshakeMsMax + 30_000);
+  expect(setSocketTimeout.mock.calls.map(([ms]) => ms)).toContain(impatient.handshakeMsMax);
 });
 
 /** Starts the listener; `arrived` is the first channel that it admits. */

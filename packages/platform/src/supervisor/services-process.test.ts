@@ -261,9 +261,8 @@ test('one that is frozen cannot listen to SIGTERM, and is not waited for', async
   await eventually(async () => existsSync(at('starts.ready')));
   process.kill(starts()[0]!, 'SIGSTOP');
   await eventually(async () => (await processStat(starts()[0]!))?.frozen);
-  const startedMs = performance.now();
-  await manager.stop(30_000);
-  expect(performance.now() - startedMs).toBeLessThan(15_000);
+  // The grace period outlasts the test timeout, so only skipping it lets the test pass.
+  await manager.stop(3_600_000);
   expect(await running()).toEqual([]);
 });
 

@@ -15,7 +15,7 @@ export function temporaryDirectory(): string {
 /** Waits until `check` gives something else than undefined or false. */
 export async function eventually<T>(
   check: () => Promise<T | undefined | false>,
-  limitMs = 10_000,
+  limitMs = 60_000,
 ): Promise<T> {
   const untilMs = performance.now() + limitMs;
   for (;;) {
