@@ -39,6 +39,8 @@ export interface Disturbed {
 
 interface Disturbance {
   readonly weight: number;
+  /** The disturbance is wasted on a command that is refused at once, so it gets fewer careless values. */
+  readonly needsProgress?: true;
   run(attempt: Attempt): Promise<Disturbed>;
 }
 
@@ -52,9 +54,9 @@ export const disturbances: Readonly<Record<string, Disturbance>> = {
     run: async ({ site, args }) => ({ outcome: await site.run(args), effect: 'unconfirmed' }),
   },
   'read-only commands': { weight: 3, run: withReaders },
-  'declined prompt': { weight: 2, run: decline },
-  'killed coordinator': { weight: 4, run: killCoordinator },
-  'member fault': { weight: 3, run: breakMember },
+  'declined prompt': { weight: 2, needsProgress: true, run: decline },
+  'killed coordinator': { weight: 4, needsProgress: true, run: killCoordinator },
+  'member fault': { weight: 3, needsProgress: true, run: breakMember },
   'stale state': {
     weight: 2,
     async run({ site, chance, args, states }) {
@@ -108,7 +110,7 @@ async function breakMember({ site, chance, args, members }: Attempt): Promise<Di
   return { outcome: await running.ended, effect, ...(effect === 'wipe' && { wiped: victim }) };
 }
 
-/** Counts progress lines, so that a replay hits the same step on a faster machine. False if the command finishes first. */
+/** Counts progress lines, so that a replay hits the same step on a faster machine. False if the command has its result first. */
 function randomMoment(running: Running, chance: SimChance, linesMax = 8): Promise<boolean> {
   let lines = chance.int(1, linesMax);
   const delayMs = chance.pick([0, 20, 100, 400]);
@@ -118,5 +120,8 @@ function randomMoment(running: Running, chance: SimChance, linesMax = 8): Promis
       if (--lines === 0) resolve();
     }),
   );
-  return Promise.race([running.ended.then(() => false), reached.then(() => sleep(delayMs)).then(() => true)]);
+  return Promise.race([
+    running.ended.then(() => false),
+    reached.then(() => sleep(delayMs)).then(() => running.stdout() === ''),
+  ]);
 }

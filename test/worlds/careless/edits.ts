@@ -1,5 +1,6 @@
 /** The table of edits to the topology file. Addresses stay in 127.0.0.0/8, and ports and paths belong to the test. */
 import { join } from 'node:path';
+import { whyReserved } from '@etcd-agent/etcd';
 import type { SimChance } from '../simulated/chance.js';
 import { freePort, type Site, type Topology } from './site.js';
 import { mistype, type Setting, settingsOf } from './values.js';
@@ -9,6 +10,8 @@ export interface Draft {
   readonly chance: SimChance;
   /** A copy of the topology in force, edited in place. */
   readonly topology: Topology;
+  /** The probability of a careless value. */
+  readonly mistakeRate: number;
 }
 
 interface Edit {
@@ -21,14 +24,15 @@ const portKeys = ['clientPort', 'peerPort'] as const;
 
 export const edits: Readonly<Record<string, Edit>> = {
   etcdSetting: { weight: 9, edit: (draft) => setOneOf(draft, settingsOf(draft.site.schema, 'etcd')) },
-  option: { weight: 10, edit: (draft) => setOneOf(draft, draft.site.options) },
+  anyOption: { weight: 2, edit: (draft) => setOneOf(draft, draft.site.options) },
+  permittedOption: { weight: 8, edit: (draft) => setOneOf(draft, permittedOptions(draft)) },
   // etcd's flag parser accepts any word for these, and only a start shows a mistake.
   wordOption: {
     weight: 4,
     edit: (draft) =>
       setOneOf(
         draft,
-        draft.site.options.filter(({ careless }) => careless.includes('verbose')),
+        permittedOptions(draft).filter(({ careless }) => careless.includes('verbose')),
       ),
   },
   policy: {
@@ -145,10 +149,14 @@ export const edits: Readonly<Record<string, Edit>> = {
   },
 };
 
-function setOneOf({ topology, chance }: Draft, settings: readonly Setting[]): string {
+function permittedOptions({ site }: Draft): Setting[] {
+  return site.options.filter(({ path }) => whyReserved(path.at(-1)!) === undefined);
+}
+
+function setOneOf({ topology, chance, mistakeRate }: Draft, settings: readonly Setting[]): string {
   const { path, plausible, careless } = chance.pick(settings);
-  const typed = chance.happens(0.07) ? path.with(-1, mistype(chance, path.at(-1)!)) : path;
-  return set(topology, typed, chance.pick(chance.happens(0.4) ? plausible : careless));
+  const typed = chance.happens(mistakeRate / 10) ? path.with(-1, mistype(chance, path.at(-1)!)) : path;
+  return set(topology, typed, chance.pick(chance.happens(mistakeRate) ? careless : plausible));
 }
 
 /** An undefined value removes the key from the file. */

@@ -38,7 +38,12 @@ export class Session {
     const [name, disturbance] = drawRow(chance, disturbances);
     const isDryRun = chance.happens(0.12) && row.hasDryRun;
     const args = await row.draw(
-      { site, chance: chance.stream('command'), topology: site.inForce() },
+      {
+        site,
+        chance: chance.stream('command'),
+        topology: site.inForce(),
+        mistakeRate: disturbance.needsProgress ? 0.25 : 0.75,
+      },
       version,
     );
     if (isDryRun) args.push('--dry-run');
