@@ -7,7 +7,6 @@
 export const typicalValueBytes = 16 * 1024;
 const requestBytesMin = 2 * typicalValueBytes;
 
-
 interface Settings {
   readonly maxRequestBytes?: number | undefined;
   readonly options?: Readonly<Record<string, string>> | undefined;

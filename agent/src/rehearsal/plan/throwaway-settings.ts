@@ -4,6 +4,7 @@ import {
   EtcdConfError,
   type EtcdConfSettings,
   type EtcdVersion,
+  featuresOf,
   renderEtcdConf,
 } from '@etcd-agent/etcd';
 import type { RehearsedSettings } from '@etcd-agent/protocol';
@@ -37,8 +38,10 @@ export function throwawayConf(
   const problems = checkSettings(settings);
   if (problems.length > 0) throw new EtcdConfError(problems);
   const conf = renderEtcdConf({ ...settings, heartbeatInterval: 10, electionTimeout: 50 }, version);
+  // Under systemd, etcd 3.3 would log to the journal.
+  const logging = featuresOf(version).logOutputs ? '' : 'ETCD_LOG_OUTPUT="stderr"\n';
   // The throwaway must not compete with the member for the disk. Versions without this option ignore it.
-  return `${conf}ETCD_UNSAFE_NO_FSYNC="true"\n`;
+  return `${conf}${logging}ETCD_UNSAFE_NO_FSYNC="true"\n`;
 }
 
 /** JWT key files in ETCD_AUTH_TOKEN keep their paths: etcd only reads them, and a missing one must fail the rehearsal. */

@@ -37,7 +37,7 @@ export class BootstrapChecks {
       if (failed.length > 0)
         throw new Failure({
           exit: 'refused',
-          what: `${failed.length} check${failed.length === 1 ? '' : 's'} failed; nothing was started`,
+          what: `${failed.length} check${failed.length === 1 ? '' : 's'} failed, so nothing was started`,
           where: failed.map(({ node, check, message }) => `${node} ${check}: ${message}`),
           next: [...new Set(failed.flatMap(({ next }) => next ?? [])), refusals.checksFailed().next].join(
             '\n',
