@@ -77,6 +77,9 @@ describe.runIf(has('3.5.16', '3.5.36', '3.6.17'))('from etcd 3.5 to 3.6 and back
     await node(0).endAgent();
     await node(0).startAgent();
     expectEnd(await upgrade('--dry-run'), 6, 'etcd0: the member list in its database is wrong', '3.5.32');
+  });
+
+  test('the advised patch release opens that gate', async () => {
     await applyVersion('3.5.36');
     expectEnd(await upgrade('--yes'), 0);
     await applyVersion('3.6.17');

@@ -1,6 +1,6 @@
 /** Reads the facts that an upgrade depends on from every member and its agent. */
 import { stat } from 'node:fs/promises';
-import { compareVersions, type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
+import { compareVersions, type EtcdVersion, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -54,6 +54,7 @@ export async function observeUpgrade(
     members,
     agentLevels: levels,
     options: cluster.topology.etcd.options ?? {},
+    quotaBytes: effectiveQuota(cluster.topology.etcd),
     authEnabled: needsAuth ? await withAccess(maintenance, (access) => access.isOn()) : undefined,
     downgradeTarget: await downgradeTarget(state, credentials),
     recorded: record.etcdVersion,
@@ -117,7 +118,7 @@ async function readMember(
   credentials: AdminCredentials,
 ): Promise<MemberFacts> {
   const { node, endpoint, answers } = member;
-  const isDown = !answers && (await canStart(link));
+  const isDown = !answers && (await isDownWithData(link));
   const [disk, { etcd, installed }] = await Promise.all([
     answers || isDown ? link.call('etcd.upgradeFacts', {}) : undefined,
     link.call('install.look', {}),
@@ -145,10 +146,13 @@ async function readMember(
   };
 }
 
-async function canStart(link: NodeLink): Promise<boolean> {
-  const [{ dataDir }, { repair }] = await Promise.all([
-    link.call('node.observe', { etcd: 'leave' }),
+/** Asks the agent, because the coordinator may merely be unable to reach the member. */
+async function isDownWithData(link: NodeLink): Promise<boolean> {
+  const [{ dataDir, etcd }, { repair }] = await Promise.all([
+    link.call('node.observe', {}),
     link.call('heal.status', {}),
   ]);
-  return repair === null && dataDir.kind === 'ours' && dataDir.wal.kind === 'present';
+  return (
+    etcd.kind !== 'answering' && repair === null && dataDir.kind === 'ours' && dataDir.wal.kind === 'present'
+  );
 }

@@ -9,6 +9,8 @@ export interface UpgradeFacts {
   readonly agentLevels: ReadonlyMap<string, number>;
   /** `etcd.options` of the topology. */
   readonly options: Readonly<Record<string, string>>;
+  /** The quota that the members restart with. */
+  readonly quotaBytes: number;
   /** Read only for an upgrade to 3.5. */
   readonly authEnabled: boolean | undefined;
   /** The minor version that etcd's downgrade mode is enabled for. */

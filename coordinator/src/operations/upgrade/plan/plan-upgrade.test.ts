@@ -48,6 +48,7 @@ function cluster(from: string, to: string, change: Partial<MemberFacts> = {}): U
     members,
     agentLevels: new Map([['n0', 3]]),
     options: {},
+    quotaBytes: 2 * GiB,
     authEnabled: false,
     downgradeTarget: undefined,
     recorded: to,

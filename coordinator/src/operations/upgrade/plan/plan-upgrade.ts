@@ -13,6 +13,7 @@ import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
 import { blockers } from '../../rolling/plan/next-member.js';
+import { refuseQuota } from '../../rolling/plan/quota-rules.js';
 import { crosses, type MemberFacts, remainingMembers, type Target, type UpgradeFacts } from './facts.js';
 import { checkGates } from './gates.js';
 
@@ -53,6 +54,7 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
   if (members.length === 0) return { members, steps: leftovers(facts), warnings: [] };
 
   checkGates(facts);
+  refuseQuota(state.members, facts.quotaBytes, 'the members cannot be restarted');
   const hasQuorum = state.members.some(({ healthy }) => healthy);
   if (!hasQuorum) requireAgents(agentLevels, 3, 'an upgrade without a quorum');
   const accepted = optionsFor(options, target.version);
@@ -67,7 +69,10 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     members.some(({ running }) => isOlderMinor(running, target.version));
   const steps: UpgradeStep[] = [];
   // Before the snapshot, so that both versions can restore it.
-  if (down.length === 0 && members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running)))
+  if (
+    down.length === 0 &&
+    members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running))
+  )
     steps.push({ kind: 'enableDowngrade' });
   // A member may have crashed onto a new package, so only the file proves that an earlier run saved a snapshot.
   if (hasQuorum && !(isResumed && facts.snapshotExists)) steps.push({ kind: 'snapshot' });
