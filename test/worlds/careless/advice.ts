@@ -17,6 +17,7 @@ const pasted: Readonly<Record<string, readonly string[]>> = {
   defrag: ['--yes'],
   'alarm disarm': [],
   'heal resume': [],
+  'state refresh': [],
 };
 
 const editsFile =

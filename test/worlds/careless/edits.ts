@@ -24,6 +24,15 @@ const portKeys = ['clientPort', 'peerPort'] as const;
 
 export const edits: Readonly<Record<string, Edit>> = {
   etcdSetting: { weight: 9, edit: (draft) => setOneOf(draft, settingsOf(draft.site.schema, 'etcd')) },
+  // These two keys are valid only together.
+  compaction: {
+    weight: 2,
+    edit: (draft) =>
+      settingsOf(draft.site.schema, 'etcd')
+        .filter(({ path }) => path[1]!.startsWith('autoCompaction'))
+        .map((setting) => setOneOf(draft, [setting]))
+        .join(', '),
+  },
   anyOption: { weight: 2, edit: (draft) => setOneOf(draft, draft.site.options) },
   permittedOption: { weight: 8, edit: (draft) => setOneOf(draft, permittedOptions(draft)) },
   // etcd's flag parser accepts any word for these, and only a start shows a mistake.
