@@ -71,20 +71,20 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
       await world.round(async () => {
         const outcome = await upgrade('--snapshot', `${cluster.dir}/broken.db`);
         expect(outcome.code, describeOutcome(outcome)).toBe(3);
-        expect(outcome.stderr).toMatch(/etcd\d runs its former etcd again/);
+        expect(outcome.stderr).toMatch(/etcd\d failed with the change and was rolled back/);
       });
       expect(await versions()).toEqual([path[0], path[0], path[0]]);
     },
   );
 
-  /** It says its version, and ends when it is started: it does not know a feature gate that our etcd.conf names. */
+  /** Passes the rehearsal on an empty data directory, but exits on a real member: it expects other WAL file names. */
   function brokenArchive(version: (typeof path)[number]): Archive {
     const directory = join(cluster.dir, 'broken');
     mkdirSync(directory);
     const { etcd, etcdctl } = etcdBinaries(version);
     const program = readFileSync(etcd);
-    const [gate, other] = ['CompactHashCheck', 'CompactHashChexk'];
-    for (let at = program.indexOf(gate); at >= 0; at = program.indexOf(gate, at)) program.write(other, at);
+    const [name, other] = ['%016x-%016x.wal', '%016x_%016x.wal'];
+    for (let at = program.indexOf(name); at >= 0; at = program.indexOf(name, at)) program.write(other, at);
     writeFileSync(join(directory, 'etcd'), program, { mode: 0o755 });
     copyFileSync(etcdctl, join(directory, 'etcdctl'));
     copyFileSync(join(dirname(etcd), 'etcdutl'), join(directory, 'etcdutl'));

@@ -11,6 +11,7 @@ import {
   type TestNode,
   waitFor,
 } from '../support/index.js';
+import { hasRelease, releasedPrograms } from '../support/releases.js';
 import { changeMembers } from '../worlds/loopback/etcd-access.js';
 import { wipe } from '../worlds/loopback/faults.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
@@ -117,10 +118,26 @@ describe.runIf(has('3.5.16', '3.5.36', '3.6.17'))('from etcd 3.5 to 3.6 and back
   });
 });
 
-async function start(version: EtcdVersion, settings = ''): Promise<() => Promise<void>> {
+describe.runIf(has('3.5.36', '3.6.17') && hasRelease('9bfa68d'))(
+  'with the agent of the previous release',
+  () => {
+    beforeAll(async () => start('3.5.36', '', (await releasedPrograms('9bfa68d')).agent));
+
+    test('the member list is read from a snapshot, and the upgrade proceeds', async () => {
+      await applyVersion('3.6.17');
+      expectEnd(await upgrade('--yes'), 0);
+      expect(await versions()).toEqual(['3.6.17']);
+    });
+  },
+);
+
+/** With `olderAgent`, the cluster is a single node that runs this agent program. */
+async function start(version: EtcdVersion, settings = '', olderAgent?: string): Promise<() => Promise<void>> {
   world = await HealingWorld.start({
     version,
+    nodes: olderAgent === undefined ? 3 : 1,
     arrange(cluster) {
+      if (olderAgent !== undefined) cluster.nodes[0]!.agentProgram = olderAgent;
       for (const each of cluster.nodes) each.configure({ etcdBinary: 'auto' });
       topology = readFileSync(cluster.topologyFile, 'utf8').replace('etcd: {', `etcd: { ${settings}`);
       cluster.writeTopology(topologyWith(cluster.dir, version));
