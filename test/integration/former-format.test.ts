@@ -62,11 +62,11 @@ clients rotated
 coordinator certs client kept
 coordinator certs rotate-ca --finish --yes
 test ! -e "$COORDINATOR_STATE/ca/rotation.json"
-coordinator restart --pending --yes
+coordinator status
 clients finished
 coordinator snapshot list | grep snapshot.db
-echo "advice: $(coordinator status 2>&1 | grep -c next:)"
-# A test restore issues short-lived certificates, so it needs the real clock and therefore a new cluster.
+echo "advice: $(coordinator status 2>&1 | grep -c rotate-ca)"
+# A throwaway etcd gets short-lived certificates, so a restore needs the real clock and therefore a new cluster.
 coordinator playground down --dir playground
 unset LD_PRELOAD
 coordinator playground up --dir playground --nodes 1 --etcd "$ETCD" --detach

@@ -24,7 +24,7 @@ export type PackageChoice = z.infer<typeof packageChoiceSchema>;
 export const installedFileSchema = z.strictObject({ version: z.string(), sha256: sha256Schema });
 export type InstalledFile = z.infer<typeof installedFileSchema>;
 
-export const etcdInstallationSchema = z.strictObject({
+const installationSchema = z.strictObject({
   etcd: etcdProgramSchema,
   /** Of the etcd above, where an agent has installed it from a file. */
   installed: installedFileSchema.nullable(),
@@ -38,6 +38,13 @@ export const etcdInstallationSchema = z.strictObject({
   /** An installation by the package manager that is under way, or was cut short. */
   unfinished: z.boolean(),
 });
+
+/** The earliest agents send `installPackage` as `package`. */
+export const etcdInstallationSchema = z.preprocess((sent) => {
+  if (typeof sent !== 'object' || sent === null || !('package' in sent)) return sent;
+  const { package: installPackage, ...rest } = sent;
+  return { ...rest, installPackage };
+}, installationSchema);
 export type EtcdInstallation = z.infer<typeof etcdInstallationSchema>;
 
 /** What an installation came to. `changed`: it was not there before. */
