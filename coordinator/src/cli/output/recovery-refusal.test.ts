@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from 'vitest';
 import { setTypedWords } from '../../base/advice/coordinator.js';
-import { noRecoveryView } from './recovery-refusal.js';
 import { requireReport } from '../../operations/recover/plan/refuse-recovery.js';
+import { noRecoveryView } from './recovery-refusal.js';
 
 afterEach(() => setTypedWords([]));
 
