@@ -14,6 +14,8 @@ const pauseMs = 120;
 /** A member that did not take a write is passed over for this long. */
 const passOverMs = 300;
 
+type Target = Pick<TestNode, 'clientURL'> & Partial<Pick<TestNode, 'etcdPid'>>;
+
 export interface Written {
   /** Keys whose write etcd has acknowledged; the value is the key. */
   readonly acknowledged: readonly string[];
@@ -36,6 +38,7 @@ export class Writer {
 
   private constructor(
     readonly prefix: string,
+    private readonly nodes: readonly Target[],
     private readonly members: readonly EtcdAdmin[],
   ) {}
 
@@ -46,12 +49,16 @@ export class Writer {
   static async start(
     cluster: TestCluster,
     prefix: string,
-    nodes: readonly Pick<TestNode, 'clientURL'>[] = cluster.nodes,
+    nodes: readonly Target[] = cluster.nodes,
     credentials?: EtcdCredentials,
   ): Promise<Writer> {
     const shown = credentials ?? (await etcdCredentials(cluster));
     const connect = (endpoint: string) => connectEtcd({ endpoint, ...shown, deadlineMs: writeMsMax });
-    const writer = new Writer(prefix, await Promise.all(nodes.map(({ clientURL }) => connect(clientURL))));
+    const writer = new Writer(
+      prefix,
+      nodes,
+      await Promise.all(nodes.map(({ clientURL }) => connect(clientURL))),
+    );
     writer.running = writer.write();
     return writer;
   }
@@ -91,7 +98,7 @@ export class Writer {
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
         this.unknown += 1;
-        const kind = error.message.includes('no connection in time') ? 'deadline' : error.kind;
+        const kind = kindOf(error, this.nodes[this.members.indexOf(member)]!);
         this.refusals[kind] = (this.refusals[kind] ?? 0) + 1;
         this.passedOver.set(member.endpoint, performance.now() + passOverMs);
       }
@@ -104,4 +111,10 @@ export class Writer {
     const usable = this.members.filter(({ endpoint }) => (this.passedOver.get(endpoint) ?? 0) <= now);
     return usable[turn % Math.max(1, usable.length)];
   }
+}
+
+function kindOf({ kind, message }: EtcdError, node: Target): EtcdError['kind'] {
+  if (message.includes('no connection in time')) return 'deadline';
+  // Before a node joins, the preflight check listens on its client port.
+  return kind === 'tls' && node.etcdPid !== undefined && node.etcdPid() === undefined ? 'unreachable' : kind;
 }
