@@ -121,10 +121,20 @@ test('a host that was removed while it was away stays out when it is back', asyn
   await powerOff(third!);
   const removed = await removal(third!);
   expect(removed).toMatchObject({ outcome: 'removed', missed: [{ node: third!.name }] });
+  expect(await told(['apply', '-f', world.cluster.topologyFile], 0)).toMatchObject({ missed: [] });
   const mark = newestEvent(third!);
   await third!.startAgent();
   await saysWhy(third!, oldId, mark);
   await staysOut(third!);
+});
+
+test('apply refuses a compaction mode without a retention before any agent sees it', async () => {
+  const { cluster } = world;
+  const { stdout } = await cluster.must(['topology']);
+  cluster.writeTopology(stdout.replace('etcd: {', 'etcd: { autoCompactionMode: revision,'));
+  const outcome = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes']);
+  expectEnd(outcome, 2);
+  expect(outcome.stderr).toContain('autoCompactionMode and autoCompactionRetention');
 });
 
 type Document = Readonly<Record<string, unknown>>;

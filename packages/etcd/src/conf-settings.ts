@@ -186,7 +186,13 @@ function countsOf({ quotaBackendBytes, snapshotCount, maxRequestBytes }: EtcdCon
   };
 }
 
-function checkCompaction({ autoCompactionMode, autoCompactionRetention }: EtcdConfSettings): string[] {
+export function checkCompaction({
+  autoCompactionMode,
+  autoCompactionRetention,
+}: {
+  readonly autoCompactionMode?: string | undefined;
+  readonly autoCompactionRetention?: string | undefined;
+}): string[] {
   if (autoCompactionMode === undefined && autoCompactionRetention === undefined) return [];
   if (autoCompactionMode === undefined || autoCompactionRetention === undefined) {
     return ['autoCompactionMode and autoCompactionRetention go together'];

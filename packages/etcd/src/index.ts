@@ -19,6 +19,7 @@ export { parseEtcdConf, parseInitialCluster } from './conf-parse.js';
 export { alwaysInConf, renderEtcdConf, renderInitialCluster } from './conf-render.js';
 export type { EtcdConfSettings, InitialClusterState, InitialMember, TlsFiles } from './conf-settings.js';
 export {
+  checkCompaction,
   checkSettings,
   EtcdConfError,
   electionTimeoutMsMax,
@@ -38,7 +39,7 @@ export { connectMaintenance } from './etcd3-maintenance.js';
 export { connectSnapshots } from './etcd3-snapshots.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './exit-patterns.js';
 export { isCorruption, meaningOf } from './exit-patterns.js';
-export {  harmfulSettings, isOptionEnabled, typicalValueBytes } from './harmful-settings.js';
+export { harmfulSettings, isOptionEnabled, typicalValueBytes } from './harmful-settings.js';
 export { hashAt } from './hash-at.js';
 export type { ClusterId, MemberId } from './ids.js';
 export {

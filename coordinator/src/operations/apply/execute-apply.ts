@@ -96,8 +96,9 @@ export async function commitTopology(
   const after = { ...withoutNodes(both, dropped), rollout: undefined };
   await keepRecord(state, after, 'next');
   const stays = ({ nodeAddress }: { readonly nodeAddress: NodeAddress }) => names.includes(nodeAddress.name);
-  const isExpected = (silent: Silent) =>
-    stays(silent) && !after.replaces.some(({ node }) => node === silent.nodeAddress.name);
+  // The host of a removed node may be gone for good.
+  const mayBeAway = [...after.unwanted, ...after.replaces.map(({ node }) => node)];
+  const isExpected = (silent: Silent) => stays(silent) && !mayBeAway.includes(silent.nodeAddress.name);
   return publish(cluster, after, {
     links: reached.links.filter(stays),
     failures: reached.failures.filter(isExpected),

@@ -1,5 +1,5 @@
 /** Validates an edited topology as a whole and decides how the cluster gets there. Throws Failure for any part that cannot be done. */
-import { effectiveQuota } from '@etcd-agent/etcd';
+import { checkCompaction, effectiveQuota } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -22,6 +22,15 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const { file, canary } = request;
   if (canary !== undefined && !cluster.nodeAddresses.some(({ name }) => name === canary.node))
     throw unknownNode('--canary', canary.node, cluster.nodeAddresses);
+  // Not part of reading a topology, because a stored one with this mistake must still open.
+  const where = checkCompaction(target.etcd);
+  if (where.length > 0)
+    throw new Failure({
+      exit: 'usage',
+      what: `${file} has a problem`,
+      where,
+      ...refusals.topologyWrong({ file }),
+    });
   if (live === undefined || record === undefined) {
     const changes = differences(cluster.topology, target);
     refuseChanges(changes, record, { file, leaving: [] });
