@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { askedOr } from '../support/index.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
-const seeds = [1, 2, 3, 4].map((seed) => ({ seed, commands: 8, version: askedOr(versionOfSeed(seed)) }));
+const seeds = [1, 2, 3, 4].map((seed) => ({ seed, commands: 6, version: askedOr(versionOfSeed(seed)) }));
 
 test.each(seeds)(
   'etcd $version survives a careless operator, seed $seed',

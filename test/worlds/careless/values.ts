@@ -4,7 +4,7 @@
  */
 import type { SimChance } from '../simulated/chance.js';
 
-export type Value = string | number | boolean;
+type Value = string | number | boolean;
 
 export interface Setting {
   /** The key's path in the topology. */
