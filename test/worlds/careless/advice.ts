@@ -2,6 +2,7 @@
 
 export type Advice =
   | { readonly kind: 'run'; readonly args: readonly string[] }
+  | { readonly kind: 'installPatch'; readonly minor: string }
   | { readonly kind: 'installAgents' | 'restoreFile' | 'useNewerState' };
 
 /** The commands that the operator pastes, with the flags that answer their prompts. Read-only commands are skipped. */
@@ -35,6 +36,8 @@ export function adviceIn(output: string, args: readonly string[]): Advice | unde
 function interpret(line: string, args: readonly string[]): Advice | undefined {
   const commands = [...line.matchAll(commandPattern)].map(([, command]) => command!);
   const prose = line.replace(commandPattern, '');
+  const minor = /install etcd (\d\.\d+)\.\d+ or newer/.exec(prose)?.[1];
+  if (minor !== undefined) return { kind: 'installPatch', minor };
   if (/newer state/.test(prose)) return { kind: 'useNewerState' };
   if (editsFile.test(prose) || /without the new nodes/.test(prose)) return { kind: 'restoreFile' };
   if (commands.some((command) => /^(install|token) /.test(command))) return { kind: 'installAgents' };

@@ -1,11 +1,11 @@
 /** One careless operator on one cluster: draws a command, runs it under a disturbance, and checks the four invariants. */
-import { type Outcome, sleep } from '../../support/index.js';
+import { etcdVersions, type Outcome, sleep } from '../../support/index.js';
 import type { SimChance } from '../simulated/chance.js';
 import { type Advice, adviceIn } from './advice.js';
 import { commands } from './commands.js';
 import { type Disturbed, disturbances } from './disturbances.js';
 import { Inspector } from './inspector.js';
-import type { Site } from './site.js';
+import { installOf, type Site } from './site.js';
 import { StateCopies } from './state-copies.js';
 import { drawRow } from './values.js';
 
@@ -145,6 +145,13 @@ export class Session {
       case 'installAgents':
         await site.installAgents();
         return ['bootstrap', '--yes'];
+      case 'installPatch': {
+        const topology = site.inForce();
+        topology.etcd.install = installOf(
+          etcdVersions.findLast((each) => each.startsWith(`${advice.minor}.`))!,
+        );
+        return [...site.write(topology), '--yes'];
+      }
       case 'restoreFile':
         return [...site.write(site.history.at(-1)!), '--yes'];
       case 'useNewerState':
