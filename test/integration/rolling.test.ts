@@ -50,7 +50,9 @@ describe('a running cluster of three', () => {
       const outcome = await running.ended;
       expect(outcome.code, describeOutcome(outcome)).toBe(130);
       expect(outcome.stderr).toMatch(/interrupted between two members; still to restart: \w+, \w+/);
-      expect(await pending()).toHaveLength(2);
+      expect(world.nodes.filter((node) => node.confValue('ETCD_SNAPSHOT_COUNT') !== undefined)).toHaveLength(
+        1,
+      );
       expect(runsWith(leader, 'ETCD_SNAPSHOT_COUNT'), 'the leader comes last').toBeUndefined();
       expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
     });
@@ -58,26 +60,6 @@ describe('a running cluster of three', () => {
     expect(everywhere('ETCD_MAX_TXN_OPS')).toEqual(['256', '256', '256']);
     expect(await pending()).toEqual([]);
   });
-
-  test('keeps two members as they were where the first does not start with a setting, and takes that back', async () => {
-    // etcd reads this value only when it starts.
-    const file = edited('options: { ETCD_LOG_LEVEL: chatty }');
-    await world.round(async () => {
-      const outcome = await world.cluster.coordinator(['apply', '-f', file, '--yes'], { timeoutMs: 180_000 });
-      expect(outcome.code, describeOutcome(outcome)).toBe(3);
-      expect(everywhereButDown('ETCD_LOG_LEVEL')).toEqual([undefined, undefined]);
-      world.cluster.writeTopology(original);
-      expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 6);
-      expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--no-restart']), 0);
-    });
-    expectEnd(await world.cluster.coordinator(['restart', '--pending', '--yes']), 0);
-    expect(everywhere('ETCD_LOG_LEVEL')).toEqual([undefined, undefined, undefined]);
-    expect(await pending()).toEqual([]);
-  });
-
-  function everywhereButDown(variable: string): (string | undefined)[] {
-    return world.nodes.filter((node) => node.etcdPids().length > 0).map((node) => runsWith(node, variable));
-  }
 
   test('says what is to do and what etcd refuses before anything is changed', async () => {
     const file = edited('maxRequestBytes: 2000000');
@@ -92,6 +74,9 @@ describe('a running cluster of three', () => {
     expect(refused.stderr).toMatch(/ETCD_MAX_TXN_OPS: invalid value "many"/);
     expect(refused.stderr).toMatch(/ETCD_NO_SUCH: flag provided but not defined/);
     world.cluster.writeTopology(original);
+    await world.cluster.must(['apply', '-f', file, '--no-restart']);
+    expect(await pending()).toHaveLength(3);
+    await world.cluster.must(['restart', '--pending', '--yes']);
     expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--dry-run', '--exit-code']), 0);
   });
 

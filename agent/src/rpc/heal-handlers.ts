@@ -44,7 +44,10 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     snapshotAgeMs: schedule.ageMs(),
   }),
 
-  'heal.status': (_params, { self, host, reconciler }) => healStatus(self.node, host, reconciler.healer),
+  async 'heal.status'(_params, { self, host, reconciler: { healer, trial } }) {
+    const status = await healStatus(self.node, host, healer);
+    return { ...status, waiting: [...(await trial.waiting()), ...status.waiting].slice(0, 40) };
+  },
 
   async 'heal.pause'(pause, { host, reconciler: { mutex, healer } }) {
     if (Date.parse(pause.until) <= host.clock.now().getTime())

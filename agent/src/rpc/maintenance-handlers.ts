@@ -33,7 +33,7 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
   async 'etcd.trial'(_params, { host, reconciler: { mutex, trial, healer } }) {
     await mutex.run(() => trial.advance(() => healer.assess()));
     const { stage, why = '' } = (await host.store.trial()) ?? {};
-    return { state: stage === undefined ? 'none' : stage === 'pending' ? 'pending' : 'rolledBack', why };
+    return { state: stage === undefined ? 'none' : stage === 'rolledBack' ? stage : 'pending', why };
   },
 
   async 'etcd.upgradeFacts'(_params, { host, reconciler: { healer } }) {

@@ -116,10 +116,9 @@ export async function waitUntilServing({
     if (seen !== undefined) answeredMs = nowMs;
     const isLate =
       nowMs - beganMs > readyMsMax + fileBytes * loadMsPerByte || nowMs - answeredMs > agentSilentMsMax;
-    if (trial?.state === 'rolledBack') {
-      if (healthy || isLate)
-        throw new RestartRejected(failure('failed with the change and was rolled back', trial.why));
-    } else if (healthy && seen !== undefined && trial?.state !== 'pending') {
+    if (trial?.state === 'rolledBack')
+      throw new RestartRejected(failure('failed with the change and was rolled back', trial.why));
+    if (healthy && seen !== undefined && trial?.state !== 'pending') {
       const { pendingRestart } = seen;
       if (pendingRestart === undefined || !isPending(pendingRestart)) return state;
       throw new Failure(

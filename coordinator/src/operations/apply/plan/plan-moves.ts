@@ -29,8 +29,10 @@ export function planMoves(
 ): Moves {
   const { state, agents, absent, silent, levels } = live;
   const all = movesOf(cluster.nodeAddresses, nodeAddressesOf(target));
-  refusePlaces(cluster.nodeAddresses, all);
+
   const hasQuorum = state.members.some(({ healthy }) => healthy);
+  // A rebuild stops all members first, so they may swap addresses.
+  if (hasQuorum) refusePlaces(cluster.nodeAddresses, all);
   const ofMembers = all.filter(
     ({ after: { name } }) => !absent.includes(name) && !record.unwanted.includes(name),
   );

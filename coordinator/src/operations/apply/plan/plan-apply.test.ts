@@ -1,0 +1,166 @@
+import type { Member, MemberId } from '@etcd-agent/etcd';
+import { expect, it } from 'vitest';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { MemberState } from '../../../cluster/core/plan/member-states.js';
+import { tuningOf } from '../../../cluster/core/plan/tuning.js';
+import type { ClusterRecord } from '../../../store/state/records.js';
+import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
+import type { Topology } from '../../../store/topology/read.js';
+import { parseTopology } from '../../../store/topology/read.js';
+import { recordOf } from '../../../testing/situations.js';
+import type { AgentFacts } from '../../rolling/plan/check-restarts.js';
+import type { ApplyRequest } from './apply-facts.js';
+import { planApply } from './plan-apply.js';
+
+const GiB = 1024 ** 3;
+
+function topologyOf(count: number, etcd = '', moved: readonly number[] = []) {
+  const nodes = Array.from(
+    { length: count },
+    (_, at) => `{ name: n${at}, address: 127.0.${moved.includes(at) ? 1 : 0}.${at + 1} }`,
+  );
+  return parseTopology(`{ name: c1, nodes: [${nodes}], etcd: { ${etcd} } }`, 'c.yaml', () => '').topology;
+}
+
+interface Situation extends Partial<ApplyRequest> {
+  readonly down?: readonly string[];
+  readonly learner?: string;
+  readonly level?: number;
+  readonly member?: Partial<MemberState>;
+  readonly agent?: Partial<AgentFacts>;
+  readonly record?: Partial<ClusterRecord>;
+}
+
+/** The plan, or the parts of its refusal. */
+function plan(
+  topology: Topology,
+  target: Topology,
+  { down = [], learner, level = 3, member, agent, record, ...request }: Situation = {},
+) {
+  const nodeAddresses = nodeAddressesOf(topology);
+  const members = nodeAddresses.map(({ name: node, clientURL: endpoint }, at) => {
+    const healthy = !down.includes(node);
+    return {
+      node,
+      endpoint,
+      answers: healthy,
+      healthy,
+      why: '',
+      memberId: node,
+      isLeader: healthy && at === 0,
+      ...member,
+    };
+  });
+  const listed = nodeAddresses.map(
+    ({ name, peerURL }): Member => ({
+      id: name as MemberId,
+      name,
+      peerURLs: [peerURL],
+      clientURLs: [],
+      role: name === learner ? 'learner' : 'voter',
+      started: true,
+    }),
+  );
+  const agents = new Map(
+    members.map(({ node, healthy }) => [
+      node,
+      {
+        runs: healthy,
+        isDown: !healthy,
+        hasData: true,
+        isRolledBack: false,
+        pending: undefined,
+        installed: undefined,
+        ...agent,
+      },
+    ]),
+  );
+  const live = {
+    state: { members, listed, alarms: [] },
+    agents,
+    levels: new Map([['n0', level]]),
+    silent: [],
+    absent: [],
+  };
+  try {
+    return planApply(
+      { file: 'c.yaml', remove: [], noRestart: false, canary: undefined, restartsPending: true, ...request },
+      {
+        cluster: { topology, nodeAddresses },
+        record: { ...recordOf(nodeAddresses, true), ...record },
+        target,
+        live,
+      },
+    );
+  } catch (error) {
+    if (error instanceof Failure) return error.parts;
+    throw error;
+  }
+}
+
+const [three, five] = [topologyOf(3), topologyOf(5)];
+const all = ['n0', 'n1', 'n2'];
+
+it.each([false, true])(
+  "a missing quota means etcd's default, which the data must fit (--no-restart: %s)",
+  (noRestart) => {
+    const large = topologyOf(3, `quotaBackendBytes: ${4 * GiB}`);
+    expect(
+      plan(large, three, { noRestart, member: { fileBytes: 2.3 * GiB, quotaBytes: 4 * GiB } }),
+    ).toMatchObject({ exit: 'refused', ...refusals.quotaTooSmall() });
+    expect(plan(large, three, { noRestart, member: { fileBytes: GiB, quotaBytes: 4 * GiB } })).toMatchObject({
+      waiting: all,
+    });
+  },
+);
+
+it('the advice for omitted nodes names all of them', () => {
+  expect(plan(five, three)).toMatchObject({
+    exit: 'refused',
+    next: expect.stringMatching(/--remove n3 n4$/),
+  });
+});
+
+it('members that are down leave first, and healthy ones after the restarts', () => {
+  expect(
+    plan(five, topologyOf(3, 'snapshotCount: 5000'), { remove: ['n3', 'n4'], down: ['n4'] }),
+  ).toMatchObject({ removeFirst: ['n4'], restarts: all, removeLast: ['n3'] });
+});
+
+it('a removal that would fail second is refused before the first', () => {
+  expect(plan(five, three, { remove: ['n3', 'n4'], down: ['n1'] })).toMatchObject({
+    exit: 'refused',
+    what: expect.stringContaining('removing n4'),
+  });
+});
+
+it('a plan that needs newer agents is refused', () => {
+  const refusal = { exit: 'refused', what: expect.stringContaining('newer etcd-agent on n0') };
+  expect(plan(three, topologyOf(1), { remove: ['n1', 'n2'], level: 2 })).toMatchObject(refusal);
+  expect(plan(three, topologyOf(3, 'clientPort: 2479'), { level: 1 })).toMatchObject(refusal);
+});
+
+it('a voter that is down is moved, and a learner is not', () => {
+  const moved = topologyOf(3, '', [2]);
+  expect(plan(three, moved, { down: ['n2'] })).toMatchObject({ repairs: ['n2'] });
+  expect(plan(three, moved, { down: ['n2'], learner: 'n2' })).toMatchObject({
+    exit: 'refused',
+    ...refusals.learnerMoves({ node: 'n2' }),
+  });
+});
+
+it('the previous file restarts only the members that an unfinished apply has changed', () => {
+  const rollout = [{ node: 'n1', settings: tuningOf(topologyOf(3, 'snapshotCount: 5000')) }];
+  expect(plan(three, three, { record: { rollout }, down: all })).toMatchObject({
+    restarts: ['n1'],
+    repairs: ['n1'],
+  });
+});
+
+it('members that only the coordinator cannot reach are neither restarted together nor rebuilt', () => {
+  const [tuned, moved] = [topologyOf(3, 'snapshotCount: 5000'), topologyOf(3, '', [0, 1, 2])];
+  expect(plan(three, moved, { down: all })).toMatchObject({ kind: 'readdress' });
+  for (const target of [tuned, moved])
+    expect(plan(three, target, { down: all, agent: { isDown: false } })).toMatchObject({ exit: 'refused' });
+});
