@@ -40,6 +40,7 @@ async function firstLookMs(hangsUp: boolean): Promise<number> {
     services: { onChange: () => () => {} },
     peers: { close() {} },
     store: {
+      trial: async () => undefined,
       async spec() {
         looked(nowMs);
       },
