@@ -104,7 +104,12 @@ test('a copy that has fallen behind is refused; exported before and imported aga
   await expectWhole(cluster, await cluster.bootstrap());
 
   const refused = await cluster.coordinator(['bootstrap', '--yes'], { stateDir: stale });
-  expectEnd(refused, 6, `already has generation ${generation + 4}, this state knows ${generation}`, 'import');
+  expectEnd(
+    refused,
+    6,
+    `already has generation ${generation + 4}, this state knows ${generation}`,
+    'refresh',
+  );
 
   const imported = await cluster.coordinator(['state', 'import', old, '--passphrase-file', passphraseFile], {
     stateDir: learnt,

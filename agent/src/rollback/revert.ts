@@ -27,7 +27,11 @@ export async function revertMember(host: AgentHost, healer: Healer, trial: Trial
   await host.services.stop(orderlyMsMax);
   await useEtcd(host, spec, trial.program?.choice);
   // If a start guard objects, healing takes over.
-  await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart()).finally(reverted);
+  try {
+    await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart());
+  } finally {
+    await reverted();
+  }
 }
 
 /** Reverts the peer URL in the member list, and the alarm that a lower quota raised. Complete once the member serves again. */

@@ -16,7 +16,10 @@ function slowAgent() {
     return undefined;
   };
   const context = {
-    host: { store: { spec, trial: async () => undefined }, heal: { read: async () => ({}), journal: async () => undefined } },
+    host: {
+      store: { spec, trial: async () => undefined },
+      heal: { read: async () => ({}), journal: async () => undefined },
+    },
     reconciler: {},
   } as unknown as CallContext;
   const place = (operation: string) => operationHandlers['operation.place']({ operation }, context);

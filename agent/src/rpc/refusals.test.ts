@@ -19,7 +19,11 @@ async function call(method: Method, params: object, seen: ObservedState | undefi
     wake() {},
   };
   const mutex = new Mutex();
-  const store = { spec: async () => undefined, dataDirRecord: async () => undefined };
+  const store = {
+    trial: async () => undefined,
+    spec: async () => undefined,
+    dataDirRecord: async () => undefined,
+  };
   const heal = { read: async () => ({}), journal: async () => undefined, change: async () => {} };
   const context = {
     host: { store, heal, clock: { now: () => new Date('2026-01-01T00:00:00.000Z') } },

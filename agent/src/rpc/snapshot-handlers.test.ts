@@ -5,7 +5,10 @@ import { snapshotHandlers } from './snapshot-handlers.js';
 /** Whether a snapshot is removed on a node with this operation in its member spec. */
 async function removed(hold: object | undefined): Promise<boolean> {
   let gone = false;
-  const store = { spec: async () => ({ memberId: 'a', cluster: { bootstrapId: 'b' }, hold }) };
+  const store = {
+    trial: async () => undefined,
+    spec: async () => ({ memberId: 'a', cluster: { bootstrapId: 'b' }, hold }),
+  };
   const heal = { read: async () => ({}), journal: async () => undefined };
   const forget = async () => {
     gone = true;

@@ -12,18 +12,3 @@ export async function pendingRestarts(reached: Reached): Promise<ReadonlyMap<str
     ),
   );
 }
-
-/**
- * Nodes whose etcd was started with other settings or CAs. Another program does not count: an upgrade has a command of its own.
- * @param changed nodes whose settings have changed just now: an agent that does not tell, an older one say, has to restart its etcd too
- */
-export function waitForSettings(
-  pending: ReadonlyMap<string, PendingRestart>,
-  changed: readonly string[] = [],
-): string[] {
-  const unknown = changed.filter((node) => !pending.has(node));
-  const waiting = [...pending].flatMap(([node, { settings, trust }]) =>
-    settings.length > 0 || trust ? [node] : [],
-  );
-  return [...waiting, ...unknown];
-}

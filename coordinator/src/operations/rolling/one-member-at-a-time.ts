@@ -72,7 +72,7 @@ function withResume(error: unknown, resume: string): unknown {
   return new Failure({ ...parts, next: [...(next === undefined ? [] : [next]), advice].join('\n') });
 }
 
-export function interruptedBefore(
+function interruptedBefore(
   { verb, resume }: Pick<RollingChange, 'verb' | 'resume'>,
   remaining: readonly string[],
 ): Failure {

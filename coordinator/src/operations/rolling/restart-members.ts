@@ -125,8 +125,8 @@ class Rollout {
     const before = await beforeTurn(this.stored);
     let isRequested = false;
     try {
-      if (topology !== undefined)
-        await giveTurn(before, members, topology, reached).finally(() => this.reload());
+      if (topology !== undefined) await giveTurn(before, members, topology, reached);
+      await this.reload();
       await this.updateEntries(members, state);
       isRequested = true;
       const [after] = await Promise.all(members.map((member) => this.restartOne(member)));
@@ -136,7 +136,8 @@ class Rollout {
         await completeTurn(
           this.stored,
           members.map(({ node }) => node),
-        ).finally(() => this.reload());
+        );
+      await this.reload();
       return after!;
     } catch (error) {
       // A slow start or a lost quorum says nothing against the change, and a member that was down has nothing to return to.

@@ -7,9 +7,11 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { reachAgents } from '../../cluster/core/ask-agents.js';
-import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { type Cluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { auditFailure } from '../../store/audit/audit.js';
+import { settleInterrupted } from '../../store/audit/audit-log.js';
 import type { Operation } from '../../store/audit/operation.js';
 import { beginOperation } from '../../store/audit/operation.js';
 import type { StateLock } from '../../store/state/state-dir.js';
@@ -82,6 +84,7 @@ class Run<O, P, R> implements Scope {
     const stopped = { observed: first.observed, plan: first.plan, steps, notes: [...warnings, unchanged] };
     if (dryRun) return { kind: 'planned', ...stopped };
     if (refusal !== undefined) await this.auditRefusal(refusal, first.outline);
+    else if (steps.length === 0) await settleInterrupted(this.state, change.action);
     if (steps.length === 0) return { kind: 'nothingToDo', ...stopped };
 
     for (const warning of warnings) this.context.terminal.show(warning);
@@ -120,6 +123,8 @@ class Run<O, P, R> implements Scope {
   async agents(cluster: Cluster, nodeAddresses: readonly NodeAddress[]): Promise<Reached> {
     const reached = await reachAgents(cluster, nodeAddresses);
     for (const link of reached.links) this.defer(() => link.close());
+    const record = this.change.urgent === true ? undefined : await readClusterRecord(this.state);
+    if (record !== undefined) refuseOlderState(record, reached);
     return reached;
   }
 

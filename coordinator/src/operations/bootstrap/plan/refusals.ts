@@ -97,7 +97,7 @@ function notResumable(
   if (
     spec.kind === 'present' &&
     spec.bootstrapId !== record.bootstrapId &&
-    spec.generation >= record.generation
+    spec.generation === record.generation
   ) {
     return [
       {
@@ -112,7 +112,7 @@ function notResumable(
       {
         node: name,
         what: `already has generation ${node.generation}, this state knows ${record.generation}`,
-        ...refusals.stateOlder(),
+        ...refusals.stateStale(),
       },
     ];
   }

@@ -6,7 +6,7 @@ import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 import { fullRatio } from './disarm-rules.js';
 
 /** One reason per member that would stop accepting writes. Keeping the running quota makes nothing worse. */
-export function quotaBlockers(members: readonly MemberState[], bytes: number): string[] {
+function quotaBlockers(members: readonly MemberState[], bytes: number): string[] {
   return members.flatMap(({ node, fileBytes = 0, quotaBytes }) =>
     fileBytes >= bytes * fullRatio && quotaBytes !== bytes
       ? [
