@@ -305,8 +305,8 @@ describe('for every picture', () => {
       .flatMap((each) =>
         planHeal(each).waiting.flatMap(({ rule, cause }) => [rule, ...(cause ? [cause] : [])]),
       );
-    // The first one only ever leads to a step; the others are found under the lock, after the plan.
-    const notPlanned = ['stopFormer', 'oldEntryGone', 'turn'];
+    // The first one only ever leads to a step; the others are found under the lock, after the plan, or by the rollback.
+    const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack'];
     const names = [...waitRules, ...waitCauses].filter((name) => !notPlanned.includes(name));
     expect([...new Set(seen)].sort()).toEqual([...new Set<string>(names)].sort());
   });

@@ -1,15 +1,23 @@
-import { expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../base/context.js';
 import { readAuditLog } from '../../store/audit/audit-log.js';
+import * as authority from '../../store/ca/authority.js';
+import * as signing from '../../store/ca/signing-authority.js';
 import { finishedCluster } from '../../testing/fake-agents.js';
 import { resultOfChange, runChange } from '../runner/run-change.js';
 import { installAgentsChange } from './install-agents.js';
+import * as ssh from './ssh.js';
 import { runCall } from './ssh.js';
 import { targetsOf } from './targets.js';
 
-vi.mock('../../store/ca/authority.js');
-vi.mock('../../store/ca/signing-authority.js', () => ({ readAuthority: async () => ({ certificate: '' }) }));
-vi.mock('./ssh.js', async (original) => ({ ...(await original()), runCall: vi.fn() }));
+// Test files share loaded modules, so vi.mock would depend on their order.
+beforeEach(() => {
+  vi.spyOn(authority, 'readLinkCredentials').mockResolvedValue(undefined as never);
+  vi.spyOn(authority, 'readAdminCredentials').mockResolvedValue(undefined as never);
+  vi.spyOn(signing, 'readAuthority').mockResolvedValue({ certificate: '' } as never);
+  vi.spyOn(ssh, 'runCall');
+  return () => vi.restoreAllMocks();
+});
 
 it('probes each host once, continues after a failure and audits each host as a step', async () => {
   vi.mocked(runCall).mockRejectedValue(new Error('ssh is broken'));

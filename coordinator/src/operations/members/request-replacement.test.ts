@@ -1,16 +1,23 @@
-import { expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../base/context.js';
 import { readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { publish } from '../../cluster/core/publish-specs.js';
+import * as connect from '../../cluster/link/connect.js';
 import { reachAll } from '../../cluster/link/connect.js';
 import { readAuditLog } from '../../store/audit/audit-log.js';
+import * as authority from '../../store/ca/authority.js';
 import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';
 import { healStatusOf } from '../../testing/healing.js';
 import { runChange } from '../runner/run-change.js';
 import { replaceChange } from './request-replacement.js';
 
-vi.mock('../../cluster/link/connect.js');
-vi.mock('../../store/ca/authority.js');
+// Test files share loaded modules, so vi.mock would depend on their order.
+beforeEach(() => {
+  vi.spyOn(authority, 'readLinkCredentials').mockResolvedValue(undefined as never);
+  vi.spyOn(authority, 'readAdminCredentials').mockResolvedValue(undefined as never);
+  vi.spyOn(connect, 'reachAll');
+  return () => vi.restoreAllMocks();
+});
 
 const repair = {
   id: '5f6d3a55-6b6b-4f4e-9c0f-3a6b0b6f2d11',

@@ -1,15 +1,22 @@
 /** What a person has agreed to remove is what is removed, or nothing. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
-import { expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../base/context.js';
+import * as connect from '../../cluster/link/connect.js';
+import * as authority from '../../store/ca/authority.js';
 import { noteSaved } from '../../store/state/saved-snapshots.js';
 import { finishedCluster } from '../../testing/fake-agents.js';
 import { runChange } from '../runner/run-change.js';
 import { pruneChange } from './prune.js';
 
-vi.mock('../../cluster/link/connect.js', () => ({ reachAll: async () => ({ links: [], failures: [] }) }));
-vi.mock('../../store/ca/authority.js');
+// Test files share loaded modules, so vi.mock would depend on their order.
+beforeEach(() => {
+  vi.spyOn(authority, 'readLinkCredentials').mockResolvedValue(undefined as never);
+  vi.spyOn(authority, 'readAdminCredentials').mockResolvedValue(undefined as never);
+  vi.spyOn(connect, 'reachAll').mockResolvedValue({ links: [], failures: [] });
+  return () => vi.restoreAllMocks();
+});
 
 /** Two verified snapshots, of which the older one goes; `meanwhile` happens while a person is asked, who agrees. */
 async function prune(meanwhile: (newer: string) => void, underWay?: object) {

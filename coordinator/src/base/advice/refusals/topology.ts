@@ -26,7 +26,7 @@ export const topologyRefusals = {
   }),
   nodeStillMember: ({ nodes }: { readonly nodes: readonly string[] }) => ({
     cause: 'a member is removed by its name only, so that an old copy of the file removes none',
-    next: sameCommand(`--remove ${nodes.join(' ')}`),
+    next: sameCommand('--remove', ...nodes),
   }),
   correctNodeName: ({ nodes }: { readonly nodes: readonly string[] }) => ({
     next: `correct the name; the nodes are ${nodes.join(', ')}`,
