@@ -88,9 +88,14 @@ test('three nodes get other addresses, one after the other, also when the comman
     killed.kill('SIGKILL');
     await killed.ended;
     const cut = cluster.startCoordinator(['apply', '-f', cluster.topologyFile, '--yes']);
-    await waitFor('the next restart', () => /Restart etcd\d \.\.\./.test(cut.stderr()), 60_000, 1);
+    const hasTurn = (node: TestNode) =>
+      cut.stderr().includes(`Restart ${node.name} ...`) &&
+      node.confValue('ETCD_LISTEN_PEER_URLS')!.includes(places.get(node)!);
+    await waitFor("the next member's turn", () => nodes.some(hasTurn), 60_000, 1);
     cut.kill('SIGKILL');
     await cut.ended;
+    // The agent may have received the restart request already.
+    await waitFor('healthy members', async () => (await cluster.coordinator(['health'])).code === 0, 60_000);
     // A command that tells the agents something else leaves each node where it goes.
     const { generation } = told();
     expect(told()).toHaveProperty('moving');
