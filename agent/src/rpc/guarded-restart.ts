@@ -118,13 +118,11 @@ async function judge(
     guard('data', data.wal.kind === 'present', walWords[data.wal.kind]),
     guard('version', objection === undefined, objection ?? 'the installed etcd can start on this data'),
   ];
-  if (repair === true) {
-    const isHealthy = 'healthy' in own && own.healthy;
-    guards.push(guard('unhealthy', !isHealthy, `etcd is ${isHealthy ? 'healthy' : 'unhealthy'}`));
-    // A stopped member has no vote to lose, and a cluster without a quorum has no lock. A silent member may still vote.
-    if (!runs(observed) || cluster.kind === 'unknown' || cluster.members.length < 3)
-      return { ...seen, voters: undefined, guards };
-  }
+  // A member that has recovered since the request gets the ordinary guards.
+  const isRepair = repair === true && !('healthy' in own && own.healthy);
+  // A stopped member has no vote to lose, and a cluster without a quorum has no lock. A silent member may still vote.
+  if (isRepair && (!runs(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
+    return { ...seen, voters: undefined, guards };
   if (cluster.kind === 'unknown')
     return { ...seen, voters: [], guards: [...guards, guard('quorum', false, cluster.why)] };
   const id = myId(observed);
@@ -142,7 +140,7 @@ async function judge(
       ...guards,
       guard(
         'notLeader',
-        cluster.leader !== id || repair === true,
+        cluster.leader !== id || isRepair,
         cluster.leader === id ? 'this member leads' : 'another member leads',
       ),
       guardLosing(cluster, id),

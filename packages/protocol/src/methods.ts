@@ -286,7 +286,7 @@ export const agentMethods = defineMethods({
       program: etcdChoiceSchema.optional(),
       /** The whole host boots anew. Left out otherwise. */
       host: z.literal(true).optional(),
-      /** The member does not serve, and the restart is meant to repair it. Needs no quorum. Refused if the member is healthy. */
+      /** The member does not serve, and the restart is meant to repair it. Needs no quorum. Ignored if the member is healthy. */
       repair: z.literal(true).optional(),
     }),
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), restarted: z.boolean() }),

@@ -22,11 +22,16 @@ export async function observeRestarts(
     agentLevels(reached),
     askAgents(reached, (link) => agentFacts(link, observing)),
   ]);
+  const agents = new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
+  // A member that was starting may have recovered between the two observations.
+  const hasRecovered = state.members.some(
+    ({ node, healthy }) => !healthy && agents.get(node)?.isDown === false,
+  );
   return {
-    state,
+    state: hasRecovered ? await observeForQuota(maintenance, quotaBytes) : state,
     levels,
     silent,
-    agents: new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value])),
+    agents,
   };
 }
 

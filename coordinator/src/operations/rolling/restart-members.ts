@@ -8,7 +8,7 @@ import { timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { agentLevel } from '../../cluster/core/agent-level.js';
+import { agentLevel, agentLevels } from '../../cluster/core/agent-level.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
@@ -143,6 +143,8 @@ class Rollout {
       // A slow start or a lost quorum says nothing against the change, and a member that was down has nothing to return to.
       const isRejected = !isRequested || error instanceof RestartRejected;
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
+      // An agent that has stopped answering may have the new spec, and its member would then start at an address that the state lacks.
+      if (!(await agentLevels(reached)).has(members[0]!.node)) throw error;
       await withdrawTurn(before, reached);
       await this.reload();
       await this.updateEntries(members, await this.observe());
