@@ -10,8 +10,8 @@ import type { Written } from './writer.js';
 const pollMs = 200;
 /** Errors that neither a restart nor an election explains. */
 const rejections: readonly EtcdErrorKind[] = ['tls', 'permissionDenied', 'alarmed', 'tooLarge'];
-/** etcd logs this after it has committed an entry through raft, and before it answers a client. */
-const readyLine = 'ready to serve client requests';
+/** etcd logs this after it has committed an entry through raft, and before it answers a client. 3.4 logs only the second line. */
+const readyLines = ['ready to serve client requests', 'published local member to cluster through raft'];
 /** Start and shutdown, in both of etcd's log formats. */
 const notReadyLines = [
   'starting an etcd server',
@@ -72,7 +72,7 @@ function isReady(node: TestNode): boolean {
   const log = node.read('agent', 'etcd.log');
   if (log === undefined) return false;
   // A new member votes before its first ready line.
-  const readyAt = log.lastIndexOf(readyLine);
+  const readyAt = Math.max(...readyLines.map((line) => log.lastIndexOf(line)));
   return readyAt < 0 || !notReadyLines.some((line) => log.includes(line, readyAt));
 }
 
