@@ -1,9 +1,10 @@
 // The compiled code of a program, for a package that brings the Node that runs it: a quarter of the CPU of a short command.
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { capture } from '../scripts/setup/child.mjs';
-import { root, scratch } from '../scripts/setup/paths.mjs';
+import { root } from '../scripts/setup/paths.mjs';
 
 /**
  * @param {Uint8Array} source of bundle/main.cjs
@@ -11,8 +12,8 @@ import { root, scratch } from '../scripts/setup/paths.mjs';
  * @returns {Promise<{ path: string, contents: Uint8Array }[]>} bundle/start.cjs, which runs main.cjs with the code beside it
  */
 export async function compiledFiles(source, node) {
-  mkdirSync(scratch, { recursive: true });
-  const work = mkdtempSync(join(scratch, 'compiled-'));
+  // Not the setup's scratch directory, which a concurrent setup deletes.
+  const work = mkdtempSync(join(tmpdir(), 'compiled-'));
   try {
     const file = join(work, 'main.cjs');
     writeFileSync(file, source);
