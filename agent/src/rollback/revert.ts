@@ -13,7 +13,12 @@ import { orderlyMsMax } from '../member/stop-deadlines.js';
 import { sameSettings } from './begin-trial.js';
 
 /** Restarts etcd with the last good settings and binary. */
-export async function revertMember(host: AgentHost, healer: Healer, trial: Trial): Promise<void> {
+export async function revertMember(
+  host: AgentHost,
+  healer: Healer,
+  trial: Trial,
+  onStart: () => void,
+): Promise<void> {
   const spec = (await healer.spec())!;
   const { journal, cluster } = healer.lastAssessment()?.observed ?? {};
   const reverted = () => host.store.saveTrial({ ...trial, stage: 'reverted' });
@@ -31,6 +36,7 @@ export async function revertMember(host: AgentHost, healer: Healer, trial: Trial
     await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart());
   } finally {
     await reverted();
+    onStart();
   }
 }
 

@@ -32,7 +32,7 @@ export class TrialWatch {
     const trial = await host.store.trial();
     if (trial === undefined) return;
     if (trial.stage === 'pending') return this.judge(trial, assess);
-    if (trial.stage === 'reverting') return revertMember(host, healer, trial).finally(this.onStart);
+    if (trial.stage === 'reverting') return revertMember(host, healer, trial, this.onStart);
     if (trial.stage === 'reverted') return revertCluster(host, trial, await assess());
   }
 
