@@ -582,6 +582,27 @@ function tell(lab: Lab): void {
     });
   });
 
+  test('a setting that fails only on the real member is rolled back, and no other member restarts', async () => {
+    await healthy(lab);
+    const check = `[ "$ETCD_DATA_DIR $ETCD_MAX_WALS" != "${dataDir} 7" ]\n`;
+    etcd1.write('/usr/local/bin/reject-setting', check);
+    etcd1.write(brokenDropIn, '[Service]\nExecStartPre=/bin/sh /usr/local/bin/reject-setting\n');
+    await etcd1.must('systemctl', 'daemon-reload');
+    const pids = () => Promise.all([etcd0, etcd2].map((host) => mainPid(host, 'etcd')));
+    const before = await pids();
+    const edited = join(runDir, 'rejected.yaml');
+    const { stdout } = await lab.coordinator(['topology']);
+    writeFileSync(edited, stdout.replace(/^etcd:.*\n/m, '$&  options: { ETCD_MAX_WALS: 7 }\n'));
+    const { code, stderr } = await lab.coordinator(['apply', '-f', edited, '--canary', 'etcd1', '--yes']);
+    expect(stderr).toContain('etcd1 failed with the change and was rolled back');
+    expect(code).toBe(3);
+    await healthy(lab);
+    expect(await pids()).toEqual(before);
+    for (const host of lab.hosts) expect(await host.must('cat', etcdConf)).not.toContain('ETCD_MAX_WALS');
+    await etcd1.must('rm', brokenDropIn);
+    await etcd1.must('systemctl', 'daemon-reload');
+  });
+
   describe('what may end without harm', () => {
     test('an agent that is restarted, or killed, leaves etcd running and comes back', async () => {
       const before = await mainPid(etcd1, 'etcd');

@@ -115,4 +115,6 @@ test('three nodes get other addresses, one after the other, also when the comman
   expect((await cluster.must(['topology'])).stdout).toBe(text);
   expect(told()).not.toHaveProperty('moving');
   expectEnd(await cluster.coordinator(['status']), 0);
+  // The members still connect from 127.0.0.1.
+  expectEnd(await cluster.coordinator(['bootstrap', '--dry-run']), 0);
 });

@@ -51,6 +51,7 @@ export {
   type HealingPolicy,
   type HealStatus,
   healingPolicySchema,
+  loadMsPerByte,
   type Pause,
   type PeerView,
   type Position,

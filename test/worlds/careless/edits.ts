@@ -20,8 +20,6 @@ interface Edit {
   edit(draft: Draft): string | Promise<string>;
 }
 
-/** Connections on loopback come from this address, so the certificates of a node that has moved must name it. */
-const sourceAddress = '127.0.0.1';
 const portKeys = ['clientPort', 'peerPort'] as const;
 
 export const edits: Readonly<Record<string, Edit>> = {
@@ -110,7 +108,6 @@ export const edits: Readonly<Record<string, Edit>> = {
       const isPrepared = chance.happens(0.75);
       for (const node of nodes) {
         node.address = `127.0.0.${chance.int(2, 199)}`;
-        node.ips ??= [sourceAddress];
         if (isPrepared) await site.addAddress(node.name);
       }
       return nodes
@@ -123,7 +120,7 @@ export const edits: Readonly<Record<string, Edit>> = {
     async edit({ topology, chance, site }) {
       const [node, address] = [chance.pick(topology.nodes), `127.0.0.${chance.int(200, 250)}`];
       if (chance.happens(0.5) || node.clientPort > 65_535)
-        return `${node.name}.${set(node, [chance.pick(['ips', 'listenClient'])], [address, sourceAddress])}`;
+        return `${node.name}.${set(node, [chance.pick(['ips', 'listenClient'])], [address])}`;
       await site.occupy(address, node.clientPort);
       return `${node.name}.${set(node, ['listenClient'], [address])} (in use)`;
     },

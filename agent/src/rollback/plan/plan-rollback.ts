@@ -1,7 +1,7 @@
 /** Decides whether a configuration on trial has failed for a local reason. */
 import { isOlderMinor, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
-import { timeText } from '@etcd-agent/protocol';
+import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
 import { runs } from '../../heal/plan/conditions.js';
 import { crashCause } from '../../heal/plan/crash-causes.js';
 import type { ObservedState } from '../../heal/plan/observed-state.js';
@@ -31,8 +31,6 @@ interface Versions {
 const crashesMin = 2;
 /** Several elections, even with a very short `hangUptime`. */
 const servesMsMin = 20_000;
-/** etcd indexes its whole database before it serves. This allows for a disk that reads 10 MB/s. */
-const loadMsPerByte = 1 / 10_000;
 const clusterCauses: readonly WaitCause[] = ['wanted', 'noPeer', 'otherMembers'];
 
 /** The reason to roll back, or undefined to keep the configuration for now. */

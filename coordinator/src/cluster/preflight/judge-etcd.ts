@@ -1,8 +1,8 @@
 /** The checks of etcd itself on a node: program, version, unit, account, data dir. Pure. */
 import {
   compareVersions,
-  type EtcdVersion,
   featuresOf,
+  isOlderMinor,
   judgeVersion,
   minorOf,
   parseEtcdVersion,
@@ -119,10 +119,6 @@ export function comparedKeys(members: readonly { nodeAddress: NodeAddress; etcd:
   const size = (large.bytes / 1024 ** 3).toFixed(1);
   const message = `its database has ${size} GiB: agents compare members' keys up to 1 GiB, and larger ones only while CORRUPT is active`;
   return [finding(large.nodeAddress, 'keys', 'warn', message, refusals.keysNotCompared())];
-}
-
-function isOlderMinor(a: EtcdVersion, b: EtcdVersion): boolean {
-  return a.major < b.major || (a.major === b.major && a.minor < b.minor);
 }
 
 export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {

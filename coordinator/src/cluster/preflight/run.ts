@@ -3,16 +3,24 @@
  * the temporary listeners go.
  */
 import { randomBytes } from 'node:crypto';
+import type { KeyRequest } from '@etcd-agent/pki';
+import { readCertificate } from '@etcd-agent/pki';
 import type { ProbeTarget } from '@etcd-agent/protocol';
+import { keptAddresses } from '../../store/ca/kept-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { nodeFailure } from '../link/dial-error.js';
 import type { NodeLink } from '../link/dial-node.js';
 import type { NodeReport } from './findings.js';
+import { sourceAddress } from './judge-network.js';
 
 /** Rejects with a Failure of the first node that did not answer. */
 export async function runPreflight(
   links: readonly NodeLink[],
-  { snapshots: settings, etcd: { options } }: Pick<Topology, 'snapshots' | 'etcd'>,
+  {
+    snapshots: settings,
+    etcd: { options },
+    pkiSettings,
+  }: Pick<Topology, 'snapshots' | 'etcd' | 'pkiSettings'>,
 ): Promise<NodeReport[]> {
   const nonce = randomBytes(16).toString('hex');
   const dir = settings?.dir;
@@ -45,17 +53,34 @@ export async function runPreflight(
           : (await named(link, () => link.call('etcd.tryOptions', { options }))).problems,
       ),
     );
-    return links.map((link, index) => ({
+    const reports = links.map((link, index) => ({
       nodeAddress: link.nodeAddress,
       facts: facts[index]!,
       probes: probes[index]!.results,
       clock: link.clock,
       optionProblems: tried[index]!,
     }));
+    return await Promise.all(reports.map((report) => withKeptAddresses(report, links, pkiSettings.leaf.key)));
   } finally {
     // A node that is gone has no listeners either.
     await Promise.allSettled(links.map((link) => link.call('preflight.end', {})));
   }
+}
+
+/** A member that has moved may still connect from its previous address, which its certificate keeps. */
+async function withKeptAddresses(
+  report: NodeReport,
+  links: readonly NodeLink[],
+  key: KeyRequest,
+): Promise<NodeReport> {
+  const { nodeAddress, facts } = report;
+  if (facts.dataDir.kind !== 'ours' || sourceAddress(report).result === 'ok') return report;
+  const link = links.find((each) => each.nodeAddress === nodeAddress)!;
+  const { present } = await named(link, () => link.call('pki.request', { key }));
+  if (present === undefined) return report;
+  const all = links.map((each) => each.nodeAddress);
+  const kept = keptAddresses(nodeAddress, all, readCertificate(present.peer), present.addresses);
+  return { ...report, nodeAddress: { ...nodeAddress, ips: [...nodeAddress.ips, ...kept] } };
 }
 
 async function named<T>(link: NodeLink, act: () => Promise<T>): Promise<T> {

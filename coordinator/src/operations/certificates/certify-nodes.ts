@@ -9,10 +9,10 @@ import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { issueMember, issueOperator, namesOf } from '../../store/ca/issue.js';
+import { keptAddresses } from '../../store/ca/kept-addresses.js';
 import { UnsignedRequests } from '../../store/ca/sign-elsewhere.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { keptAddresses } from './plan/kept-addresses.js';
 import { renewOwn } from './renew-own.js';
 
 /** RSA 4096 takes seconds of CPU a key, and a small host makes two. */

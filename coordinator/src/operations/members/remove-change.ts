@@ -8,7 +8,6 @@ import { wantedNodes } from '../../cluster/core/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import { viewCluster } from '../../cluster/core/probe-members.js';
-import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -40,7 +39,6 @@ export function removeChange(
       const removal = await openRemoval(context, node);
       const { cluster, record } = removal;
       const reached = await scope.agents(cluster, cluster.nodeAddresses);
-      refuseOlderState(record, reached);
       const clients = await clientsOf(
         reached.links.filter(({ nodeAddress }) => nodeAddress.name === node),
         cluster.nodeAddresses,

@@ -8,7 +8,6 @@ import { installedEtcds } from '../../cluster/core/etcd-versions.js';
 import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { oldestOf } from '../../cluster/core/plan/versions.js';
-import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import { differences } from '../../store/topology/differences.js';
 import { atBothPlaces, movesOf } from '../../store/topology/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
@@ -106,7 +105,6 @@ async function observe(scope: Scope, stateDir: string, topology: Topology) {
   const cluster = { ...stored, topology, nodeAddresses: nodeAddressesOf(topology) };
   const wanted = wantedNodes(cluster.nodeAddresses, record);
   const reached = await scope.agents(cluster, wanted);
-  refuseOlderState(record, reached);
   const installed = await installedEtcds(reached);
   const etcd = oldestOf([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
   const [disks, restore] = await Promise.all([

@@ -4,7 +4,6 @@ import { askAgents } from '../../cluster/core/ask-agents.js';
 import { observeMembers } from '../../cluster/core/observe-members.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
-import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { AgentFacts, RestartFacts } from './plan/check-restarts.js';
@@ -15,7 +14,6 @@ export async function observeRestarts(
   reached: Reached,
   quotaBytes: number,
 ): Promise<RestartFacts> {
-  refuseOlderState(maintenance.record, reached);
   const observing = observeForQuota(maintenance, quotaBytes);
   const [state, levels, { answered, silent }] = await Promise.all([
     observing,

@@ -1,6 +1,6 @@
 /** Has an agent restart its etcd onto the spec, CAs and program that its host has now, and waits until that etcd serves with them. */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
-import { timeText } from '@etcd-agent/protocol';
+import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { unlessUnknown } from '../../cluster/core/agent-level.js';
@@ -14,8 +14,6 @@ import { operatorName } from '../../store/audit/operator.js';
 const restartMsMax = 90_000;
 /** What is in its log is read back at its start. */
 const readyMsMax = 120_000;
-/** Matches the allowance in the agent's rollback rule, so that the agent decides first. */
-const loadMsPerByte = 1 / 10_000;
 /** An agent that is restarted is back within seconds; a host that boots is not waited for. */
 const agentSilentMsMax = 20_000;
 const againMs = 50;

@@ -10,7 +10,6 @@ import { type Maintenance, openMaintenance } from '../../cluster/core/open-maint
 import type { MemberState } from '../../cluster/core/plan/member-states.js';
 import { requireAgents } from '../../cluster/core/plan/require-agents.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
-import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import { withAccess } from '../../cluster/core/with-access.js';
 import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -37,7 +36,6 @@ export async function observeUpgrade(
   const { cluster, record, nodeAddresses, credentials } = maintenance;
   const reached = await scope.agents(cluster, nodeAddresses);
   if (reached.failures.length > 0) throw failureOf(reached.failures);
-  refuseOlderState(record, reached);
   const levels = await agentLevels(reached);
   // Older agents cannot even answer the questions below.
   requireAgents(levels, 2, 'an upgrade');

@@ -87,6 +87,9 @@ export type PeerView = z.infer<typeof peerViewSchema>;
 /** Agents compare members' keys by themselves up to this size: hashing holds up a member's writes, about a second for this much. */
 export const comparedBytesMax = 1024 ** 3;
 
+/** etcd indexes its whole database before it serves. This allows for a disk that reads 10 MB/s. */
+export const loadMsPerByte = 1 / 10_000;
+
 /** Numbers and names that a decision was made from. */
 const evidenceSchema = z.record(z.string().max(40), z.union([z.string().max(500), z.number(), z.boolean()]));
 export type Evidence = z.infer<typeof evidenceSchema>;

@@ -6,7 +6,7 @@ import { nameSchema } from '../enrolment/identity.js';
 import { waitingSchema } from './healing.js';
 import { hexIdSchema, instantSchema, sha256Schema } from './ids.js';
 
-/** The service manager's word on etcd; `detail` is for people. */
+/** The service manager's word on etcd; `detail` is display text, except for `inactive`, where it is the value of systemd's `Result` property. */
 export const serviceStateSchema = z.strictObject({
   kind: z.enum([
     'missing',

@@ -2,14 +2,11 @@
  * Whether the cause of an alarm is gone. One that is disarmed before is active again by the next write, or worse, is not active
  * while members hold different data. Pure.
  */
-import { featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
+import { effectiveQuota, featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 
 /** A file that is nearly as large as its quota is at the end of it again within minutes. */
 export const fullRatio = 0.95;
-
-/** etcd's own, where none is configured. */
-const quotaBytesDefault = 2 * 1024 ** 3;
 
 /**
  * Reasons why there is no space still, of all members: each takes all writes. None: the cause is gone.
@@ -17,7 +14,7 @@ const quotaBytesDefault = 2 * 1024 ** 3;
  */
 export function noSpaceReasons(
   members: readonly MemberState[],
-  configured: number = quotaBytesDefault,
+  configured: number = effectiveQuota({}),
 ): string[] {
   return members.flatMap(({ node, why, answers, fileBytes, version, ...told }) => {
     if (!answers || fileBytes === undefined) return [`${node} does not answer: ${why}`];

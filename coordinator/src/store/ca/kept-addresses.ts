@@ -3,7 +3,7 @@
  * dial other members from the former one, and they compare that with its certificate. Pure.
  */
 import type { Certificate } from '@etcd-agent/pki';
-import type { NodeAddress } from '../../../store/topology/node-addresses.js';
+import type { NodeAddress } from '../topology/node-addresses.js';
 
 type Named = Pick<NodeAddress, 'name' | 'address' | 'ips'>;
 
@@ -16,5 +16,7 @@ export function keptAddresses(
 ): string[] {
   if (present.subject.CN !== node.name) return [];
   const named = all.flatMap(({ address, ips }) => [address, ...ips]);
-  return present.ips.filter((ip) => has.includes(ip) && !named.includes(ip));
+  // Nodes on loopback all connect from 127.0.0.1, even if that is another node's address.
+  const isShared = (ip: string) => ip === '127.0.0.1' && ip !== node.address;
+  return present.ips.filter((ip) => has.includes(ip) && (isShared(ip) || !named.includes(ip)));
 }
