@@ -1,5 +1,5 @@
 /** What the coordinator reads off the wire to show a cluster is what the etcd3 library reads, from every etcd. */
-import { connectReader, type EtcdAdmin, type EtcdReader } from '@etcd-agent/etcd';
+import { connectReader, type EtcdAdmin } from '@etcd-agent/etcd';
 import { openGrpc } from '@etcd-agent/platform';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { BareEtcd, barePapers, etcdVersions, waitFor, workspace } from '../support/index.js';
@@ -20,8 +20,9 @@ test.each(etcdVersions)('of etcd %s', async (version) => {
   // It never starts; where there are learners it is one, since a second voter would take the quorum away.
   if (version !== '3.3.25') await admin.memberAdd(['http://127.0.0.2:1', 'http://127.0.0.3:1'], 'learner');
 
-  const all = async (of: EtcdAdmin | EtcdReader) => ({
+  const all = async (of: EtcdAdmin | typeof reader) => ({
     status: await of.status(),
+    hashes: [await of.hashKV('0'), await of.hashKV('1')],
     members: await of.memberList({ linearizable: true }),
     local: await of.memberList({ linearizable: false }),
     permitted: (await of.linearizableRead()).permitted,

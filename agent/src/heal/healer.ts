@@ -92,7 +92,7 @@ export class Healer {
     { observationHistory, served }: Pick<Healer, 'observationHistory' | 'served'>,
     private readonly parts: HealParts,
     private readonly onStart: () => void,
-    followedLog: FollowedLog,
+    private readonly followedLog: FollowedLog,
   ) {
     this.observationHistory = observationHistory;
     this.served = served;
@@ -181,14 +181,19 @@ export class Healer {
     return { atMs, version, spec, observation, observed, plan: this.parts.plan(observed) };
   }
 
-  /** Why etcd must not be started on its data now: its disk is an older one. Undefined: nothing is known against it. */
-  async objectionToStart(): Promise<string | undefined> {
+  /**
+   * Why etcd must not start on its data, or undefined if it may.
+   * @param stoppedPid the etcd process that the caller has just stopped
+   */
+  async objectionToStart(stoppedPid?: number): Promise<string | undefined> {
     const spec = await this.spec();
     const identity = this.identity();
     if (spec === undefined || identity === undefined) return undefined;
-    const disk = await this.observer.compareDisk(spec, identity);
     const version = await this.observer.versionObjection(spec);
     if (version !== undefined) return version;
+    if (stoppedPid !== undefined && (await this.followedLog.isIntact(spec.etcd.dataDir, stoppedPid)))
+      return undefined;
+    const disk = await this.observer.compareDisk(spec, identity);
     return disk.kind === 'checked' && disk.behind
       ? `${disk.why}, and ${disk.remembered?.by ?? 'an agent'} remembers more of it`
       : undefined;

@@ -118,6 +118,21 @@ export class FollowedLog {
     await files.writeAtomic(paths.diskVerified, text, { mode: 0o644, volatile: true });
   }
 
+  /** Whether the WAL is the one that this process served from, undamaged. A restart after a crash relies on the same evidence. */
+  async isIntact(dataDir: string, pid: number): Promise<boolean> {
+    const {
+      mark,
+      host: { files },
+    } = this;
+    if (mark?.pid !== pid || this.hasForgotten(mark.member)) return false;
+    try {
+      return (await isMarked(files, { dataDir }, mark)) && (await isUndamaged(files, { dataDir }, mark));
+    } catch (error) {
+      if (error instanceof FileError) return false;
+      throw error;
+    }
+  }
+
   /** Whether this member's etcd runs, and has forgotten at its start what was seen in its log. */
   hasForgotten(memberId: string): boolean {
     return this.cutAtStart === memberId;

@@ -1,17 +1,14 @@
-/**
- * The part of {@link EtcdAdmin} that looks and changes nothing, read off the wire: a command that shows a cluster asks each member
- * three questions, and to load the etcd3 library for them takes longer than the answers.
- */
-import type { EtcdAdmin, Member, MemberStatus } from './admin.js';
+/** The calls of {@link EtcdAdmin} that short commands need, encoded by hand: loading the etcd3 library takes longer than the calls. */
+import type { EtcdAdmin, KeyHash, Member, MemberStatus } from './admin.js';
 import { EtcdError } from './admin.js';
 import { assertConnection, type EtcdConnection } from './etcd3-client.js';
 import { toEtcdError } from './etcd3-errors.js';
-import { clusterIdFromUint64, type MemberId, memberIdFromUint64 } from './ids.js';
-import { FieldReader } from './wal-record.js';
+import { clusterIdFromUint64, type MemberId, memberIdFromUint64, uint64Of } from './ids.js';
+import { FieldReader, fieldsOf } from './wal-record.js';
 
 export type EtcdReader = Pick<EtcdAdmin, 'endpoint' | 'status' | 'memberList' | 'linearizableRead' | 'close'>;
 
-interface WriteProbe {
+interface MemberCalls extends Pick<EtcdAdmin, 'hashKV' | 'moveLeader'> {
   /** Commits a request through raft that changes no key and no revision. Unlike a put, it cannot raise the NOSPACE alarm. */
   probeWrite(): Promise<void>;
 }
@@ -50,7 +47,7 @@ export function openQuestions(
 export const statusPath = 'Maintenance/Status';
 
 /** Dials at once, and throws as `connectEtcd` does. */
-export function connectReader(connection: EtcdConnection, open: OpenCalls): EtcdReader & WriteProbe {
+export function connectReader(connection: EtcdConnection, open: OpenCalls): EtcdReader & MemberCalls {
   const { ask, close } = openQuestions(connection, open);
   const linearizableRead = async () => {
     const started = performance.now();
@@ -66,6 +63,8 @@ export function connectReader(connection: EtcdConnection, open: OpenCalls): Etcd
     status: () => ask(statusPath, noFields, statusIn),
     linearizableRead,
     probeWrite: () => ask('KV/DeleteRange', emptyRange, () => undefined),
+    moveLeader: (to) => ask('Maintenance/MoveLeader', fieldsOf([uint64Of(to)]), () => undefined),
+    hashKV: (revision) => ask('Maintenance/HashKV', fieldsOf([revision]), (reply) => hashIn(reply, revision)),
     async memberList({ linearizable }) {
       // Up to 3.4 the flag is ignored: see Etcd3Admin.
       if (linearizable) await linearizableRead();
@@ -127,6 +126,17 @@ function statusIn(reply: Uint8Array): MemberStatus {
     errors,
     isLearner,
   };
+}
+
+/** HashKVResponse. Its header has the member's newest revision, whichever one was requested. */
+function hashIn(reply: Uint8Array, requested: string): KeyHash {
+  const result = { hash: 0, revision: requested, compactRevision: '0' };
+  for (const fields = new FieldReader(reply); fields.next(); ) {
+    if (fields.field === 1 && requested === '0') result.revision = headerIn(fields.bytes()).revision;
+    else if (fields.field === 2) result.hash = Number(fields.uint64());
+    else if (fields.field === 3) result.compactRevision = String(BigInt.asIntN(64, BigInt(fields.uint64())));
+  }
+  return result;
 }
 
 /** In decimal. */

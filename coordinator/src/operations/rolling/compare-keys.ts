@@ -1,7 +1,6 @@
 /** Whether members hold the same keys: asked after each that was restarted, before the next one is. */
 import { EtcdError } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
-import { comparedBytesMax } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
@@ -14,14 +13,18 @@ import { corruptReasons } from './plan/disarm-rules.js';
 const comparisonsMax = 5;
 const againMs = 1_000;
 
-/** Throws Failure where they differ. Databases above 1 GiB are left to the agents: hashing them delays every request of etcd. */
+/** Hashing this much delays etcd's writes by less than 0.1 s. */
+export const quickHashBytesMax = 64 * 1024 ** 2;
+
+/** Throws Failure if the keys differ. Databases above `bytesMax` are not compared. */
 export async function refuseDifferentKeys(
   { members }: ClusterState,
   credentials: AdminCredentials,
   clock: Clock,
+  bytesMax: number,
 ): Promise<void> {
   const healthy = members.filter((member) => member.healthy);
-  if (healthy.length < 2 || healthy.some(({ fileBytes = 0 }) => fileBytes > comparedBytesMax)) return;
+  if (healthy.length < 2 || healthy.some(({ fileBytes = 0 }) => fileBytes > bytesMax)) return;
   let where: readonly string[] = [];
   for (let round = 0; round < comparisonsMax; round++) {
     if (round > 0) await clock.sleep(againMs);

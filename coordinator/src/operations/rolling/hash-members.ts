@@ -1,5 +1,6 @@
 /** What all members' keys hash to at one revision. */
-import { connectEtcd, EtcdError, hashAt } from '@etcd-agent/etcd';
+import { connectReader, EtcdError, hashAt } from '@etcd-agent/etcd';
+import { openGrpc } from '@etcd-agent/platform';
 import type { MemberState } from '../../cluster/core/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { MemberHash } from './plan/disarm-rules.js';
@@ -14,7 +15,7 @@ export async function hashMembers(
 ): Promise<MemberHash[]> {
   return Promise.all(
     members.map(async ({ node, endpoint, version }) => {
-      const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: hashMsMax });
+      const admin = connectReader({ endpoint, ...credentials, deadlineMs: hashMsMax }, openGrpc);
       try {
         // Newer than the revision asked for: it has applied that far.
         await admin.linearizableRead();

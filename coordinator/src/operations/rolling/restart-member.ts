@@ -37,6 +37,8 @@ export interface RestartMember {
   readonly program?: string | undefined;
   /** The member is down, so the restart needs no quorum. */
   readonly repair?: boolean;
+  /** Waits for the client port, which is far cheaper than observing the cluster repeatedly. */
+  readonly waitForPort?: () => Promise<unknown>;
 }
 
 /** The member does not run with the change and will not: its agent refused the restart or rolled it back, or etcd keeps exiting. */
@@ -82,6 +84,7 @@ export async function askForRestart(
 /** Resolves with the state of the cluster once the member serves. */
 export async function restartMember(order: RestartMember): Promise<ClusterState> {
   await askForRestart(order);
+  await order.waitForPort?.();
   return waitUntilServing(order);
 }
 

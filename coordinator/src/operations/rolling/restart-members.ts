@@ -3,8 +3,8 @@
  * A canary precedes the other healthy members, and the cluster must stay healthy for its soak time.
  */
 import { effectiveQuota } from '@etcd-agent/etcd';
-import { systemClock } from '@etcd-agent/platform';
-import { timeText } from '@etcd-agent/protocol';
+import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
+import { comparedBytesMax, timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -15,9 +15,10 @@ import type { ClusterState, MemberState } from '../../cluster/core/plan/member-s
 import { isUpgrade } from '../../cluster/core/plan/pending.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { makeRevocationLists, sendRevocationLists } from '../certificates/revocation.js';
-import { refuseDifferentKeys } from './compare-keys.js';
+import { quickHashBytesMax, refuseDifferentKeys } from './compare-keys.js';
 import { observeForQuota } from './observe-restarts.js';
 import { oneMemberAtATime } from './one-member-at-a-time.js';
 import { refuseQuota } from './plan/quota-rules.js';
@@ -115,7 +116,10 @@ class Rollout {
         this.refuseNewAlarms(before);
         const after = await this.takeTurn(members, before);
         this.refuseNewAlarms(after);
-        await refuseDifferentKeys(after, this.stored.credentials, systemClock);
+        // Another etcd version may read the data differently. Otherwise a large database can wait for the agents' own comparison.
+        const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
+        const bytesMax = versions.size > 1 ? comparedBytesMax : quickHashBytesMax;
+        await refuseDifferentKeys(after, this.stored.credentials, systemClock, bytesMax);
       }),
     );
   }
@@ -165,6 +169,7 @@ class Rollout {
       clock: systemClock,
       stopsService: nodeAddresses.length < 3,
       program: program?.sha256,
+      waitForPort: () => waitForPort(nodeAddresses.find(({ name }) => name === member.node)!),
     };
     if (hosts === true) return rebootHost(cluster, order);
     if ((await agentLevel(link)) >= 3) return restartMember({ ...order, repair: !member.healthy });
@@ -197,6 +202,12 @@ class Rollout {
   private async reload(): Promise<void> {
     this.stored = await openMaintenance(this.context.stateDir);
   }
+}
+
+/** Gives up after a second, so that the caller notices an etcd that has exited. */
+function waitForPort({ address, clientPort }: NodeAddress): Promise<boolean> {
+  const limits = { clock: systemClock, everyMs: 10, untilMs: systemClock.monotonicMs() + 1_000 };
+  return observeUntil(() => acceptsConnections(address, clientPort, 1_000), Boolean, limits);
 }
 
 async function revertProgram(error: unknown, order: RestartMember): Promise<never> {

@@ -1,6 +1,6 @@
 /** Has the leader hand its leadership to another member, and waits until that is seen. */
-import { connectEtcd, type EtcdAdmin, EtcdError, memberId } from '@etcd-agent/etcd';
-import { type Clock, observeUntil } from '@etcd-agent/platform';
+import { connectReader, type EtcdAdmin, EtcdError, memberId } from '@etcd-agent/etcd';
+import { type Clock, observeUntil, openGrpc } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
@@ -14,7 +14,7 @@ const againMs = 200;
 export type Connect = (endpoint: string) => Promise<Pick<EtcdAdmin, 'moveLeader' | 'close'>>;
 
 export function connectWith(credentials: AdminCredentials): Connect {
-  return (endpoint) => connectEtcd({ endpoint, ...credentials, deadlineMs: callMsMax });
+  return async (endpoint) => connectReader({ endpoint, ...credentials, deadlineMs: callMsMax }, openGrpc);
 }
 
 export interface LeadershipTransfer {

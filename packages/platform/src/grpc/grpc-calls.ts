@@ -4,6 +4,7 @@
  */
 import { type ClientHttp2Stream, connect } from 'node:http2';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import { assertOk, endOf, failureOf, headBytes, requestOn, unavailable } from './grpc-wire.js';
 
 export interface GrpcServer {
@@ -28,9 +29,14 @@ export interface GrpcCalls {
 /** A list of members or a status has some kilobytes. */
 const answerBytesMax = 4 * 1024 * 1024;
 
+/** Parsing the credentials costs more than a handshake, and a command uses the same ones for every connection. */
+let cached: { readonly pem: string; readonly secureContext: SecureContext } | undefined;
+
 /** Dials at once. Throws where the PEM cannot be used. */
 export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
-  const session = connect(endpoint, { ca, cert, key, settings: { enablePush: false } });
+  const pem = [ca, cert, key].join('\0');
+  if (cached?.pem !== pem) cached = { pem, secureContext: createSecureContext({ ca, cert, key }) };
+  const session = connect(endpoint, { secureContext: cached.secureContext, settings: { enablePush: false } });
   const lost = failureOf(session);
   let last: unknown = unavailable('the connection was closed');
   return {
