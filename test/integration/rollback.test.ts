@@ -94,6 +94,7 @@ describe('three members', () => {
       await waitFor('the start at the new port', () => existsSync(reached), 90_000, 5);
       running.kill('SIGKILL');
       await world.orTold(waitFor('the rollback', () => trialOf(node).stage === 'rolledBack', 60_000));
+      await apply(3, readFileSync(world.cluster.topologyFile, 'utf8'));
     });
     expect((await world.list())!.find(({ name }) => name === node.name)!.peerURLs).toEqual([node.peerURL]);
     await world.explains(node, 'rolledBack');
@@ -130,6 +131,24 @@ describe('three members', () => {
     await etcdctl(world.cluster, world.nodes[0]!, ['put', 'after', 'rollback']);
   });
 
+  test('a new alarm stops a rollout before the next member', async () => {
+    const { cluster, nodes } = world;
+    const [first, ...others] = nodes as [TestNode, ...TestNode[]];
+    const pids = others.map((node) => node.etcdPid());
+    const tls = '--cacert $ETCD_TRUSTED_CA_FILE --cert $ETCD_CERT_FILE --key $ETCD_KEY_FILE';
+    const alarm = '{"action":"ACTIVATE","alarm":"NOSPACE","memberID":1}';
+    writeFileSync(
+      join(cluster.dir, 'sabotage'),
+      `curl -s ${tls} -d '${alarm}' ${others[0]!.clientURL}/v3/maintenance/alarm\n`,
+    );
+    const { code, stderr } = await cluster.coordinator(['restart', '--yes', '--canary', first.name]);
+    writeFileSync(join(cluster.dir, 'sabotage'), '');
+    expect(stderr).toContain('raised the NOSPACE alarm');
+    expect(code).toBe(3);
+    expect(others.map((node) => node.etcdPid())).toEqual(pids);
+    await etcdctl(cluster, first, ['alarm', 'disarm']);
+  });
+
   test('an edit with one bad part removes no member, and a good one shrinks three to one', async () => {
     const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
     const remove = ['--remove', second.name, '--remove', third.name];
@@ -147,6 +166,17 @@ describe('three members', () => {
     });
     original = without(original, second, third);
     await world.cluster.must(['status']);
+  });
+
+  test('a restore does not bring back a setting that was rolled back', async () => {
+    const { cluster } = world;
+    sabotage('SNAPSHOT_COUNT=7777');
+    await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
+    expect((await cluster.coordinator(['restart', '--pending', '--yes'])).code).toBe(3);
+    const snapshot = join(cluster.dir, 'snapshot.db');
+    await cluster.must(['snapshot', 'save', snapshot]);
+    await cluster.must(['restore', snapshot, '--yes', '--confirm', cluster.name]);
+    await apply(0, original);
   });
 
   test('the only member is rolled back when it runs but serves no write', async () => {

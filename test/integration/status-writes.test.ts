@@ -27,4 +27,13 @@ test('status leaves the revision unchanged, and is degraded if a member serves r
   const status = await cluster.coordinator(['status']);
   expectEnd(status, 3, 'etcd.maxRequestBytes');
   expect(status.stdout).toMatch(/etcd0: writes fail: .*request is too large/);
+
+  // The repair needs no lock, which would be a write too.
+  const stored = join(cluster.stateDir, 'cluster.yaml');
+  const good = readFileSync(stored, 'utf8');
+  writeFileSync(stored, good.replace('etcd: {', '$& maxRequestBytes: 128,'));
+  expectEnd(await cluster.coordinator(['quota', 'set', '1GiB', '--dry-run']), 0, 'not rehearsed');
+  cluster.writeTopology(good.replace('etcd: {', '$& maxRequestBytes: 1572864,'));
+  await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
+  await cluster.must(['status']);
 });

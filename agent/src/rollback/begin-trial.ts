@@ -16,12 +16,26 @@ export async function beginSettingsTrial(
   next: MemberSpec,
 ): Promise<void> {
   const { bootstrapId } = next.cluster;
-  if (known.cluster.bootstrapId !== bootstrapId || sameSettings(known.etcd, next.etcd)) return;
+  if (known.cluster.bootstrapId !== bootstrapId) return carryRollback(store, next);
+  if (sameSettings(known.etcd, next.etcd)) return;
   // A node that never ran a member has no good configuration.
   if ((await store.dataDirRecord())?.bootstrapId !== bootstrapId) return;
   const trial = await store.trial();
   if (trial !== undefined && (trial.stage === 'pending' || sameSettings(trial.good, next.etcd))) return;
   await store.saveTrial({ bootstrapId, good: trial?.good ?? known.etcd, stage: 'pending' });
+}
+
+/** A restore starts all members at once, so it must not bring back settings that were rolled back. Its member list decides the URLs. */
+async function carryRollback(store: AgentHost['store'], { cluster, etcd, hold }: MemberSpec): Promise<void> {
+  const trial = await store.trial();
+  if (hold === undefined || trial === undefined || trial.stage === 'pending') return;
+  const { listenPeerURLs, listenClientURLs, initialAdvertisePeerURLs, advertiseClientURLs } = etcd;
+  await store.saveTrial({
+    bootstrapId: cluster.bootstrapId,
+    good: { ...trial.good, listenPeerURLs, listenClientURLs, initialAdvertisePeerURLs, advertiseClientURLs },
+    stage: 'rolledBack',
+    why: trial.why,
+  });
 }
 
 /** Call before a restart that an operator requested. It retries a configuration that was rolled back. */

@@ -13,6 +13,7 @@ async function killedUpgrade() {
 test('a killed change is reported across unrelated commands, but not while the lock is held', async () => {
   const state = await killedUpgrade();
   await (await beginOperation(state, { action: 'snapshot save' })).finish('ok');
+  await (await beginOperation(state, { action: 'upgrade' })).finish('refused');
   expect((await unfinishedChange(state))?.next).toMatch(/coordinator upgrade$/);
   expect(await state.whileLocked('test', () => unfinishedChange(state))).toBeUndefined();
 });
@@ -38,6 +39,6 @@ test.each([
   const { cluster, record } = await finishedCluster();
   await cluster.state.writeJson({ ...record, ...fields }, 'bootstrap.json');
   expect((await unfinishedChange(cluster.state))?.next).toContain(
-    `apply -f ${cluster.state.file('cluster.yaml')}`,
+    `apply -f ${'moving' in fields ? 'PREVIOUS_FILE' : cluster.state.file('cluster.yaml')}`,
   );
 });

@@ -32,7 +32,8 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
   if (record.completedAt === undefined) return { action: 'bootstrap', ...refusals.notBootstrapped() };
   const { moving = [], rollout = [] } = record;
   if (moving.length + rollout.length === 0) return undefined;
-  // Files that a topology names are relative to it, so the stored copy of such a topology cannot be applied in place.
-  const file = (await state.names('cfssl')).length === 0 ? state.file('cluster.yaml') : 'FILE';
+  // The stored topology is no way back if it already has a new address, or names files by relative paths.
+  const isUsable = moving.length === 0 && (await state.names('cfssl')).length === 0;
+  const file = isUsable ? state.file('cluster.yaml') : 'PREVIOUS_FILE';
   return { action: 'apply', ...refusals.finishApply({ file }) };
 }

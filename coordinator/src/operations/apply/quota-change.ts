@@ -1,4 +1,5 @@
 /** `coordinator quota set`: applies the stored topology with another quota. */
+import { isDeepStrictEqual } from 'node:util';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -8,9 +9,11 @@ import { finishedRecord } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { healthyMember } from '../../cluster/core/open-maintenance.js';
 import { memberSizes } from '../../cluster/core/plan/member-states.js';
+import { tuningOf } from '../../cluster/core/plan/tuning.js';
+import type { Tuning } from '../../store/state/records.js';
 import type { TopologyReading } from '../../store/topology/read.js';
 import { withQuota } from '../../store/topology/with-quota.js';
-import type { ApplyChange } from './apply-change.js';
+import type { ApplyChange, ApplyObserved } from './apply-change.js';
 import { applyChange } from './apply-change.js';
 
 const quotaBytesMin = 16 * 1024 * 1024;
@@ -40,6 +43,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
     plan(observed) {
       healthyMember(observed.live!.state);
       refuseSize(bytes);
+      refuseUnfinishedApply(observed);
       return { ...change.plan(observed), leaving: observed.record!.leaving ?? [] };
     },
     outline: (plan, observed) => ({
@@ -50,6 +54,19 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
       },
     }),
   };
+}
+
+/** Applying the stored topology would silently revert the members that have had their turn. */
+function refuseUnfinishedApply({ record, cluster }: ApplyObserved): void {
+  const withoutQuota = (settings: Tuning) =>
+    JSON.parse(JSON.stringify({ ...settings, quotaBackendBytes: undefined }));
+  const stored = withoutQuota(tuningOf(cluster.topology));
+  if (record?.rollout?.some(({ settings }) => !isDeepStrictEqual(withoutQuota(settings), stored)))
+    throw new Failure({
+      exit: 'refused',
+      what: 'an interrupted apply has changed the settings of some members',
+      ...refusals.clusterUnhealthy(),
+    });
 }
 
 function refuseSize(bytes: number): void {

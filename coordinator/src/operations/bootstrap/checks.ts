@@ -61,7 +61,7 @@ export class BootstrapChecks {
       .map(({ nodeAddress }) => nodeAddress.name)
       .filter((name) => !this.rehearsed.has(name));
     if (pending.length === 0) return [];
-    refuseHarmfulSettings(topology, pending);
+    await refuseHarmfulSettings(this.context.stateDir, topology, pending);
     const nodes = pending.filter((name) => !unready.includes(name));
     for (const name of nodes) this.rehearsed.add(name);
     const peers = links.named(wantedNodes(situation).map(({ nodeAddress }) => nodeAddress.name));

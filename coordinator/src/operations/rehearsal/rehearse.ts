@@ -5,6 +5,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { etcdSettingsOf, tuningOf } from '../../cluster/core/plan/tuning.js';
 import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -29,7 +30,7 @@ export interface Rehearsal {
 
 /** Returns warnings. Throws Failure if a member would not serve. */
 export async function rehearse(
-  { progress }: Pick<CommandContext, 'progress'>,
+  { progress, stateDir }: Pick<CommandContext, 'progress' | 'stateDir'>,
   { reached, topology, nodes, program, replacesData = false }: Rehearsal,
 ): Promise<string[]> {
   const missing = reached.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
@@ -43,12 +44,14 @@ export async function rehearse(
   const links = peers.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name) ?? true);
   const names = links.map(({ nodeAddress }) => nodeAddress.name);
   if (names.length === 0) return [];
-  refuseHarmfulSettings(topology, names);
+  const inherited = await refuseHarmfulSettings(stateDir, topology, names);
   return progress.phase(`Rehearse on ${names.join(', ')}`, async () => {
     const { unbindable, unreachable, databases } = await checkHosts(links, peers, topology);
     refuse('etcd could not listen on its addresses', unbindable, refusals.cannotListen());
     refuse('a new peer address is unreachable', unreachable, refusals.peerUnreachable());
     if (!replacesData) refuseOverQuota(databases, topology);
+    if (inherited.length > 0)
+      return inherited.map((problem) => `warning: the change is not rehearsed, because ${problem}`);
     const results = await onEvery(links, (link) => runThrowaway(link, topology, program));
     const problems = results.flatMap((result, at) =>
       result.problems.map((problem) => `${names[at]}: ${problem}`),
@@ -61,10 +64,25 @@ export async function rehearse(
   });
 }
 
-/** The part of a rehearsal that needs no agent. */
-export function refuseHarmfulSettings({ etcd }: Topology, nodes: readonly string[]): void {
-  const problems = harmfulSettings(etcd).map((problem) => `${nodes.join(', ')}: ${problem}`);
-  refuse('these etcd settings would break the cluster', problems, refusals.rehearsalFailed());
+/**
+ * The part of a rehearsal that needs no agent. Returns the problems that the running cluster already has: earlier releases accepted such
+ * values, and they must not block a repair.
+ */
+export async function refuseHarmfulSettings(
+  stateDir: string,
+  { etcd }: Topology,
+  nodes: readonly string[],
+): Promise<string[]> {
+  const problems = harmfulSettings(etcd);
+  if (problems.length === 0) return [];
+  const { state, topology } = await openCluster(stateDir);
+  const inherited =
+    (await readClusterRecord(state))?.completedAt === undefined ? [] : harmfulSettings(topology.etcd);
+  const added = problems
+    .filter((problem) => !inherited.includes(problem))
+    .map((problem) => `${nodes.join(', ')}: ${problem}`);
+  refuse('these etcd settings would break the cluster', added, refusals.rehearsalFailed());
+  return problems;
 }
 
 function refuseOverQuota(databases: HostFindings['databases'], { etcd }: Topology): void {

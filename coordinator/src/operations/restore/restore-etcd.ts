@@ -32,6 +32,8 @@ export async function observeRestoreEtcd(
   const isPinned = answered.some(({ value }) => value.directory === null);
   if (install?.from !== 'file' || isPinned || installed.every(({ program }) => program === install.sha256))
     return choose();
+  // An imported state lacks the archive, which must not prevent a restore. The plan names the version that will run.
+  if (!(await state.names('etcd')).includes(install.sha256)) return choose();
   const levels = await agentLevels(reached);
   // Such agents cannot stage a file, so they have never been upgraded from one.
   if ([...levels.values()].includes(1)) return choose();

@@ -46,7 +46,7 @@ export function undoChange(
       const warnings: string[] = [];
       for (const { node, program } of switchTo?.nodes.filter(({ node }) => nodes.includes(node)) ?? []) {
         const rehearsal = { reached, nodes: [node], topology: cluster.topology, program, replacesData: true };
-        warnings.push(...(await rehearse({ progress }, rehearsal)));
+        warnings.push(...(await rehearse({ progress, stateDir }, rehearsal)));
       }
       return warnings;
     },

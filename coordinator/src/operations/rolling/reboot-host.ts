@@ -2,10 +2,10 @@
 import { observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { withAgents } from '../../cluster/core/ask-agents.js';
+import { onAgent, withAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
-import { askForRestart, type RestartMember } from './restart-member.js';
+import { askForRestart, type RestartMember, waitUntilServing } from './restart-member.js';
 
 /** Servers test their memory for minutes before they boot. */
 const bootMsMax = 20 * 60_000;
@@ -27,7 +27,7 @@ export async function rebootHost(cluster: Cluster, order: RestartMember): Promis
   const before = await agentStart();
   await askForRestart(order, true);
   await untilBack({ member, observe, clock, agentStart, before });
-  return observe();
+  return onAgent(cluster, nodeAddress, (reopened) => waitUntilServing({ ...order, link: reopened }));
 }
 
 export interface Boot extends Pick<RestartMember, 'member' | 'observe' | 'clock'> {

@@ -11,6 +11,7 @@ import { Failure } from '../../base/failure.js';
 import { agentLevel, agentLevels } from '../../cluster/core/agent-level.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import { entryOf } from '../../cluster/core/plan/entry-of.js';
 import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
 import { isUpgrade } from '../../cluster/core/plan/pending.js';
 import type { Reached } from '../../cluster/link/connect.js';
@@ -151,7 +152,12 @@ class Rollout {
       if (!(await agentLevels(reached)).has(members[0]!.node)) throw error;
       await withdrawTurn(before, reached);
       await this.reload();
-      await this.updateEntries(members, await this.observe());
+      // After a resumed turn, the stored state still has the rejected peer URL. The member list had the one that served.
+      const address = this.stored.nodeAddresses.find(({ name }) => name === members[0]!.node)!;
+      const peerURL = entryOf(address, state.listed)?.peerURLs[0] ?? address.peerURL;
+      const now = await this.observe();
+      if (now.members.some(({ healthy }) => healthy))
+        await updateEntry(now, { ...address, peerURL }, this.stored.credentials);
       throw error;
     }
   }

@@ -113,7 +113,9 @@ export async function interruptedChange(state: StateDir): Promise<AuditRecord | 
   const action = `"action":${JSON.stringify(began.action)}`;
   const related = lines.filter((line) => line.includes(began.id) || line.includes(action));
   const [change, ...later] = parseAuditLog(related.join('\n')).records;
-  return change?.outcome === 'unfinished' && later.length === 0 ? change : undefined;
+  return change?.outcome === 'unfinished' && !later.some(({ outcome }) => outcome === 'ok')
+    ? change
+    : undefined;
 }
 
 /** Records that an interrupted command was run again and found nothing left to do. */

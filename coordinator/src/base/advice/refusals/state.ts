@@ -46,7 +46,7 @@ export const stateRefusals = {
     next: `${coordinator()} state refresh`,
   }),
   finishApply: ({ file }: { file: string }) => ({
-    next: `${coordinator()} apply -f ${shellWord(file)}   # the stored topology rolls the settings back; your edited one continues`,
+    next: `${coordinator()} apply -f ${shellWord(file)}   # rolls back; apply the edited file instead to resume`,
   }),
   requestLimitTooLow: () => ({
     next: `raise or remove etcd.maxRequestBytes in the topology, then: ${coordinator()} apply -f FILE`,

@@ -5,6 +5,8 @@ import { chooseEtcd } from './choose-etcd.js';
 const binary = (text: string) => ({ program: `file of ${text}`, version: parseEtcdVersion(text)! });
 
 it.each([
+  [['3.6.17', '3.6.17'], '3.5.2', '3.6.17', false],
+  [['3.6.17', '3.6.17'], '3.6.0', '3.6.17', false],
   [['3.5.30', '3.5.30'], '3.4.23', '3.4.23', true],
   [['3.5.30', '3.4.23'], '3.4.23', '3.4.23', true],
   [['3.5.30', '3.4.23'], '3.5.30', '3.4.23', false],

@@ -1,5 +1,5 @@
 /** Decides which etcd a restored cluster runs. Pure. */
-import { compareVersions, type EtcdVersion } from '@etcd-agent/etcd';
+import { compareVersions, type EtcdVersion, isOlderMinor, judgeVersion } from '@etcd-agent/etcd';
 import { oldestOf } from '../../../cluster/core/plan/versions.js';
 import type { EtcdPrograms } from '../../../store/state/records.js';
 
@@ -16,7 +16,7 @@ export interface RestoreEtcd {
   readonly change?: { readonly program: string; readonly from: EtcdPrograms; readonly to: EtcdPrograms };
 }
 
-/** A restore switches to the topology's etcd only if that is a downgrade: an upgrade has to pass the checks of `upgrade`. */
+/** A restore switches to the topology's etcd only to return to an older, supported minor version: any other change has to pass the checks of `upgrade`. */
 export function chooseEtcd(
   installed: readonly (EtcdBinary & { readonly node: string })[],
   named: EtcdBinary | undefined,
@@ -25,7 +25,8 @@ export function chooseEtcd(
   const oldest = oldestOf(installed.map(({ version }) => version)) ?? recorded;
   if (named === undefined || compareVersions(named.version, oldest) > 0) return { version: oldest };
   const { program, version } = named;
-  if (installed.every((each) => compareVersions(each.version, version) === 0)) return { version: oldest };
+  const isReturn = installed.some((each) => isOlderMinor(version, each.version));
+  if (!isReturn || judgeVersion(version).kind === 'refuse') return { version: oldest };
   return {
     version,
     change: {
