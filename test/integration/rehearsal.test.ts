@@ -124,7 +124,7 @@ describe('a running member', () => {
     ['listenClient: [192.0.2.1]', 'the address is not on this host'],
     ['options: { ETCD_MAX_LEARNERS: 0 }', 'learner'],
     ['options: { ETCD_FEATURE_GATES: AllAlpha=true }', 'InitialCorruptCheck'],
-    ['quotaBackendBytes: 30000', 'quota'],
+    ['quotaBackendBytes: 1000000', 'minimum quota'],
   ])('is not given %s', async (settings, reason) => {
     expectEnd(await apply(settings), 6, reason, 'nothing was changed');
   });

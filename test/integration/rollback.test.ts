@@ -1,6 +1,6 @@
 /** Changes that pass the rehearsal and fail on the real member, and changes that must work on a cluster that is already damaged. */
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../support/ports.js';
 import { describeOutcome } from '../support/programs.js';
@@ -23,6 +23,8 @@ function useCluster(nodes: number): void {
           const etcdBinary = join(node.dir, 'etcd');
           const script = `#!/bin/sh\n[ "$ETCD_DATA_DIR" = ${node.dataDir} ] && . ${cluster.dir}/sabotage\nexec ${node.etcd} "$@"\n`;
           writeFileSync(etcdBinary, script, { mode: 0o755 });
+          for (const tool of ['etcdctl', 'etcdutl'])
+            symlinkSync(join(dirname(node.etcd), tool), join(node.dir, tool));
           node.configure({ etcdBinary, listen: `"0.0.0.0:${node.ports.agent}"` });
         }
       },
@@ -149,6 +151,34 @@ describe('three members', () => {
     await etcdctl(cluster, first, ['alarm', 'disarm']);
   });
 
+  test('a restore survives a bad setting that is rolled back on one member and pending on the others', async () => {
+    const { cluster } = world;
+    sabotage('SNAPSHOT_COUNT=7777');
+    await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
+    expect((await cluster.coordinator(['restart', '--pending', '--yes'])).code).toBe(3);
+    const snapshot = join(cluster.dir, 'snapshot.db');
+    await cluster.must(['snapshot', 'save', snapshot]);
+    await cluster.must(['restore', snapshot, '--yes', '--confirm', cluster.name]);
+    await apply(0, original);
+  });
+
+  test('a canary that crashes during the soak stops the rollout', async () => {
+    const running = world.cluster.startCoordinator([
+      'restart',
+      '--yes',
+      '--canary',
+      'etcd0',
+      '--soak',
+      '60s',
+    ]);
+    await waitFor('the soak', () => running.stderr().includes('Watch the cluster'), 60_000);
+    await world.round(async () => void (await world.nodes[0]!.killEtcd()));
+    expect(await running.ended).toMatchObject({
+      code: 3,
+      stderr: expect.stringContaining('etcd0: etcd has exited'),
+    });
+  });
+
   test('an edit with one bad part removes no member, and a good one shrinks three to one', async () => {
     const [first, second, third] = world.nodes as [TestNode, TestNode, TestNode];
     const remove = ['--remove', second.name, '--remove', third.name];
@@ -166,17 +196,6 @@ describe('three members', () => {
     });
     original = without(original, second, third);
     await world.cluster.must(['status']);
-  });
-
-  test('a restore does not bring back a setting that was rolled back', async () => {
-    const { cluster } = world;
-    sabotage('SNAPSHOT_COUNT=7777');
-    await apply(0, withSettings('snapshotCount: 7777'), '--no-restart');
-    expect((await cluster.coordinator(['restart', '--pending', '--yes'])).code).toBe(3);
-    const snapshot = join(cluster.dir, 'snapshot.db');
-    await cluster.must(['snapshot', 'save', snapshot]);
-    await cluster.must(['restore', snapshot, '--yes', '--confirm', cluster.name]);
-    await apply(0, original);
   });
 
   test('the only member is rolled back when it runs but serves no write', async () => {

@@ -32,7 +32,12 @@ test('status leaves the revision unchanged, and is degraded if a member serves r
   const stored = join(cluster.stateDir, 'cluster.yaml');
   const good = readFileSync(stored, 'utf8');
   writeFileSync(stored, good.replace('etcd: {', '$& maxRequestBytes: 128,'));
-  expectEnd(await cluster.coordinator(['quota', 'set', '1GiB', '--dry-run']), 0, 'not rehearsed');
+  cluster.writeTopology(good.replace('etcd: {', '$& maxRequestBytes: 128, snapshotCount: 5000,'));
+  expectEnd(
+    await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--dry-run']),
+    0,
+    'not rehearsed',
+  );
   cluster.writeTopology(good.replace('etcd: {', '$& maxRequestBytes: 1572864,'));
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);
   await cluster.must(['status']);

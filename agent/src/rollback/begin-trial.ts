@@ -16,7 +16,7 @@ export async function beginSettingsTrial(
   next: MemberSpec,
 ): Promise<void> {
   const { bootstrapId } = next.cluster;
-  if (known.cluster.bootstrapId !== bootstrapId) return carryRollback(store, next);
+  if (known.cluster.bootstrapId !== bootstrapId) return carryTrial(store, next);
   if (sameSettings(known.etcd, next.etcd)) return;
   // A node that never ran a member has no good configuration.
   if ((await store.dataDirRecord())?.bootstrapId !== bootstrapId) return;
@@ -25,15 +25,15 @@ export async function beginSettingsTrial(
   await store.saveTrial({ bootstrapId, good: trial?.good ?? known.etcd, stage: 'pending' });
 }
 
-/** A restore starts all members at once, so it must not bring back settings that were rolled back. Its member list decides the URLs. */
-async function carryRollback(store: AgentHost['store'], { cluster, etcd, hold }: MemberSpec): Promise<void> {
+/** A restore starts all members at once, so each keeps its last good settings as a fallback. The restored member list decides the URLs. */
+async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: MemberSpec): Promise<void> {
   const trial = await store.trial();
-  if (hold === undefined || trial === undefined || trial.stage === 'pending') return;
+  if (hold === undefined || trial === undefined) return;
   const { listenPeerURLs, listenClientURLs, initialAdvertisePeerURLs, advertiseClientURLs } = etcd;
   await store.saveTrial({
     bootstrapId: cluster.bootstrapId,
     good: { ...trial.good, listenPeerURLs, listenClientURLs, initialAdvertisePeerURLs, advertiseClientURLs },
-    stage: 'rolledBack',
+    stage: trial.stage === 'pending' ? 'pending' : 'rolledBack',
     why: trial.why,
   });
 }

@@ -36,8 +36,10 @@ const clusterCauses: readonly WaitCause[] = ['wanted', 'noPeer', 'otherMembers']
 /** The reason to roll back, or undefined to keep the configuration for now. */
 export function planRollback(facts: TrialFacts): string | undefined {
   const { observed, hasPreviousAddress, versions } = facts;
-  if (observed.me.underOperation !== undefined || !hasPreviousAddress) return undefined;
+  if (!hasPreviousAddress) return undefined;
   if (versions !== undefined && !isReversible(versions)) return undefined;
+  if (observed.me.underOperation !== undefined)
+    return crashesOnRestoredData(observed) ? crashReason(facts) : undefined;
   return crashReason(facts) ?? quotaReason(facts) ?? stallReason(facts);
 }
 
@@ -70,6 +72,11 @@ function crashReason({ observed, versions }: TrialFacts): string | undefined {
   // Settings do not damage data, but a new binary may reject data that the previous one can read.
   if (exits.corruptInARow > 0 && versions === undefined) return undefined;
   return `etcd exits on startup: ${crashes.notStarted ?? (exits.text || 'see its log')}`;
+}
+
+/** Until then the restore itself stops etcd, and nothing else may start it. */
+function crashesOnRestoredData({ data: { wal }, me, crashes }: ObservedState): boolean {
+  return wal.kind === 'present' && wal.clusterId === me.clusterId && crashes.inARow >= crashesMin;
 }
 
 function stallReason({ observed: { policy }, failingMs, databaseBytes }: TrialFacts): string | undefined {

@@ -143,5 +143,5 @@ const units: Readonly<Record<string, number>> = { '': 1, KiB: 1024, MiB: 1024 **
 function bytesOf(text: string): number {
   const [, number, unit = ''] = /^(\d{1,12})(KiB|MiB|GiB)?$/.exec(text) ?? [];
   if (number !== undefined) return Number(number) * units[unit]!;
-  throw new InvalidArgumentError('It is no size.');
+  throw new InvalidArgumentError('Expected a size such as 512MiB or 4GiB.');
 }

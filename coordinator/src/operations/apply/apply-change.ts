@@ -23,6 +23,7 @@ import type { Change, Confirmation, Scope } from '../runner/change.js';
 import { executeApply } from './execute-apply.js';
 import type { ApplyFacts, ApplyPlan, ApplyRequest, LivePlan } from './plan/apply-facts.js';
 import { applySteps, planApply } from './plan/plan-apply.js';
+import { refuseTinyQuota } from './plan/quota-minimum.js';
 
 export interface ApplyObserved extends ApplyFacts {
   readonly cluster: Cluster;
@@ -49,7 +50,10 @@ export function applyChange(
       const cluster = await openCluster(context.stateDir);
       return observeApply(scope, cluster, await read(cluster), request.file);
     },
-    plan: (observed) => planApply(request, observed),
+    plan(observed) {
+      if (observed.live !== undefined) refuseTinyQuota(observed.cluster.topology.etcd, observed.target.etcd);
+      return planApply(request, observed);
+    },
     outline(plan, { cluster }) {
       const steps = applySteps(plan, request);
       return {

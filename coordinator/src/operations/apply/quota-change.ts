@@ -15,8 +15,8 @@ import type { TopologyReading } from '../../store/topology/read.js';
 import { withQuota } from '../../store/topology/with-quota.js';
 import type { ApplyChange, ApplyObserved } from './apply-change.js';
 import { applyChange } from './apply-change.js';
+import { quotaBytesMin } from './plan/quota-minimum.js';
 
-const quotaBytesMin = 16 * 1024 * 1024;
 const quotaBytesMax = 16 * 1024 ** 3;
 
 export function quotaChange(context: CommandContext, bytes: number): ApplyChange {

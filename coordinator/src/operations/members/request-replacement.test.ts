@@ -31,7 +31,7 @@ const answer = (accepted: boolean) => ({ guards: [], steps: ['stop etcd'], accep
 const broken = () => Promise.reject(new Error('connection reset'));
 
 /** Runs `member replace n2 --yes` after n2 was removed on purpose. */
-async function replace(answers: Parameters<typeof fakeLink>[1]) {
+async function replace(answers: Parameters<typeof fakeLink>[1], unwanted: string[] = []) {
   const { cluster, record } = await finishedCluster();
   await publish(cluster, { ...record, unwanted: ['n2'] }, reachedOf([], cluster.nodeAddresses));
   vi.mocked(reachAll).mockImplementation(async (nodes) =>
@@ -40,6 +40,7 @@ async function replace(answers: Parameters<typeof fakeLink>[1]) {
         fakeLink(node, {
           'spec.apply': () => ({ changed: true }),
           'heal.status': () => healStatusOf('n2'),
+          'node.observe': () => ({ etcd: { kind: 'notRunning' } }) as never,
           'member.replace': ({ dryRun }) => answer(!dryRun),
           ...answers,
         }),
@@ -48,7 +49,7 @@ async function replace(answers: Parameters<typeof fakeLink>[1]) {
   );
   const context = silentContext(cluster.state.path);
   await runChange(context, replaceChange(context, 'n2'), { yes: true }).catch(() => {});
-  expect((await readClusterRecord(cluster.state))!.unwanted).toEqual([]);
+  expect((await readClusterRecord(cluster.state))!.unwanted).toEqual(unwanted);
   return (await readAuditLog(cluster.state)).records;
 }
 
@@ -76,4 +77,14 @@ it.each([
     'heal.status': () => healStatusOf('n2', { repair }),
   });
   expect(records).toMatchObject([{ outcome }]);
+});
+
+it('keeps a healthy member whose installed etcd could not rejoin', async () => {
+  const seen = {
+    etcd: { kind: 'answering', healthy: true, version: '3.5.36' },
+    pendingRestart: { etcd: '3.4.23' },
+  };
+  expect(await replace({ 'node.observe': () => seen as never }, ['n2'])).toMatchObject([
+    { outcome: 'refused' },
+  ]);
 });

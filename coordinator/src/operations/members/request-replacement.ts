@@ -1,5 +1,6 @@
 /** Asks a node's agent to replace its member. A node that was removed on purpose becomes wanted again. */
-import type { AgentMethods, HealStatus, ResultOf } from '@etcd-agent/protocol';
+import { isOlderMinor, parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
+import type { AgentMethods, HealStatus, NodeObservation, ResultOf } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -64,6 +65,7 @@ export function replaceChange(
 async function observeNode(stateDir: string, node: string): Promise<Observed> {
   const cluster = await openCluster(stateDir);
   const nodeAddress = nodeAddressOf(cluster, node, 'member replace');
+  refuseIncompatibleEtcd(node, await onAgent(cluster, nodeAddress, (link) => link.call('node.observe', {})));
   const replace = (dryRun: boolean) =>
     onAgent(cluster, nodeAddress, (link) => link.call('member.replace', { dryRun, by: operatorName() }));
   return {
@@ -73,6 +75,18 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
     status: () => onAgent(cluster, nodeAddress, (link) => link.call('heal.status', {})),
     request: () => replace(false),
   };
+}
+
+/** The replacement starts with the installed binary, which the package manager may have changed under a healthy member. */
+function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObservation): void {
+  if (etcd.kind !== 'answering' || !etcd.healthy) return;
+  const [running, installed] = [parseEtcdVersion(etcd.version), parseEtcdVersion(pendingRestart?.etcd ?? '')];
+  if (running && installed && (isOlderMinor(installed, running) || skipsMinor(running, installed)))
+    throw new Failure({
+      exit: 'refused',
+      what: `${node} runs etcd ${running.text}, and the installed etcd ${installed.text} may be unable to rejoin`,
+      ...refusals.reinstallEtcd({ node, version: running.text }),
+    });
 }
 
 /** The only part that writes the state, and therefore needs the lock. */

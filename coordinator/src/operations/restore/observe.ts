@@ -137,7 +137,7 @@ export async function observeOrigin(
   if (same === undefined && isOfCluster(backend, cluster.nodeAddresses)) return { losses: [], warnings: [] };
   const warning =
     same === undefined
-      ? 'none of its members had an address of these nodes: the snapshot is of another cluster'
+      ? 'none of its members had an address of these nodes: the snapshot is of another cluster, or predates an address change'
       : `${same.node} did not have these keys at revision ${content.revision}: the snapshot is of another cluster, or of another history of this one`;
   return { losses: [], warnings: [warning] };
 }

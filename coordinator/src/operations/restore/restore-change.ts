@@ -1,4 +1,5 @@
 /** Replaces the data of a cluster with a snapshot file. */
+import { effectiveQuota } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -71,6 +72,7 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
       bumpRevision,
       allowNoChecksum: skipHashCheck,
       switchesTo: etcd.change?.to.version,
+      quotaBytes: effectiveQuota(cluster.topology.etcd),
       snapshot: { ...file, content: this.tested?.content },
     });
     if (this.tested === undefined) {

@@ -25,7 +25,7 @@ import { oneMemberAtATime } from './one-member-at-a-time.js';
 import { refuseQuota } from './plan/quota-rules.js';
 import { rebootHost } from './reboot-host.js';
 import { type RestartMember, RestartRejected, restartMember, waitUntilServing } from './restart-member.js';
-import { soak } from './soak.js';
+import { soak, watchCanary } from './soak.js';
 import { connectWith } from './transfer-leadership.js';
 import { beforeTurn, completeTurn, giveTurn, withdrawTurn } from './turn.js';
 import { updateEntry } from './update-entry.js';
@@ -85,9 +85,11 @@ export async function restartMembers(context: CommandContext, order: RestartMemb
       healthy.filter((node) => node === canary.node),
       rest,
     );
+    const link = order.reached.links.find(({ nodeAddress }) => nodeAddress.name === canary.node)!;
+    const problems = await watchCanary(link, observe);
     const title = `Watch the cluster for ${timeText(canary.soakMs)}`;
     await operation.step(title, () =>
-      context.progress.phase(title, () => soak(canary.soakMs, observe, systemClock, resume(rest))),
+      context.progress.phase(title, () => soak(canary.soakMs, problems, systemClock, resume(rest))),
     );
   }
   await restart(rest, []);

@@ -3,26 +3,48 @@ import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { blockers } from './plan/next-member.js';
 
 const everyMs = 2_000;
 /** One look may fall into a second in which a member is slow. */
 const troubleMsMax = 10_000;
 
+/** Returns the check for `soak`. A crash counts even if etcd is back within a second. */
+export async function watchCanary(
+  link: NodeLink,
+  observe: () => Promise<ClusterState>,
+): Promise<() => Promise<string[]>> {
+  const service = () =>
+    link.call('node.observe', { etcd: 'leave' }).then(
+      (seen) => seen.service,
+      () => undefined,
+    );
+  const first = await service();
+  return async () => {
+    const now = await service();
+    const hasExited = first !== undefined && now !== undefined && now.pid !== first.pid;
+    return [
+      ...blockers(await observe()),
+      ...(hasExited ? [`${link.nodeAddress.name}: etcd has exited`] : []),
+    ];
+  };
+}
+
 /** Throws Failure as soon as something stays wrong. */
 export async function soak(
   ms: number,
-  observe: () => Promise<ClusterState>,
+  problems: () => Promise<readonly string[]>,
   clock: Clock,
   resume: string,
 ): Promise<void> {
   const endMs = clock.monotonicMs() + ms;
   for (let leftMs = ms; leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
-    const reasons = await observeUntil(
-      async () => blockers(await observe()),
-      (found) => found.length === 0,
-      { clock, everyMs, untilMs: clock.monotonicMs() + troubleMsMax },
-    );
+    const reasons = await observeUntil(problems, (found) => found.length === 0, {
+      clock,
+      everyMs,
+      untilMs: clock.monotonicMs() + troubleMsMax,
+    });
     if (reasons.length > 0)
       throw new Failure({
         exit: 'degraded',

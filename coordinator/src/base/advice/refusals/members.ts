@@ -20,6 +20,9 @@ export const memberRefusals = {
       `${coordinator()} status; when all is well: systemctl reboot`,
     ].join('\n'),
   }),
+  reinstallEtcd: ({ node, version }: { node: string; version: string }) => ({
+    next: `reinstall etcd ${version} on ${node}, then: ${sameCommand()}`,
+  }),
   upgradeInstead: () => ({ next: `${coordinator()} upgrade` }),
   restartPending: () => ({ next: `${coordinator()} restart --pending` }),
   /** `get` tells the newest revision, in all versions of etcdctl alike. */

@@ -49,6 +49,9 @@ export const restoreRefusals = {
     next: `correct the errors above; or, if the data is damaged: ${coordinator()} restore FILE`,
   }),
   undoAfterMove: () => ({ next: `${coordinator()} snapshot list; ${coordinator()} restore FILE` }),
+  snapshotOverQuota: ({ bytes }: { bytes: number }) => ({
+    next: `${coordinator()} quota set ${Math.ceil(bytes / 1024 ** 3) + 1}GiB`,
+  }),
   noChecksum: () => ({ next: 'use a snapshot; or, where this is all there is: --skip-hash-check' }),
   revisionNotRaised: () => ({ next: 'leave --bump-revision out' }),
   testRestoresDiffer: () => ({ next: `${coordinator()} check   # compares the etcds of the nodes` }),

@@ -40,6 +40,11 @@ function refuses(of: RestoreFacts): string {
 }
 
 describe('a restore', () => {
+  it('over the quota is refused while the quota can be raised, and warns otherwise', () => {
+    expect(refuses(replaced(linked('etcd2'), { quotaBytes: GiB }))).toContain('quota set 2GiB');
+    expect(restores(facts({ quotaBytes: GiB })).warnings.join()).toContain('quota set 2GiB');
+  });
+
   it('says what each member has beyond the snapshot, and of whom nobody knows', () => {
     expect(restores(facts()).losses).toEqual(
       [

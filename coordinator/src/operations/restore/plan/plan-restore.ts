@@ -53,6 +53,8 @@ export interface RestoreFacts {
   readonly canBump: boolean;
   /** The etcd version to which the nodes switch, if any. */
   readonly switchesTo?: string | undefined;
+  /** Omitted if the data comes from the members themselves. */
+  readonly quotaBytes?: number;
 }
 
 export interface Refusal {
@@ -97,6 +99,13 @@ export function planRestore(
   const left = [...facts.without, ...facts.unwanted];
   const wanted = facts.nodes.filter(({ name }) => !left.includes(name));
   const refusals = [...wanted.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(wanted, facts)];
+  const overQuota = quotaProblems(facts);
+  // `quota set` needs every member, so a damaged cluster is restored first.
+  if (
+    wanted.every((node) => node.kind === 'linked' && node.revision !== undefined) &&
+    facts.without.length === 0
+  )
+    refusals.push(...overQuota);
   if (refusals.length > 0) return { kind: 'refuse', refusals };
   const nodes = wanted.map(({ name }) => name);
   const { highest } = facts.revisions;
@@ -114,6 +123,7 @@ export function planRestore(
     warnings: [
       ...(goesBack ? [goesBackWarning(facts, revision, bumpRevision)] : []),
       ...warningsOf(facts, nodes),
+      ...overQuota.map(({ what, next }) => `${what}; afterwards run: ${next}`),
     ],
     steps: [
       `pause every agent: nothing is started or repaired on ${nodes.join(', ')} but by this restore`,
@@ -126,6 +136,12 @@ export function planRestore(
       ...facts.without.map((name) => `${name} rejoins by itself when it is back`),
     ],
   };
+}
+
+function quotaProblems({ snapshot: { bytes }, quotaBytes = Infinity }: RestoreFacts): Refusal[] {
+  if (bytes < quotaBytes) return [];
+  const what = `the snapshot (${sizeText(bytes)}) exceeds the quota of ${sizeText(quotaBytes)}, so the cluster would reject writes`;
+  return [{ what, ...advice.snapshotOverQuota({ bytes }) }];
 }
 
 function refusalsOf(node: NodeFacts, { snapshot, leaveOut }: RestoreFacts): Refusal[] {
