@@ -92,6 +92,8 @@ test('backup.md: snapshots are saved and tested, and the state is exported and i
   const snapshot = meant.FILE;
   meant.FILE = join(dir, 'second.state');
   await type('--state NEWDIR state import FILE --passphrase-file /root/passphrase');
+  await type('state refresh --dry-run');
+  await type('state refresh');
   meant.FILE = snapshot;
 });
 

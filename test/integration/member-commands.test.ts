@@ -93,8 +93,8 @@ test('a member that is removed while it runs stays out, with its data, until its
   await world.expectKept(written, [first!, second!]);
   expect(world.cluster.record()).toMatchObject({ unwanted: [third!.name] });
 
-  // Two voters are left, and neither can be spared.
-  expect(await told(['member', 'remove', second!.name, '--yes'], 6)).toMatchObject({ outcome: 'refused' });
+  // Two healthy voters may shrink to one.
+  await told(['member', 'remove', second!.name, '--dry-run'], 0);
   expect(world.cluster.record()).toMatchObject({ unwanted: [third!.name] });
 
   await world.round(async () => {

@@ -65,11 +65,12 @@ export function replaceChange(
 async function observeNode(stateDir: string, node: string): Promise<Observed> {
   const cluster = await openCluster(stateDir);
   const nodeAddress = nodeAddressOf(cluster, node, 'member replace');
+  const { unwanted } = await finishedRecord(cluster);
   refuseIncompatibleEtcd(node, await onAgent(cluster, nodeAddress, (link) => link.call('node.observe', {})));
   const replace = (dryRun: boolean) =>
     onAgent(cluster, nodeAddress, (link) => link.call('member.replace', { dryRun, by: operatorName() }));
   return {
-    isWanted: !(await finishedRecord(cluster)).unwanted.includes(node),
+    isWanted: !unwanted.includes(node),
     preview: await replace(true),
     // Each call reconnects, because the agent may restart during the repair.
     status: () => onAgent(cluster, nodeAddress, (link) => link.call('heal.status', {})),
