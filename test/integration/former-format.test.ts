@@ -84,6 +84,26 @@ echo "restored: $(keys)"
   expect(stdout).toContain('advice: 0\n');
 });
 
+test('format 3 opens in the middle of an apply, with settings on trial, and the apply completes', () => {
+  const stdout = runFixture(
+    3,
+    '3.5.30',
+    `
+    coordinator status || true
+    coordinator --state imported state import state.sealed --passphrase-file passphrase
+    coordinator snapshot verify snapshot.db
+    coordinator apply -f edited.yaml --yes
+    coordinator status
+    echo "changed: $(grep -rl --include etcd.conf 'ETCD_MAX_TXN_OPS=.*1024' playground | wc -l)"
+    eval "$(coordinator env)"
+    echo "keys: $("$ETCDCTL" get key/ --prefix --print-value-only | xargs)"
+  `,
+  );
+  expect(stdout).toContain('unfinished change: apply');
+  expect(stdout).toContain('changed: 3\n');
+  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+});
+
 /** Unpacks and starts the fixture, runs `commands` in its directory, and returns all output. Every command must succeed. */
 function runFixture(
   format: number,

@@ -117,8 +117,11 @@ describe.concurrent('an agent that hangs', () => {
       // Either the request times out, or missed pings close the link first.
       expect(outcome.stderr).toMatch(/was not answered within \d+ ms|the link was closed/);
       expect(outcome.signal).toBeNull();
-      cluster.nodes[1]!.resumeAgent();
-      await expectWhole(cluster, await cluster.bootstrap());
+      const node = cluster.nodes[1]!;
+      node.resumeAgent();
+      const resumed = await cluster.bootstrap();
+      expect(node.agentRuns, node.agentLog()).toBe(true);
+      await expectWhole(cluster, resumed);
     },
   );
 });
