@@ -13,7 +13,7 @@ import { corruptReasons } from './plan/disarm-rules.js';
 const comparisonsMax = 5;
 const againMs = 1_000;
 
-/** Hashing this much delays etcd's writes by less than 0.1 s. */
+/** At 1 to 2 s per gigabyte, hashing this much delays etcd's writes by about 0.1 s. */
 export const quickHashBytesMax = 64 * 1024 ** 2;
 
 /** Throws Failure if the keys differ. Databases above `bytesMax` are not compared. */
