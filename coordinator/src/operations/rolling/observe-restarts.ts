@@ -1,4 +1,5 @@
 /** Gathers the facts for `checkRestarts`. */
+import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { agentLevels } from '../../cluster/core/agent-level.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import { observeMembers } from '../../cluster/core/observe-members.js';
@@ -7,9 +8,28 @@ import type { ClusterState } from '../../cluster/core/plan/member-states.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { AgentFacts, RestartFacts } from './plan/check-restarts.js';
+import { isSettled } from './plan/check-restarts.js';
 import { fullRatio } from './plan/disarm-rules.js';
 
+const settleMsMax = 5_000;
+
+/** A member that has just started, or an election, makes the answers inconsistent for a moment. That is no reason to refuse a command. */
 export async function observeRestarts(
+  maintenance: Maintenance,
+  reached: Reached,
+  quotaBytes: number,
+): Promise<RestartFacts> {
+  const observe = () => observeOnce(maintenance, reached, quotaBytes);
+  const first = await observe();
+  if (isSettled(first)) return first;
+  return observeUntil(observe, isSettled, {
+    clock: systemClock,
+    everyMs: 500,
+    untilMs: systemClock.monotonicMs() + settleMsMax,
+  });
+}
+
+async function observeOnce(
   maintenance: Maintenance,
   reached: Reached,
   quotaBytes: number,
@@ -21,16 +41,7 @@ export async function observeRestarts(
     askAgents(reached, (link) => agentFacts(link, observing)),
   ]);
   const agents = new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
-  // A member that was starting may have recovered between the two observations.
-  const hasRecovered = state.members.some(
-    ({ node, healthy }) => !healthy && agents.get(node)?.isDown === false,
-  );
-  return {
-    state: hasRecovered ? await observeForQuota(maintenance, quotaBytes) : state,
-    levels,
-    silent,
-    agents,
-  };
+  return { state, levels, silent, agents };
 }
 
 /** Observes the members in just enough detail to check this quota. */

@@ -6,7 +6,7 @@ import type { Silent } from '../../../cluster/core/ask-agents.js';
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
 import { isUpgrade } from '../../../cluster/core/plan/pending.js';
 import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
-import { blockers, withoutNodes } from './next-member.js';
+import { blockers, lagging, withoutNodes } from './next-member.js';
 import { refuseQuota } from './quota-rules.js';
 
 export interface RestartFacts {
@@ -83,6 +83,18 @@ export function checkRestarts(
     refusals.upgradeInstead(),
   );
   return repairs;
+}
+
+/** False if a member started, caught up or was elected between the requests of one observation. */
+export function isSettled({ state: { members }, agents }: Pick<RestartFacts, 'state' | 'agents'>): boolean {
+  if (members.some(({ node, healthy }) => !healthy && agents.get(node)?.isDown === false)) return false;
+  const serving = members.filter(({ healthy }) => healthy);
+  if (serving.length === 0) return true;
+  return (
+    serving.every(({ answers }) => answers) &&
+    serving.some(({ isLeader }) => isLeader) &&
+    lagging(serving).length === 0
+  );
 }
 
 /** The warning that precedes a confirmation; empty if the cluster keeps serving during a restart. */

@@ -77,7 +77,7 @@ export function leaderLast(members: readonly MemberState[], nodes: readonly stri
 }
 
 /** Servers older than 3.4 do not tell how far they are. */
-function lagging(members: readonly MemberState[]): string[] {
+export function lagging(members: readonly MemberState[]): string[] {
   const placed = members.flatMap(({ node, appliedIndex = '0' }) =>
     appliedIndex === '0' ? [] : [{ node, applied: BigInt(appliedIndex) }],
   );
