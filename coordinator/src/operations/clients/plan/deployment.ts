@@ -1,0 +1,32 @@
+/** The steps that put a client certificate and its CA into use. Pure. */
+import { coordinator } from '../../../base/advice/coordinator.js';
+import { shellWord } from '../../../base/advice/shell-word.js';
+import type { Issued } from '../../../store/ca/issued.js';
+import { directories, type Program } from './settings.js';
+
+/** How each program loads the files. A program that keeps the previous CA in memory fails only at its next connection, possibly days later. */
+const activation: Readonly<Record<Program, string>> = {
+  'kube-apiserver': 'restart every kube-apiserver, one at a time: it reads ca.pem only at startup',
+  patroni: 'reload Patroni on every host: systemctl reload patroni',
+  prometheus: 'reload Prometheus on every host: systemctl reload prometheus',
+};
+
+/** Everything that one application needs after its CA has changed. The first step is a command. */
+export function redeploySteps(issued: Issued): string[] {
+  return [reissueCommand(issued), ...deploySteps(issued)];
+}
+
+export function reissueCommand({ name, keyElsewhere }: Issued): string {
+  return `${coordinator()} certs client ${name}${keyElsewhere === true ? ' --csr FILE' : ''}`;
+}
+
+/** The steps that follow `certs client`. */
+export function deploySteps({ name, program, directory = name }: Issued): string[] {
+  const target = program === undefined ? '' : `${directories[program]} on `;
+  return [
+    `copy the files in ${shellWord(directory)} to ${target}every host of ${name}, readable only by its account`,
+    program === undefined
+      ? `restart ${name} on every host: most programs read ca.pem only at startup`
+      : activation[program],
+  ];
+}
