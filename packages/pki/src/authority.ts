@@ -5,6 +5,7 @@ import crypto from 'node:crypto';
 import { assertIssued } from './assert-issued.js';
 import { type Validity, validityFor } from './expiry.js';
 import { generateKey, type KeyRequest, readPrivateKey } from './key.js';
+import { constraintOids } from './oids.js';
 import { PkiError } from './pki-error.js';
 import { type ParsedCertificate, parseCertificate } from './read-certificate.js';
 import { newSerial } from './serial.js';
@@ -84,15 +85,17 @@ export async function renewAuthority(authority: Authority, expiry: string, now: 
 }
 
 /**
- * A certificate of `authority` for another CA: whoever trusts the first accepts what the second signs, where this follows it. It ends with the first
- * one. Throws as `openAuthority`, and PkiError `authorityUnusable` where the first allows no CA below it.
+ * Cross-signs the CA `other`, so that verifiers that trust `authority` accept the chains below it. The certificate keeps the name, key identifier
+ * and constraints of `other`, and expires with the earlier of the two. Throws as `openAuthority`, and PkiError `authorityUnusable` if `authority`
+ * has path length 0.
  */
 export async function crossCertify(authority: Authority, other: string, now: Date): Promise<string> {
   const { certificate: issuer, key, notAfter } = openAuthority(authority, now);
   const subject = parseCertificate(other, 'the other CA certificate');
   if (issuer.extensions.pathLength === 0)
     throw new PkiError('authorityUnusable', `the CA ${nameOf(issuer)} allows no other CA below it`);
-  const usages = x509Usages(['cert sign', 'crl sign']);
+  const usages = { ...x509Usages(['cert sign', 'crl sign']), extended: subject.extensions.usages.extended };
+  const { pathLength, all } = subject.extensions;
   const serial = newSerial();
   const { publicKey, validTo } = subject.x509;
   const validity = {
@@ -106,7 +109,8 @@ export async function crossCertify(authority: Authority, other: string, now: Dat
       // To the byte: Go compares names so.
       subject: subject.extensions.subjectName,
       subjectKeyId: subject.extensions.subjectKeyId,
-      basicConstraints: { isCA: true, pathLength: undefined },
+      basicConstraints: { isCA: true, pathLength: pathLength && Math.min(pathLength, pathLengthMax) },
+      nameConstraints: all.get(constraintOids.nameConstraints),
       authorityKeyId: issuer.extensions.subjectKeyId,
     },
     key,

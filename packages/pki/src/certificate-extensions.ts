@@ -16,7 +16,12 @@ export interface CertificateExtensions {
   readonly subjectKeyId: Buffer | undefined;
   /** DER of the subject's name, which a certificate issued by this one repeats as its issuer. */
   readonly subjectName: Buffer;
+  readonly issuerName: Buffer;
+  readonly publicKeyInfo: Buffer;
   readonly signatureOid: string;
+  readonly signatureAlgorithm: Tlv;
+  /** Every extension, undecoded, by OID. */
+  readonly all: ReadonlyMap<string, Extension>;
   /** Critical extensions that nothing here understands; such a certificate must not be trusted (RFC 5280, 4.2). */
   readonly unknownCritical: readonly string[];
 }
@@ -39,6 +44,10 @@ export function readExtensions(der: Buffer): CertificateExtensions {
     pathLength: readPathLength(extensionValue(extensionOids.basicConstraints)),
     subjectKeyId: readKeyId(extensionValue(extensionOids.subjectKeyIdentifier)),
     subjectName: expectTag(fields[5 + shift], tags.sequence).der,
+    issuerName: expectTag(fields[3 + shift], tags.sequence).der,
+    publicKeyInfo: expectTag(fields[6 + shift], tags.sequence).der,
+    all: new Map(extensions.map((extension) => [extension.oid, extension])),
+    signatureAlgorithm: expectTag(certificate[1], tags.sequence),
     signatureOid: oidText(children(expectTag(certificate[1], tags.sequence))[0]),
     unknownCritical: extensions
       .filter(({ critical, oid }) => critical && !understood.has(oid))
@@ -46,9 +55,9 @@ export function readExtensions(der: Buffer): CertificateExtensions {
   };
 }
 
-const understood = new Set<string>([...Object.values(extensionOids), ...constraintOids]);
+const understood = new Set<string>([...Object.values(extensionOids), ...Object.values(constraintOids)]);
 
-interface Extension {
+export interface Extension {
   readonly oid: string;
   readonly critical: boolean;
   readonly value: Buffer;

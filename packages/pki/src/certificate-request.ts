@@ -99,7 +99,7 @@ function takeApart(der: Buffer): RequestParts {
 }
 
 function verifySignature(
-  hash: string,
+  hash: string | null,
   data: Buffer,
   key: crypto.KeyObject,
   signature: Buffer,

@@ -36,9 +36,14 @@ export function readOnly(bytes: Buffer, tag: number): Tlv {
 
 /** The values inside a constructed one. */
 export function children(parent: Tlv): Tlv[] {
+  return readAll(parent.content);
+}
+
+/** Consecutive values. */
+export function readAll(bytes: Buffer): Tlv[] {
   const found: Tlv[] = [];
-  for (let offset = 0; offset < parent.content.length; ) {
-    const child = readAt(parent.content, offset);
+  for (let offset = 0; offset < bytes.length; ) {
+    const child = readAt(bytes, offset);
     found.push(child);
     offset += child.der.length;
   }

@@ -1,5 +1,6 @@
 /** Certificates as values: cfssl's vocabulary in, PEM out. No file, no network; node-forge is used here only. */
 export { type Authority, createAuthority, crossCertify, renewAuthority } from './authority.js';
+export { type AuthorityProblem, authorityProblems } from './authority-problems.js';
 export { createRequest, type RequestedKey, readRequest } from './certificate-request.js';
 export {
   type ConfigJson,
@@ -17,13 +18,15 @@ export {
   usageSchema,
 } from './cfssl-schemas.js';
 export { expiryMsMax, parseExpiry } from './expiry.js';
+export { decodeCertificateFile, decodeKeyFile } from './file-formats.js';
 export { type Host, hostProblems, readHost } from './hosts.js';
 export { type IssueInput, issue } from './issue.js';
-export { generateKey, isPrivateKey, type KeyRequest } from './key.js';
+export { generateKey, isLeafKey, isPrivateKey, type KeyRequest, toPkcs8 } from './key.js';
 export { certificatePem } from './pem.js';
 export { PkiError, type PkiErrorCode, type Problem } from './pki-error.js';
 export {
   type Certificate,
+  certificateName,
   certificateSha256,
   keyMatches,
   readCertificate,

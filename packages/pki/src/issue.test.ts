@@ -103,7 +103,7 @@ describe('a leaf certificate', () => {
     const cut = { ...authority, certificate: authority.certificate.slice(0, 300) };
     await expect(sampleLeaf(cut)).rejects.toThrow('the CA certificate is cut short');
     const swapped = { certificate: authority.key, key: authority.certificate };
-    await expect(sampleLeaf(swapped)).rejects.toThrow('the CA certificate is a PEM block "EC PRIVATE KEY"');
+    await expect(sampleLeaf(swapped)).rejects.toThrow('the CA certificate is a PEM block "PRIVATE KEY"');
     await expect(sampleLeaf({ ...authority, key: 'nothing' })).rejects.toMatchObject({ code: 'badKey' });
   });
 
@@ -124,9 +124,7 @@ describe('a leaf certificate', () => {
       .publicKey.export({ type: 'spki', format: 'pem' })
       .toString();
     await expect(issue({ ...leafInput, authority, publicKey: ed25519 })).rejects.toThrow('ED25519');
-    await expect(issue({ ...leafInput, authority, publicKey: authority.key })).rejects.toThrow(
-      'EC PRIVATE KEY',
-    );
+    await expect(issue({ ...leafInput, authority, publicKey: authority.key })).rejects.toThrow('PRIVATE KEY');
   });
 
   test('comes back through node:crypto with exactly the names and subject asked for, whatever they are', async () => {

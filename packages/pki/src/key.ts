@@ -4,8 +4,9 @@
 import crypto from 'node:crypto';
 import { promisify } from 'node:util';
 import { PkiError } from './pki-error.js';
+import { signatureAlgorithmFor, signingKinds } from './signature-algorithm.js';
 
-/** cfssl's `key` object, `size` in bits. Only these kinds are made and accepted. */
+/** cfssl's `key` object, `size` in bits. Only these kinds are generated and certified; a user's CA may have others. */
 export type KeyRequest =
   | { readonly algo: 'rsa'; readonly size: 2048 | 3072 | 4096 }
   | { readonly algo: 'ecdsa'; readonly size: 256 | 384 };
@@ -22,7 +23,7 @@ const curveOfSize = { 256: 'prime256v1', 384: 'secp384r1' } as const;
 const generateKeyPair = promisify(crypto.generateKeyPair);
 
 /**
- * A new private key as PEM in the form cfssl writes: PKCS#1 "RSA PRIVATE KEY" or SEC1 "EC PRIVATE KEY", unencrypted.
+ * A new private key as unencrypted PKCS#8 PEM, the only encoding that Java clients read.
  * Made off the event loop; RSA 4096 takes 1 to 7 seconds of CPU, P-256 about 10 ms.
  */
 export async function generateKey(request: KeyRequest): Promise<string> {
@@ -30,12 +31,12 @@ export async function generateKey(request: KeyRequest): Promise<string> {
     case 'rsa': {
       if (!isSupported(request)) throw unsupported(request);
       const { privateKey } = await generateKeyPair('rsa', { modulusLength: request.size });
-      return privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();
+      return pkcs8Pem(privateKey);
     }
     case 'ecdsa': {
       if (!isSupported(request)) throw unsupported(request);
       const { privateKey } = await generateKeyPair('ec', { namedCurve: curveOfSize[request.size] });
-      return privateKey.export({ type: 'sec1', format: 'pem' }).toString();
+      return pkcs8Pem(privateKey);
     }
     default:
       throw unsupported(request);
@@ -54,10 +55,27 @@ export function readPrivateKey(pem: string): crypto.KeyObject {
       'the private key cannot be read: it is damaged, encrypted, or not a PEM private key',
     );
   }
-  const kind = keyRequestOf(key);
-  if (kind === undefined)
-    throw new PkiError('badKey', `the private key is ${describeKey(key)}; ${supportedKinds}`);
-  return key;
+  return signingKey(key, 'the private key');
+}
+
+/** Returns `key` if this package can sign with it. Throws PkiError `badKey` otherwise. */
+export function signingKey(key: crypto.KeyObject, what: string): crypto.KeyObject {
+  if (signatureAlgorithmFor(key) !== undefined) return key;
+  throw new PkiError('badKey', `${what} is ${describeKey(key)}; a key must be ${signingKinds}`);
+}
+
+/** The same private key as PKCS#8 PEM. Throws PkiError `badKey`. */
+export function toPkcs8(pem: string): string {
+  return pkcs8Pem(readPrivateKey(pem));
+}
+
+export function pkcs8Pem(key: crypto.KeyObject): string {
+  return key.export({ type: 'pkcs8', format: 'pem' }).toString();
+}
+
+/** Whether this is a private key that a server or client certificate can be issued for. */
+export function isLeafKey(pem: string): boolean {
+  return isPrivateKey(pem) && keyRequestOf(readPrivateKey(pem)) !== undefined;
 }
 
 /** Whether {@link readPrivateKey} would take it. */

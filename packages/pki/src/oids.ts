@@ -20,7 +20,12 @@ export const extensionOids = {
 } as const;
 
 /** What a company's CA may be bound by: every TLS library enforces it, and nothing here has to. */
-export const constraintOids = ['2.5.29.30', '2.5.29.32', '2.5.29.36', '2.5.29.54'] as const;
+export const constraintOids = {
+  nameConstraints: '2.5.29.30',
+  certificatePolicies: '2.5.29.32',
+  policyConstraints: '2.5.29.36',
+  inhibitAnyPolicy: '2.5.29.54',
+} as const;
 
 /** PKCS#9 extensionRequest, the attribute that carries extensions in a certificate request. */
 export const extensionRequestOid = '1.2.840.113549.1.9.14';

@@ -32,16 +32,20 @@ export function readPublicKey(
       `${what} is for an RSA key with public exponent ${exponent}; only ${publicExponent} is accepted`,
     );
   }
-  // Through JWK and back, a key comes out in its plain encoding.
-  const plain = attempt(
-    () => crypto.createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' }),
-    what,
-    code,
-  );
-  if (!plain.export({ type: 'spki', format: 'der' }).equals(spki)) {
+  if (!hasPlainEncoding(publicKey, spki)) {
     throw new PkiError(code, `${what} holds a public key in an unusual encoding, such as a compressed point`);
   }
   return { publicKey, key };
+}
+
+/** Whether `spki` is the encoding that a round trip through JWK gives. */
+export function hasPlainEncoding(publicKey: crypto.KeyObject, spki: Buffer): boolean {
+  try {
+    const plain = crypto.createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' });
+    return plain.export({ type: 'spki', format: 'der' }).equals(spki);
+  } catch {
+    return false;
+  }
 }
 
 function attempt(read: () => crypto.KeyObject, what: string, code: PkiErrorCode): crypto.KeyObject {

@@ -59,6 +59,17 @@ export function keyMatches(certificate: string, key: string): boolean {
   return parseCertificate(certificate).x509.checkPrivateKey(readPrivateKey(key));
 }
 
+/** The quoted name of the first certificate, for messages. Throws PkiError `badCertificate`. */
+export function certificateName(pem: string, field: 'subject' | 'issuer' = 'subject'): string {
+  return displayName(parseCertificate(pem), field);
+}
+
+/** The common name, or the whole name if it has none. */
+export function displayName({ x509 }: ParsedCertificate, field: 'subject' | 'issuer' = 'subject'): string {
+  const { CN } = readName(x509.toLegacyObject()[field]);
+  return JSON.stringify(CN || (x509[field] ?? '').replaceAll('\n', ', '));
+}
+
 /** A certificate as node:crypto holds it, with its extensions. */
 export interface ParsedCertificate {
   readonly x509: crypto.X509Certificate;
@@ -126,7 +137,7 @@ function fingerprint(x509: crypto.X509Certificate): string {
 
 /** node:crypto gives one value as a string and several of a kind as a list; `names` gets as many entries as needed. */
 function readName(name: unknown): Subject {
-  const parts = name as Readonly<Record<string, string | readonly string[] | undefined>>;
+  const parts = (name ?? {}) as Readonly<Record<string, string | readonly string[] | undefined>>;
   const valuesOf = (field: string) => [parts[field] ?? []].flat();
   const names: { -readonly [Field in keyof SubjectName]: SubjectName[Field] }[] = [];
   for (const field of ['C', 'ST', 'L', 'O', 'OU'] as const) {

@@ -2,7 +2,6 @@
 import crypto from 'node:crypto';
 import { type Authority, openAuthority } from './authority.js';
 import { children, DerError, expectTag, readOnly, tags, wholeBitString } from './der-read.js';
-import { keyRequestOf } from './key.js';
 import { parseCertificates } from './read-certificate.js';
 import { signatureAlgorithmFor } from './signature-algorithm.js';
 import { type Revoked, signRevocationList } from './to-be-signed.js';
@@ -26,10 +25,9 @@ export function isRevocationListOf(authorities: string, der: Uint8Array): boolea
 }
 
 function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
-  const kind = keyRequestOf(publicKey);
+  const algorithm = signatureAlgorithmFor(publicKey);
   // A company's root may have a key that no CA here has.
-  if (kind === undefined) return false;
-  const algorithm = signatureAlgorithmFor(kind);
+  if (algorithm === undefined) return false;
   try {
     const [body, , signature] = children(readOnly(Buffer.from(der), tags.sequence));
     return crypto.verify(

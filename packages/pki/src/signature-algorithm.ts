@@ -1,13 +1,15 @@
 /**
  * Which hash goes with which signing key, as cfssl chooses: by the size of the key that signs.
  */
-import type { KeyRequest } from './key.js';
+import type { KeyObject } from 'node:crypto';
+import { children, oidText, type Tlv } from './der-read.js';
 
 type SignatureHash = 'sha256' | 'sha384' | 'sha512';
 
 export interface SignatureAlgorithm {
-  readonly algo: KeyRequest['algo'];
-  readonly hash: SignatureHash;
+  readonly algo: 'rsa' | 'ecdsa' | 'ed25519';
+  /** Null for Ed25519, which hashes internally. */
+  readonly hash: SignatureHash | null;
   readonly oid: string;
 }
 
@@ -19,20 +21,65 @@ const signatureAlgorithms: readonly SignatureAlgorithm[] = [
   { algo: 'ecdsa', hash: 'sha256', oid: '1.2.840.10045.4.3.2' },
   { algo: 'ecdsa', hash: 'sha384', oid: '1.2.840.10045.4.3.3' },
   { algo: 'ecdsa', hash: 'sha512', oid: '1.2.840.10045.4.3.4' },
+  { algo: 'ed25519', hash: null, oid: '1.3.101.112' },
 ];
 
-/** What a key of this kind signs with. */
-export function signatureAlgorithmFor(key: KeyRequest): SignatureAlgorithm {
-  const hash = hashFor(key);
-  return signatureAlgorithms.find((entry) => entry.algo === key.algo && entry.hash === hash)!;
+/** OpenSSL's security level 2 sets the lower RSA limit, Go's TLS the upper one. */
+export const signingKinds = 'RSA 2048 to 8192, ECDSA P-256, P-384 or P-521, or Ed25519';
+
+const curveHashes: Readonly<Record<string, SignatureHash>> = {
+  prime256v1: 'sha256',
+  secp384r1: 'sha384',
+  secp521r1: 'sha512',
+};
+
+/** The algorithm that a key signs with. Undefined unless it is one of {@link signingKinds}. */
+export function signatureAlgorithmFor(key: KeyObject): SignatureAlgorithm | undefined {
+  const { modulusLength: bits = 0, namedCurve = '' } = key.asymmetricKeyDetails ?? {};
+  const find = (algo: SignatureAlgorithm['algo'], hash: SignatureHash | null | undefined) =>
+    signatureAlgorithms.find((entry) => entry.algo === algo && entry.hash === hash);
+  if (key.asymmetricKeyType === 'ed25519') return find('ed25519', null);
+  if (key.asymmetricKeyType === 'ec') return find('ecdsa', curveHashes[namedCurve]);
+  if (key.asymmetricKeyType !== 'rsa' || bits < 2048 || bits > 8192) return undefined;
+  if (bits >= 4096) return find('rsa', 'sha512');
+  return find('rsa', bits >= 3072 ? 'sha384' : 'sha256');
 }
 
 export function signatureAlgorithmByOid(oid: string): SignatureAlgorithm | undefined {
   return signatureAlgorithms.find((entry) => entry.oid === oid);
 }
 
-function hashFor(key: KeyRequest): SignatureHash {
-  if (key.algo === 'ecdsa') return key.size === 384 ? 'sha384' : 'sha256';
-  if (key.size >= 4096) return 'sha512';
-  return key.size >= 3072 ? 'sha384' : 'sha256';
+const rejectedNames: Readonly<Record<string, string>> = {
+  '1.2.840.113549.1.1.4': 'MD5',
+  '1.2.840.113549.1.1.5': 'SHA-1',
+  '1.3.14.3.2.29': 'SHA-1',
+  '1.2.840.10045.4.1': 'SHA-1',
+  '1.2.840.113549.1.1.14': 'SHA-224',
+  '1.2.840.10045.4.3.1': 'SHA-224',
+  '1.3.101.113': 'Ed448',
+};
+const pssOid = '1.2.840.113549.1.1.10';
+/** SHA-256, SHA-384 and SHA-512. */
+const digestBytes: Readonly<Record<string, number>> = {
+  '2.16.840.1.101.3.4.2.1': 32,
+  '2.16.840.1.101.3.4.2.2': 48,
+  '2.16.840.1.101.3.4.2.3': 64,
+};
+
+/** Names a certificate's signature algorithm if Go or OpenSSL rejects it. Throws DerError. */
+export function rejectedSignature(identifier: Tlv): string | undefined {
+  const [id, parameters] = children(identifier);
+  const oid = oidText(id);
+  if (signatureAlgorithmByOid(oid) !== undefined) return undefined;
+  if (oid !== pssOid || parameters === undefined)
+    return rejectedNames[oid] ?? `the unsupported algorithm ${oid}`;
+  // RFC 4055, 3.1. An omitted field means SHA-1 or its length.
+  const [hash, mask, salt] = children(parameters).flatMap(children);
+  const digest = (algorithm: Tlv | undefined) => algorithm && digestBytes[oidText(children(algorithm)[0])];
+  const saltBytes = salt?.content.length === 1 ? salt.content[0] : undefined;
+  return mask !== undefined &&
+    saltBytes !== undefined &&
+    [hash, children(mask)[1]].every((each) => digest(each) === saltBytes)
+    ? undefined
+    : 'RSA-PSS parameters that etcd rejects (it needs SHA-2 and a salt as long as the digest)';
 }

@@ -1,14 +1,14 @@
 /**
  * The parts of a certificate and of a request before the signature, in the order and encodings that cfssl uses, and
- * the one place that signs: always node:crypto, off the event loop, for RSA and ECDSA alike.
+ * the one place that signs: always node:crypto, off the event loop.
  */
 import crypto from 'node:crypto';
+import type { Extension } from './certificate-extensions.js';
 import { children, readOnly, tags, wholeBitString } from './der-read.js';
 import { type Asn1, type DerWriter, loadDerWriter } from './der-write.js';
 import type { Validity } from './expiry.js';
 import type { SubjectAltNames } from './hosts.js';
 import { parseIp } from './ip-address.js';
-import { keyRequestOf } from './key.js';
 import { extensionOids, extensionRequestOid, generalNameTags, nameOids } from './oids.js';
 import { encodePem } from './pem.js';
 import type { ParsedCertificate } from './read-certificate.js';
@@ -32,6 +32,8 @@ export interface CertificateContent {
   readonly altNames: SubjectAltNames;
   /** Left out: it follows from the key. What a CA has signed names the identifier that it had then. */
   readonly subjectKeyId?: Uint8Array | undefined;
+  /** Copied verbatim from another certificate. */
+  readonly nameConstraints?: Extension | undefined;
 }
 
 /** Builds and signs a certificate; PEM. */
@@ -162,6 +164,10 @@ function certificateExtensions(w: DerWriter, content: CertificateContent): Asn1[
     const issuerKeyId = w.sequence(w.implicit(0, authorityKeyId));
     list.push(extension(w, extensionOids.authorityKeyIdentifier, false, issuerKeyId));
   }
+  if (content.nameConstraints !== undefined) {
+    const { oid, critical, value } = content.nameConstraints;
+    list.push(extension(w, oid, critical, w.embed(value)));
+  }
   return [...list, ...altNameExtension(w, content.altNames)];
 }
 
@@ -192,10 +198,10 @@ function namedBits(w: DerWriter, bits: readonly number[]): Asn1 {
 
 function algorithmOf(signer: crypto.KeyObject): SignatureAlgorithm {
   // The key was read by readPrivateKey, which lets only known kinds through.
-  return signatureAlgorithmFor(keyRequestOf(signer)!);
+  return signatureAlgorithmFor(signer)!;
 }
 
-/** RSA identifiers carry a NULL, ECDSA ones carry nothing (RFC 4055, RFC 5758). */
+/** RSA identifiers carry a NULL, the others nothing (RFC 4055, RFC 5758, RFC 8410). */
 function algorithmNode(w: DerWriter, algorithm: SignatureAlgorithm): Asn1 {
   return w.sequence(w.oid(algorithm.oid), ...(algorithm.algo === 'rsa' ? [w.nothing()] : []));
 }

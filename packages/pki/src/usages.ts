@@ -4,7 +4,7 @@
 import { type Problem, throwProblems } from './pki-error.js';
 
 /** Words for bits of the keyUsage extension (RFC 5280, 4.2.1.3); the number is the bit's position. */
-const keyUsageBits = {
+export const keyUsageBits = {
   signing: 0,
   'digital signature': 0,
   // cfssl 1.2 spells it with three t's; later versions take both.

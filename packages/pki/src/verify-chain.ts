@@ -7,11 +7,12 @@ import { PkiError } from './pki-error.js';
 import {
   type Certificate,
   describeCertificate,
+  displayName,
   type ParsedCertificate,
   parseCertificate,
   parseCertificates,
 } from './read-certificate.js';
-import { extendedUsageOid } from './usages.js';
+import { extendedUsageOid, keyUsageBits } from './usages.js';
 
 /**
  * - `malformed`: one of the two cannot be read, or has a critical extension that nobody here understands;
@@ -71,21 +72,54 @@ export function isIssuedBy(leaf: string, authorities: string): boolean {
  * `badCertificate` where one is missing or is none of a CA.
  */
 export function pathToRoot(bundle: string): string[] {
+  const path = issuerPath(bundle);
+  const bad = (certificate: ParsedCertificate, why: string) =>
+    new PkiError('badCertificate', `the certificate ${displayName(certificate)} ${why}`);
+  for (const certificate of path) {
+    const why = whyNotCa(certificate);
+    if (why !== undefined)
+      throw bad(certificate, `${why}; use a CA certificate with CA:TRUE and keyCertSign`);
+  }
+  return path.map((certificate, at) => {
+    const issuer = path[at + 1] ?? certificate;
+    if (certificate.x509.checkIssued(issuer.x509)) return certificatePem(certificate.x509.raw);
+    throw bad(
+      certificate,
+      `has an authority key identifier that does not match ${displayName(issuer)}; use the certificate that issued it`,
+    );
+  });
+}
+
+/** As `pathToRoot`, but follows issuers that verifiers would reject, so that the caller can say why. */
+export function issuerPath(bundle: string): ParsedCertificate[] {
   const [first, ...others] = parseCertificates(bundle, 'the CA certificate');
   const path = [first];
-  for (let last = first; !isSigned(last, last); ) {
-    const issuer = others.find((each) => !path.includes(each) && isSigned(last, each));
+  for (let last = first; ; ) {
+    const { x509 } = last;
+    const candidates = [last, ...others.filter((each) => !path.includes(each))];
+    const issuer =
+      candidates.find((each) => isSigned(last, each)) ??
+      candidates.find((each) => x509.issuer === each.x509.subject && x509.verify(each.x509.publicKey));
+    if (issuer === last) return path;
     if (issuer === undefined)
       throw new PkiError(
         'badCertificate',
-        `${JSON.stringify(describeCertificate(last).subject.CN)} was signed by ${JSON.stringify(describeCertificate(last).issuerCN)}, whose certificate is missing: the file has the CA that signs first, then those above it up to the root`,
+        `${displayName(last)} was signed by ${displayName(last, 'issuer')}, whose certificate is missing: the file has the CA that signs first, then those above it up to the root`,
       );
     path.push(issuer);
     last = issuer;
   }
-  if (!path.every(({ x509 }) => x509.ca))
-    throw new PkiError('badCertificate', 'a certificate there is not one of a CA');
-  return path.map(({ x509 }) => certificatePem(x509.raw));
+}
+
+/** Undefined for a CA certificate. */
+export function whyNotCa({ x509, extensions }: ParsedCertificate): string | undefined {
+  if (x509.ca) return undefined;
+  const bits = extensions.usages.keyUsageBits;
+  if (extensions.all.size === 0)
+    return 'is not a CA: it has no basic constraints or other X.509 v3 extensions';
+  return bits.length > 0 && !bits.includes(keyUsageBits['cert sign'])
+    ? 'is not a CA: its key usage lacks keyCertSign'
+    : 'is not a CA: its basic constraints lack CA:TRUE, or an extension is invalid';
 }
 
 interface Fault {
