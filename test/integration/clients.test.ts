@@ -76,7 +76,7 @@ test('an application comes in with its certificate, or with one for a key of its
   await away.endAgent();
   const revoked = await cluster.coordinator(['certs', 'revoke', 'app', '--yes']);
   expect(revoked.code, describeOutcome(revoked)).toBe(3);
-  expect(revoked.stderr).toContain(`${away.name} does not know it yet`);
+  expect(revoked.stderr).toContain(`${away.name} does not enforce the revocation yet`);
   expect(await reads(app)).toEqual(['away', 'away', 'ok']);
   await away.startAgent();
   // As the daily timer does.
@@ -108,7 +108,7 @@ test('one that is connected when it is revoked goes on, and ends with a restart 
   };
   await waitFor('the watch to tell of a change', told('before'), 60_000, 100);
   const revoked = await cluster.must(['certs', 'revoke', 'watcher', '--yes']);
-  expect(revoked.stderr).toContain('connections that are open go on');
+  expect(revoked.stderr).toContain('established connections stay open');
   await waitFor('the watch to tell of another', told('meanwhile'), 60_000, 100);
   await cluster.must(['restart', '--yes'], { timeoutMs: 120_000 });
   await put('afterwards');

@@ -1,14 +1,14 @@
 /**
- * The two lists of revoked certificates that etcd reads at every connection. Where one is missing or spoilt it turns every client away:
- * the agent keeps copies, and puts nothing there that is not a list of the node's own CAs.
+ * The two revocation lists that etcd reads for every connection. It rejects all clients if one is missing or damaged, so the agent keeps
+ * copies. Entries are only ever added: a coordinator with an outdated state cannot undo a revocation.
  */
 import { join } from 'node:path';
-import { isRevocationListOf } from '@etcd-agent/pki';
-import { Fault } from '@etcd-agent/protocol';
+import { createAuthority, createRevocationList, isRevocationListOf, revokedSerials } from '@etcd-agent/pki';
+import { Fault, type Revocations } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { accessOf } from './etcd-access.js';
 
-const bytesMax = 1024 * 1024;
+const bytesMax = 4 * 1024 * 1024;
 
 /** Each with its copy, and those of its CA and of what that has signed. */
 function listsOf({ paths }: Pick<AgentHost, 'paths'>) {
@@ -29,11 +29,44 @@ function listsOf({ paths }: Pick<AgentHost, 'paths'>) {
   };
 }
 
-/** Both in DER. */
-export async function installRevocationLists(
+/** Null unless both lists are readable. */
+export async function readRevocations(host: AgentHost): Promise<Revocations | null> {
+  const lists = listsOf(host);
+  const [etcd, peer] = await Promise.all([
+    serialsIn(host, lists.etcd.copy),
+    serialsIn(host, lists.peer.copy),
+  ]);
+  return etcd === undefined || peer === undefined ? null : { etcd, peer };
+}
+
+/** etcd checks neither the signature nor the dates of a list. A throwaway key signs it, so revocation needs no CA key. */
+export async function extendRevocationLists(host: AgentHost, added: Revocations): Promise<void> {
+  const now = host.clock.now();
+  const signer = await createAuthority({
+    subject: { CN: 'etcd-agent revocation list', names: [] },
+    key: { algo: 'ecdsa', size: 256 },
+    expiry: '175200h',
+    now,
+  });
+  await Promise.all(
+    (['etcd', 'peer'] as const).map(async (name) => {
+      const { copy, path } = listsOf(host)[name];
+      const present = (await serialsIn(host, copy)) ?? (await serialsIn(host, path)) ?? [];
+      const entries = [...new Set([...present, ...added[name]])].map((serial) => ({
+        serial: Buffer.from(serial, 'hex'),
+        at: now,
+      }));
+      await host.files.writeAtomic(copy, await createRevocationList(signer, entries, now), { mode: 0o600 });
+    }),
+  );
+  await placeRevocationLists(host);
+}
+
+/** The entries of the lists that an older coordinator sends, in base64. Throws a Fault unless the node's CAs have signed them. */
+export async function readSignedLists(
   host: AgentHost,
-  given: Readonly<Record<'etcd' | 'peer', Uint8Array>>,
-): Promise<void> {
+  given: Readonly<Record<keyof Revocations, string>>,
+): Promise<Revocations> {
   const lists = listsOf(host);
   // Where the key of one CA is elsewhere, the other one signs both. One that is no root follows what it has signed.
   const authorities = await Promise.all(
@@ -42,15 +75,13 @@ export async function installRevocationLists(
       host.files.readText(signed),
     ]),
   );
-  for (const name of ['etcd', 'peer'] as const)
-    if (!isRevocationListOf(authorities.join(''), given[name]))
-      throw new Fault('refused', `the ${name} list of revoked certificates is not one of this node's CAs`);
-  await Promise.all(
-    (['etcd', 'peer'] as const).map((name) =>
-      host.files.writeAtomic(lists[name].copy, given[name], { mode: 0o600 }),
-    ),
-  );
-  await placeRevocationLists(host);
+  const read = (name: keyof Revocations) => {
+    const der = Buffer.from(given[name], 'base64');
+    const serials = isRevocationListOf(authorities.join(''), der) ? revokedSerials(der) : undefined;
+    if (serials !== undefined) return serials;
+    throw new Fault('refused', `the ${name} revocation list is not signed by one of this node's CAs`);
+  };
+  return { etcd: read('etcd'), peer: read('peer') };
 }
 
 /** Puts the copies in place, where there are any. */
@@ -80,6 +111,11 @@ export async function damagedRevocationLists(host: AgentHost): Promise<string[]>
     }),
   );
   return damaged.flat();
+}
+
+async function serialsIn(host: AgentHost, path: string): Promise<string[] | undefined> {
+  const der = await readList(host, path);
+  return der === undefined ? undefined : revokedSerials(der);
 }
 
 async function readList({ files }: AgentHost, path: string): Promise<Uint8Array | undefined> {

@@ -12,9 +12,8 @@ import { convertHostErrors } from '../host/host-faults.js';
 import type { StoredIdentity } from '../host/store.js';
 import { judgeDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
-import { installConf, viewConf } from '../member/etcd-files.js';
+import { installConf } from '../member/etcd-files.js';
 import { etcdUnit } from '../member/etcd-unit.js';
-import { installRevocationLists } from '../member/revocation-files.js';
 import { quarantine, startEtcd } from '../member/start-etcd.js';
 import { refuseDuringOperation } from '../operation/operation-spec.js';
 import { probeAll } from '../preflight/probe.js';
@@ -28,6 +27,7 @@ import { maintenanceHandlers } from './maintenance-handlers.js';
 import { operationHandlers } from './operation-handlers.js';
 import { recordRefusals } from './refusals.js';
 import { rehearsalHandlers } from './rehearsal-handlers.js';
+import { revocationHandlers } from './revocation-handlers.js';
 import { snapshotHandlers } from './snapshot-handlers.js';
 
 const agentUnit = 'etcd-agent.service';
@@ -107,19 +107,6 @@ const answers: Handlers<AgentMethods, CallContext> = {
       return {};
     }),
 
-  'pki.revoked': ({ etcd, peer }, { host, reconciler: { mutex } }) =>
-    mutex.run(async () => {
-      await installRevocationLists(host, {
-        etcd: Buffer.from(etcd, 'base64'),
-        peer: Buffer.from(peer, 'base64'),
-      });
-      // An etcd that was started without them waits for a restart from now on.
-      const [spec, conf] = [await effectiveSpec(host), await viewConf(host)];
-      if (spec !== undefined && conf.kind === 'present')
-        await installConf(host, spec, conf.initialClusterState === 'new' ? 'new' : 'existing');
-      return {};
-    }),
-
   async 'spec.get'(_params, { host }) {
     return { spec: (await host.store.spec()) ?? null };
   },
@@ -164,6 +151,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
   ...healHandlers,
   ...maintenanceHandlers,
   ...rehearsalHandlers,
+  ...revocationHandlers,
   ...snapshotHandlers,
   ...operationHandlers,
 };

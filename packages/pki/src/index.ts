@@ -32,7 +32,7 @@ export {
   readCertificate,
   splitCertificates,
 } from './read-certificate.js';
-export { createRevocationList, isRevocationListOf } from './revocation-list.js';
+export { createRevocationList, isRevocationListOf, revokedSerials, serialsOf } from './revocation-list.js';
 export { isDue, type Life, type Standing, standingOf } from './standing.js';
 export { type Subject, type SubjectName, subjectProblems } from './subject.js';
 export { isUsage, knownUsages, type Usage } from './usages.js';

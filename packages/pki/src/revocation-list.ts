@@ -24,6 +24,34 @@ export function isRevocationListOf(authorities: string, der: Uint8Array): boolea
   );
 }
 
+/** The serial numbers in a CRL of `createRevocationList`, in the form of `serialsOf`. Undefined if the list is damaged. */
+export function revokedSerials(der: Uint8Array): string[] | undefined {
+  try {
+    const [body] = children(readOnly(Buffer.from(der), tags.sequence));
+    // After the version, the algorithm, the issuer and two dates.
+    const entries = children(expectTag(body, tags.sequence))[5];
+    if (entries?.tag !== tags.sequence) return [];
+    return children(entries).map((entry) =>
+      magnitude(expectTag(children(entry)[0], tags.integer).content.toString('hex')),
+    );
+  } catch (error) {
+    if (error instanceof DerError) return undefined;
+    throw error;
+  }
+}
+
+/** The serial numbers in a chain, which may be empty, as etcd compares them: without sign and leading zero bytes. */
+export function serialsOf(chain: string): string[] {
+  return chain === ''
+    ? []
+    : parseCertificates(chain, 'the certificate').map(({ x509 }) => magnitude(x509.serialNumber));
+}
+
+function magnitude(hex: string): string {
+  const digits = BigInt(`0x0${hex.replace('-', '')}`).toString(16);
+  return digits.length % 2 === 0 ? digits : `0${digits}`;
+}
+
 function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   const algorithm = signatureAlgorithmFor(publicKey);
   // A company's root may have a key that no CA here has.

@@ -40,6 +40,8 @@ describe('the methods of an agent', () => {
       'pki.install': 'coordinator',
       'link.renew': 'coordinator',
       'pki.revoked': 'coordinator',
+      'pki.revoke': 'coordinator',
+      'pki.revocations': 'coordinator',
       'spec.get': 'coordinator',
       'spec.apply': 'coordinator',
       'etcd.start': 'coordinator',

@@ -28,6 +28,7 @@ import {
   probeTargetSchema,
 } from './schemas/preflight.js';
 import { hostCheckSchema, rehearsalResultSchema, rehearsedSettingsSchema } from './schemas/rehearsal.js';
+import { revocationsSchema } from './schemas/revocations.js';
 import {
   snapshotBytesMax,
   snapshotScheduleSchema,
@@ -238,14 +239,19 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ certificate: pemSchema, agentCa: pemSchema }),
     result: z.strictObject({}),
   },
-  /**
-   * Lists of the certificates that the node's CAs have taken back, in DER. etcd reads them at every connection, from its next start on
-   * where it had none.
-   */
+  /** The predecessor of `pki.revoke`: two CRLs in DER, signed by the node's CAs. Agents of version 0.1.0 replace their lists with them. */
   'pki.revoked': {
     roles: ['coordinator'],
     params: z.strictObject({ etcd: pieceSchema.shape.data, peer: pieceSchema.shape.data }),
     result: z.strictObject({}),
+  },
+  /** Adds serial numbers to the node's revocation lists, and creates the lists if there are none. No method removes an entry. */
+  'pki.revoke': { roles: ['coordinator'], params: revocationsSchema, result: z.strictObject({}) },
+  /** Null if the node has no revocation lists. */
+  'pki.revocations': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ lists: revocationsSchema.nullable() }),
   },
   'spec.get': {
     roles: ['coordinator'],

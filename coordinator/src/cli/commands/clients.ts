@@ -1,15 +1,13 @@
-/** `coordinator certs client|list|revoke`. */
+/** `coordinator certs client|list`. */
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
 import { issueClientCertificate, listClients } from '../../operations/clients/client-certificates.js';
 import type { ClientOrder } from '../../operations/clients/make-client.js';
 import { directories, fileNames, settingsFor } from '../../operations/clients/plan/settings.js';
-import { revokeClient } from '../../operations/clients/revoke-client.js';
 import { table } from '../output/table.js';
 
 export async function certsClient(context: CommandContext, order: ClientOrder): Promise<View> {
@@ -55,24 +53,5 @@ export async function certsList({ stateDir }: CommandContext): Promise<View> {
             ]),
           ),
     ...(rows.length === 0 ? { notes: [`next: ${coordinator()} certs client NAME`] } : {}),
-  };
-}
-
-/** `which`: a name, for all of its certificates, or one serial number. */
-export async function certsRevoke(context: CommandContext, which: string, yes: boolean): Promise<View> {
-  const { names, silent } = await revokeClient(context, which, yes);
-  return {
-    document: {
-      kind: 'CertsRevoke',
-      names,
-      missed: silent.map(({ nodeAddress }) => nodeAddress.name),
-    },
-    table: `revoked: ${names.join(', ')}`,
-    exit: silent.length === 0 ? 'ok' : 'degraded',
-    notes: [
-      ...silentNotes(silent, 'does not know it yet'),
-      `connections that are open go on; to end them: ${coordinator()} restart`,
-      `an older export of the state would let it in again: ${coordinator()} state export FILE`,
-    ],
   };
 }

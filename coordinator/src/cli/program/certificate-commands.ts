@@ -38,11 +38,12 @@ export function certificateCommands(): void {
   command(certs, 'list', 'list the certificates of applications').action(() =>
     runCommand(async () => (await import('../commands/clients.js')).certsList(await context())),
   );
-  command(certs, 'revoke <name|serial>', 'have etcd turn an application away from now on')
+  command(certs, 'revoke [name|serial]', "revoke an application's certificates, or the operator's")
+    .option('--dry-run', 'print the steps and change nothing')
     .option('-y, --yes', 'do not ask')
-    .action((which: string, { yes }: { yes?: boolean }) =>
+    .action((which: string | undefined, options: { operator?: boolean; dryRun?: boolean; yes?: boolean }) =>
       runCommand(async () =>
-        (await import('../commands/clients.js')).certsRevoke(await context(), which, yes === true),
+        (await import('../commands/revoke.js')).certsRevoke(await context(), which, options),
       ),
     );
   command(certs, 'rotate-ca', 'exchange the CAs for others with new keys, by one restart of each member')

@@ -4,6 +4,7 @@
  */
 import type { CommandContext } from '../../base/context.js';
 import type { PhaseReport } from '../../base/progress.js';
+import { silentNotes } from '../../cluster/core/ask-agents.js';
 import { keepRecord, newRecord } from '../../cluster/core/cluster-record.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
@@ -12,7 +13,7 @@ import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { type IssuedNode, install, issue } from '../certificates/certify-nodes.js';
-import { makeRevocationLists, sendRevocationLists } from '../certificates/revocation.js';
+import { syncRevocations } from '../certificates/revocation.js';
 import { decideInstalls, installOn, refusalOf } from '../etcd-install/install-on.js';
 import type { BootstrapChecks } from './checks.js';
 import type { Observed } from './observe-and-plan.js';
@@ -74,12 +75,16 @@ export class BootstrapExecution {
         return this.preflight(step.nodes);
       case 'certify':
         return progress.phase(`Certify ${list(step.nodes)}`, async (report) => {
-          const certified = links.named(step.nodes);
-          const [lists] = await Promise.all([
-            makeRevocationLists(cluster.state),
-            (async () => install(await (this.issued ?? issue(cluster, certified, report))))(),
-          ]);
-          await sendRevocationLists(lists, certified);
+          await install(await (this.issued ?? issue(cluster, links.named(step.nodes), report)));
+          const missed = await syncRevocations(cluster.state, links.all, step.nodes);
+          // A new member must not start without the lists.
+          const added = links.named(step.nodes).filter(({ hello }) => hello.generation === 0);
+          const failures = missed.filter(({ nodeAddress }) =>
+            added.some((link) => link.nodeAddress === nodeAddress),
+          );
+          if (failures.length > 0) throw failureOf(failures);
+          for (const note of silentNotes(missed, 'may accept revoked certificates'))
+            this.parts.context.terminal.show(note);
         });
       case 'record':
         return this.keepNextRecord(step.what);

@@ -14,13 +14,12 @@ import type { Reached } from '../../cluster/link/connect.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
 import { audit, auditFailure } from '../../store/audit/audit.js';
 import type { CertificateRow } from '../../store/ca/certificate-row.js';
-import { readIssued } from '../../store/ca/issued.js';
 import { followOwnCas } from '../../store/ca/own-ca.js';
 import { type AuthorityName, nodesAhead, planRenewal } from '../../store/ca/plan/renewal.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { factsOf, knowsKeys, renewAgents, renewMembers } from './renew-nodes.js';
 import { ownFacts, renewOwn } from './renew-own.js';
-import { makeRevocationLists, sendRevocationLists } from './revocation.js';
+import { syncRevocations } from './revocation.js';
 
 export interface Renewed {
   readonly certificates: readonly CertificateRow[];
@@ -123,17 +122,7 @@ async function renewOnNodes(
     certificates.push(...renewed.answered.flatMap(({ value }) => value));
     missed.push(...renewed.silent);
   }
-  // For those that were away when an application was turned away.
-  if ((await readIssued(cluster.state)).some(({ revokedAt }) => revokedAt !== undefined)) {
-    const lists = await makeRevocationLists(cluster.state);
-    const certified = reached.links.filter(({ nodeAddress }) =>
-      facts.nodes.some(({ node, etcd }) => node === nodeAddress.name && etcd !== undefined),
-    );
-    const told = await askAgents({ links: certified, failures: [] }, (link) =>
-      sendRevocationLists(lists, [link]),
-    );
-    missed.push(...told.silent);
-  }
+  missed.push(...(await syncRevocations(cluster.state, reached.links)));
   const agents = plan.agents.filter(isAsked);
   let agentsWait: string | undefined;
   if (agents.length > 0 && record?.completedAt !== undefined) {

@@ -1,62 +1,75 @@
-/**
- * Lists of certificates that were taken back. etcd looks for them only where it had them at its start, so every member starts with empty
- * ones.
- */
-import { createRevocationList, readCertificate } from '@etcd-agent/pki';
-import { Fault } from '@etcd-agent/protocol';
-import { nodeFailure } from '../../cluster/link/dial-error.js';
+/** Merges the revocations of the state and of the agents. Either side may have missed some, and neither ever drops one. */
+import type { Revocations } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { askAgents, type Silent } from '../../cluster/core/ask-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { readIssued } from '../../store/ca/issued.js';
-import { readAuthority } from '../../store/ca/signing-authority.js';
+import { addRevocations } from '../../store/ca/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-
-type RevocationLists = Readonly<Record<'etcd' | 'peer', string>>;
+import { sendSignedLists } from './signed-lists.js';
 
 /**
- * In base64. etcd compares serial numbers and nothing else: where the key of one CA is elsewhere, the other one signs both. Undefined where both
- * are.
+ * Returns the agents that may lack a revocation, and never rejects for a node. Writes nothing if all agree.
+ * etcd checks the lists only if it started with them, so the `starting` nodes get them even if they are empty.
  */
-export async function makeRevocationLists(state: StateDir): Promise<RevocationLists | undefined> {
-  const now = new Date();
-  const [etcdCa, peerCa] = await Promise.all([
-    readAuthority(state, 'etcd', now),
-    readAuthority(state, 'peer', now),
-  ]);
-  if (etcdCa.signer !== undefined && peerCa.signer !== undefined) return undefined;
-  const [etcd, peer] = await Promise.all([
-    createRevocationList(
-      etcdCa.signer === undefined ? etcdCa : peerCa,
-      await revokedClients(state, now),
-      now,
-    ),
-    createRevocationList(peerCa.signer === undefined ? peerCa : etcdCa, [], now),
-  ]);
-  return { etcd: etcd.toString('base64'), peer: peer.toString('base64') };
-}
-
-async function revokedClients(state: StateDir, now: Date) {
-  return (await readIssued(state)).flatMap(({ certificate, revokedAt }) => {
-    const { serial, notAfter } = readCertificate(certificate);
-    return revokedAt === undefined || notAfter <= now
-      ? []
-      : [{ serial: Buffer.from(serial, 'hex'), at: new Date(revokedAt) }];
-  });
-}
-
-/** Rejects with the Failure of the first node that refuses them. An agent that is too old for them does without. */
-export async function sendRevocationLists(
-  lists: RevocationLists | undefined,
+export async function syncRevocations(
+  state: StateDir,
   links: readonly NodeLink[],
-): Promise<void> {
-  if (lists === undefined) return;
-  await Promise.all(
-    links.map(async (link) => {
-      try {
-        await link.call('pki.revoked', lists);
-      } catch (error) {
-        if (!(error instanceof Fault && error.kind === 'unknownMethod'))
-          throw nodeFailure(link.nodeAddress, error);
-      }
-    }),
+  starting: readonly string[] = [],
+): Promise<readonly Silent[]> {
+  const isStarting = ({ nodeAddress }: NodeLink) => starting.includes(nodeAddress.name);
+  // A node without a spec gets its lists from the bootstrap.
+  const members = links.filter((link) => link.hello.generation > 0 || isStarting(link));
+  const { revoked, agents, silent } = await learnRevocations(state, members);
+  const behind = agents.flatMap(({ link, lists }) =>
+    lists !== undefined && (lacksAny(lists, revoked) || (lists === null && isStarting(link))) ? [link] : [],
   );
+  const older = agents.flatMap(({ link, lists }) => (lists === undefined ? [link] : []));
+  const sent = await askAgents({ links: behind, failures: silent }, (link) =>
+    link.call('pki.revoke', revoked),
+  );
+  return [...sent.silent, ...(await sendSignedLists(state, older))];
+}
+
+/** Adds the agents' revocations to the state. `lists` is null if an agent has none, and undefined if it is too old to report them. */
+export async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
+  const { answered, silent } = await askAgents({ links, failures: [] }, async (link) => ({
+    link,
+    lists: (await unlessUnknown(link.call('pki.revocations', {})))?.lists,
+  }));
+  const agents = answered.map(({ value }) => value);
+  return {
+    revoked: await addRevocations(state, ...agents.flatMap(({ lists }) => lists ?? [])),
+    agents,
+    silent,
+  };
+}
+
+/** Like `syncRevocations`, and also returns the members whose etcd started without lists and therefore ignores them. */
+export async function enforceRevocations(
+  state: StateDir,
+  links: readonly NodeLink[],
+): Promise<readonly Silent[]> {
+  const failures = await syncRevocations(state, links);
+  const updated = links.filter(
+    (link) => !failures.some(({ nodeAddress }) => nodeAddress === link.nodeAddress),
+  );
+  const { silent } = await askAgents({ links: updated, failures }, async (link) => {
+    const { pendingRestart } = await link.call('node.observe', { etcd: 'leave' });
+    if (pendingRestart?.settings.includes('ETCD_CLIENT_CRL_FILE') === true)
+      throw new Failure({
+        exit: 'degraded',
+        what: 'etcd started without a revocation list and needs a restart',
+        ...refusals.restartPending(),
+      });
+  });
+  return silent;
+}
+
+function lacksAny(lists: Revocations | null, revoked: Revocations): boolean {
+  return (['etcd', 'peer'] as const).some((name) => {
+    const present = new Set(lists?.[name]);
+    return revoked[name].some((serial) => !present.has(serial));
+  });
 }

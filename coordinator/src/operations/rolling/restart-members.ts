@@ -18,7 +18,7 @@ import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
-import { makeRevocationLists, sendRevocationLists } from '../certificates/revocation.js';
+import { syncRevocations } from '../certificates/revocation.js';
 import { quickHashBytesMax, refuseDifferentKeys } from './compare-keys.js';
 import { observeForQuota } from './observe-restarts.js';
 import { oneMemberAtATime } from './one-member-at-a-time.js';
@@ -135,6 +135,7 @@ class Rollout {
       if (topology !== undefined) await giveTurn(before, members, topology, reached);
       await this.reload();
       await this.updateEntries(members, state);
+      await this.updateRevocations(members.map(({ node }) => node));
       isRequested = true;
       const [after] = await Promise.all(members.map((member) => this.restartOne(member)));
       // Without a quorum, the member list could not be updated beforehand.
@@ -168,7 +169,6 @@ class Rollout {
     const { reached, hosts, program } = this.order;
     const { cluster, record, nodeAddresses } = this.stored;
     const link = reached.links.find(({ nodeAddress }) => nodeAddress.name === member.node)!;
-    await sendRevocationLists(await makeRevocationLists(cluster.state), [link]);
     const order = {
       link,
       member,
@@ -186,6 +186,15 @@ class Rollout {
     return restartMember(order).catch((error: unknown) =>
       revertProgram(error, { ...order, program: program.former.get(member.node) }),
     );
+  }
+
+  /** A member that cannot be updated restarts with the lists it has. */
+  private async updateRevocations(nodes: readonly string[]): Promise<void> {
+    const links = this.order.reached.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
+    for (const { nodeAddress, failure } of await syncRevocations(this.stored.cluster.state, links, nodes))
+      this.context.terminal.show(
+        `warning: the revocation lists of ${nodeAddress.name} were not updated: ${failure.parts.what}`,
+      );
   }
 
   private async updateEntries(members: readonly MemberState[], state: ClusterState): Promise<void> {

@@ -12,6 +12,8 @@ import {
   nameSchema,
   operationSchema,
   pemSchema,
+  revocationsSchema,
+  serialSchema,
   sha256Schema,
   uint64Schema,
 } from '@etcd-agent/protocol';
@@ -156,3 +158,22 @@ export const issuedRecordSchema = z.strictObject({
   ),
 });
 export type IssuedRecord = z.infer<typeof issuedRecordSchema>;
+
+export const ledgerRecordSchema = z.strictObject({
+  certificates: z.array(
+    z.strictObject({
+      /** Null for the operator. */
+      node: nameSchema.nullable(),
+      list: z.enum(['etcd', 'peer']),
+      serial: serialSchema,
+      /** The serial numbers of the CA certificates that are presented with it. */
+      chain: z.array(serialSchema),
+      publicKeySha256: sha256Schema,
+      notAfter: instantSchema,
+    }),
+  ),
+  revoked: revocationsSchema,
+  /** How many revocations were last sent to each agent that cannot report its lists. */
+  delivered: z.record(nameSchema, z.int().min(0)),
+});
+export type LedgerRecord = z.infer<typeof ledgerRecordSchema>;

@@ -22,7 +22,14 @@ export const certificateRefusals = {
   }),
   noRotation: () => ({ next: `${coordinator()} certs check` }),
   clientFilesExist: () => ({ next: 'name another directory with --out DIR' }),
-  noLists: () => ({ next: `${coordinator()} auth enable, and take the roles of its user away` }),
+  serialRevoked: () => ({
+    cause: 'the CA returned a revoked certificate, or reused its serial number',
+    next: 'have the CA issue that certificate with a new serial number, then run the command again',
+  }),
+  serialShared: () => ({
+    cause: 'etcd compares serial numbers regardless of the issuer, so it would reject both',
+    next: `${coordinator()} auth status   # deny access through the roles of its etcd user instead`,
+  }),
   noSuchClient: () => ({ next: `${coordinator()} certs list` }),
   /** A role for each, named like the user; which keys it is for only a person knows. */
   lockedOut: ({ locked }: { readonly locked: readonly Locked[] }) => ({

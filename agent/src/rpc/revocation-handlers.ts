@@ -1,0 +1,33 @@
+/** The methods that read and extend the node's revocation lists. */
+import type { AgentMethods, Handlers, Revocations } from '@etcd-agent/protocol';
+import { effectiveSpec } from '../member/effective-spec.js';
+import { installConf, viewConf } from '../member/etcd-files.js';
+import {
+  extendRevocationLists,
+  hasRevocationLists,
+  readRevocations,
+  readSignedLists,
+} from '../member/revocation-files.js';
+import type { CallContext } from './call-context.js';
+
+export const revocationHandlers: Pick<
+  Handlers<AgentMethods, CallContext>,
+  'pki.revocations' | 'pki.revoke' | 'pki.revoked'
+> = {
+  'pki.revocations': async (_params, { host }) => ({ lists: await readRevocations(host) }),
+  'pki.revoke': revoke,
+  'pki.revoked': async (lists, context) => revoke(await readSignedLists(context.host, lists), context),
+};
+
+function revoke(added: Revocations, { host, reconciler: { mutex } }: CallContext) {
+  return mutex.run(async () => {
+    const hadLists = await hasRevocationLists(host);
+    await extendRevocationLists(host, added);
+    if (hadLists) return {};
+    // An etcd that started without lists now has a pending restart.
+    const [spec, conf] = [await effectiveSpec(host), await viewConf(host)];
+    if (spec !== undefined && conf.kind === 'present')
+      await installConf(host, spec, conf.initialClusterState === 'new' ? 'new' : 'existing');
+    return {};
+  });
+}

@@ -1,0 +1,54 @@
+/** `coordinator certs revoke`. */
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import type { View } from '../../base/view.js';
+import { silentNotes } from '../../cluster/core/ask-agents.js';
+import { revokeChange } from '../../operations/revoke/revoke-change.js';
+import { numbered, resultOfChange, runChange } from '../../operations/runner/run-change.js';
+
+export async function certsRevoke(
+  context: CommandContext,
+  which: string | undefined,
+  { operator = false, dryRun = false, yes = false },
+): Promise<View> {
+  if (operator === (which !== undefined))
+    throw new Failure({
+      exit: 'usage',
+      what: 'certs revoke needs exactly one of an application name, a serial number and --operator',
+      ...refusals.noSuchClient(),
+    });
+  const change = revokeChange(
+    context,
+    which === undefined ? { kind: 'operator' } : { kind: 'application', which },
+  );
+  const outcome = await runChange(context, change, { dryRun, yes });
+  const {
+    plan: { name, serials },
+    steps,
+    notes,
+  } = outcome;
+  const document = { kind: 'CertsRevoke', names: operator ? [] : [name], operator, serials, dryRun, steps };
+  const silent = dryRun ? outcome.observed.reached.failures : resultOfChange(outcome);
+  const missed = silent.map(({ nodeAddress }) => nodeAddress.name);
+  if (dryRun)
+    return {
+      document: { ...document, missed },
+      table: numbered(steps),
+      notes: [...silentNotes(silent, 'would not be updated'), ...notes],
+    };
+  return {
+    document: { ...document, missed },
+    table: `revoked: ${operator ? "the operator's previous certificates" : name}`,
+    exit: silent.length === 0 ? 'ok' : 'degraded',
+    notes: [
+      ...silentNotes(silent, 'does not enforce the revocation yet'),
+      ...(silent.length === 0 ? [] : [`to send the revocation again: ${coordinator()} certs renew --due`]),
+      `established connections stay open; to close them: ${coordinator()} restart`,
+      ...(operator
+        ? [`earlier exports contain the revoked key; to create a new one: ${coordinator()} state export FILE`]
+        : []),
+    ],
+  };
+}

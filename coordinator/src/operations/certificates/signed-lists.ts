@@ -1,0 +1,74 @@
+/**
+ * Revocation lists for agents of version 0.1.0. They cannot report their lists, and replace them with any that their CA has signed. So
+ * they get lists only if there is a new entry, and never from a state that may have missed one.
+ */
+import { createRevocationList } from '@etcd-agent/pki';
+import type { Revocations } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { askAgents, type Silent } from '../../cluster/core/ask-agents.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { readAuditLog } from '../../store/audit/audit-log.js';
+import { readLedger, updateLedger } from '../../store/ca/ledger.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+
+export async function sendSignedLists(
+  state: StateDir,
+  older: readonly NodeLink[],
+): Promise<readonly Silent[]> {
+  if (older.length === 0) return [];
+  const { revoked, delivered } = await readLedger(state);
+  const count = revoked.etcd.length + revoked.peer.length;
+  const isNew = ({ hello }: NodeLink) => hello.generation === 0;
+  const links = older.filter((link) => isNew(link) || (delivered[link.nodeAddress.name] ?? 0) !== count);
+  const { answered, silent } = await askAgents({ links, failures: [] }, async (link) => {
+    const obstacle = isNew(link) ? undefined : await signedListsObstacle(state);
+    if (obstacle !== undefined) throw needsNewerAgents([link.nodeAddress.name], obstacle);
+    const lists = await sign(state, revoked);
+    const result = lists && (await unlessUnknown(link.call('pki.revoked', lists)));
+    if (result === undefined && count > 0)
+      throw needsNewerAgents([link.nodeAddress.name], 'it cannot install the list');
+  });
+  const updated = Object.fromEntries(answered.map(({ nodeAddress }) => [nodeAddress.name, count]));
+  await updateLedger(state, () => ({ delivered: { ...delivered, ...updated } }));
+  return silent;
+}
+
+/** Why this state cannot update the lists of an older agent. Undefined if it can. */
+export async function signedListsObstacle(state: StateDir): Promise<string | undefined> {
+  if ((await localAuthorities(state)).length === 0) return 'the state has no CA key to sign the list with';
+  const { records } = await readAuditLog(state);
+  return records.some(({ action, outcome }) => /^state (import|refresh)$/.test(action) && outcome === 'ok')
+    ? 'this state was imported or refreshed, so its list could undo a revocation'
+    : undefined;
+}
+
+function needsNewerAgents(nodes: readonly string[], obstacle: string): Failure {
+  return new Failure({
+    exit: 'refused',
+    what: `revocation requires a newer etcd-agent on ${nodes.join(', ')}: ${obstacle}`,
+    ...refusals.agentsTooOld(),
+  });
+}
+
+/** In base64. If the key of one CA is elsewhere, the other CA signs both lists. */
+async function sign(state: StateDir, revoked: Revocations) {
+  const [first, second] = await localAuthorities(state);
+  if (first === undefined) return undefined;
+  const at = new Date();
+  const entries = (serials: readonly string[]) =>
+    serials.map((serial) => ({ serial: Buffer.from(serial, 'hex'), at }));
+  return {
+    etcd: (await createRevocationList(first, entries(revoked.etcd), at)).toString('base64'),
+    peer: (await createRevocationList(second ?? first, entries(revoked.peer), at)).toString('base64'),
+  };
+}
+
+async function localAuthorities(state: StateDir) {
+  const both = await Promise.all(
+    (['etcd', 'peer'] as const).map((name) => readAuthority(state, name, new Date(), true)),
+  );
+  return both.filter(({ signer }) => signer === undefined);
+}

@@ -1,0 +1,81 @@
+/** Decides which certificates `certs revoke` revokes. Throws Failure if that would lock out another client, or have no effect. */
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+
+/** `which` is an application name, or at least six leading digits of a serial number. */
+export type RevokeTarget =
+  | { readonly kind: 'application'; readonly which: string }
+  | { readonly kind: 'operator' };
+
+interface Presented {
+  readonly name: string;
+  readonly serial: string;
+  /** The serial numbers of the CA certificates that are presented with it. */
+  readonly chain: readonly string[];
+  readonly isRevoked: boolean;
+}
+
+export interface RevokeFacts {
+  readonly applications: readonly Presented[];
+  /** The serial numbers of the operator's known certificates. */
+  readonly operator: readonly string[];
+  /** The serial numbers that the cluster itself needs afterwards. */
+  readonly needed: readonly string[];
+  readonly nodes: readonly string[];
+  /** Agents that are too old to accept a list from this state. */
+  readonly outdated: { readonly nodes: readonly string[]; readonly why: string } | undefined;
+}
+
+export interface RevokePlan {
+  readonly name: string;
+  readonly serials: readonly string[];
+}
+
+export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan {
+  const { applications, needed, outdated } = facts;
+  const found = target.kind === 'operator' ? [] : matching(applications, target.which);
+  const plan =
+    target.kind === 'operator'
+      ? { name: 'the operator', serials: facts.operator }
+      : { name: found[0]!.name, serials: [...new Set(found.map(({ serial }) => serial))] };
+  const others = applications.filter((each) => !each.isRevoked && !found.includes(each));
+  for (const serial of plan.serials) {
+    const other = needed.includes(serial)
+      ? 'the cluster'
+      : others.find((each) => each.serial === serial || each.chain.includes(serial))?.name;
+    if (other !== undefined)
+      throw new Failure({
+        exit: 'refused',
+        what: `a certificate of ${plan.name} shares the serial number ${serial} with one that ${other} needs`,
+        ...refusals.serialShared(),
+      });
+  }
+  if (outdated !== undefined)
+    throw new Failure({
+      exit: 'refused',
+      what: `revocation requires a newer etcd-agent on ${outdated.nodes.join(', ')}: ${outdated.why}`,
+      ...refusals.agentsTooOld(),
+    });
+  return plan;
+}
+
+/** A name takes precedence, because it may look like a serial number. */
+function matching(all: readonly Presented[], which: string): readonly Presented[] {
+  const named = all.filter(({ name }) => name === which);
+  if (named.length > 0) return named;
+  const digits = which.replaceAll(':', '').toLowerCase();
+  const exact = all.filter(({ serial }) => serial === digits);
+  const found =
+    exact.length > 0 || digits.length < 6 ? exact : all.filter(({ serial }) => serial.startsWith(digits));
+  const distinct = [...new Set(found.map(({ name, serial }) => `${name} ${serial}`))];
+  if (distinct.length === 1) return found;
+  throw new Failure({
+    exit: 'usage',
+    what:
+      found.length === 0
+        ? `no certificate was issued as ${JSON.stringify(which)}`
+        : `${which} matches ${distinct.length} certificates`,
+    where: distinct,
+    ...refusals.noSuchClient(),
+  });
+}

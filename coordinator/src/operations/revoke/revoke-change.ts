@@ -1,0 +1,78 @@
+/** `coordinator certs revoke` as a change. */
+import { serialsOf } from '@etcd-agent/pki';
+import { coordinator } from '../../base/advice/coordinator.js';
+import { shellWord } from '../../base/advice/shell-word.js';
+import type { CommandContext } from '../../base/context.js';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { askAgents, ofWanted, type Silent } from '../../cluster/core/ask-agents.js';
+import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { readIssued } from '../../store/ca/issued.js';
+import { addRevocations, clusterSerials } from '../../store/ca/ledger.js';
+import { enforceRevocations } from '../certificates/revocation.js';
+import { signedListsObstacle } from '../certificates/signed-lists.js';
+import type { Change, Scope } from '../runner/change.js';
+import { planRevoke, type RevokeFacts, type RevokePlan, type RevokeTarget } from './plan/plan-revoke.js';
+
+interface Observed extends RevokeFacts {
+  readonly cluster: Cluster;
+  readonly reached: Reached;
+}
+
+/** The result lists the members that still accept the certificates. */
+export function revokeChange(
+  { stateDir }: CommandContext,
+  target: RevokeTarget,
+): Change<Observed, RevokePlan, readonly Silent[]> {
+  const which = target.kind === 'operator' ? '--operator' : shellWord(target.which);
+  return {
+    action: 'certs revoke',
+    observe: async (scope) => observe(scope, await openCluster(stateDir)),
+    plan: (observed) => planRevoke(target, observed),
+    outline: ({ name, serials }, { nodes }) => ({
+      steps: [
+        ...serials.map((serial) => `revoke certificate ${serial} of ${name} (irreversible)`),
+        `update the revocation lists on ${nodes.join(', ')}`,
+      ],
+      nodes,
+      before: { which, serials },
+      resume: `${coordinator()} certs revoke ${which}`,
+      confirmation: {
+        question: `Revoke ${serials.length === 1 ? 'this certificate' : 'these certificates'} of ${name}?`,
+      },
+    }),
+    async execute({ serials }, { cluster: { state }, reached }, operation) {
+      await operation.step('record the revocation', () => addRevocations(state, { etcd: [...serials] }));
+      const missed = await operation.step('update the revocation lists', () =>
+        enforceRevocations(state, reached.links),
+      );
+      return [...reached.failures, ...missed];
+    },
+    audit: (missed) => ({ after: { missed: missed.map(({ nodeAddress }) => nodeAddress.name) } }),
+  };
+}
+
+async function observe(scope: Scope, cluster: Cluster): Promise<Observed> {
+  const { state, nodeAddresses } = cluster;
+  const record = (await readClusterRecord(state)) ?? { unwanted: [] as string[] };
+  // A node whose member was removed gets the lists too, because `member replace` can bring it back.
+  const reached = ofWanted(await scope.agents(cluster, nodeAddresses), record);
+  const nodes = nodeAddresses.map(({ name }) => name).filter((name) => !record.unwanted.includes(name));
+  const { answered } = await askAgents(reached, (link) => unlessUnknown(link.call('pki.revocations', {})));
+  const older = nodes.filter((node) =>
+    answered.some(({ nodeAddress, value }) => nodeAddress.name === node && value === undefined),
+  );
+  const why = older.length === 0 ? undefined : await signedListsObstacle(state);
+  return {
+    cluster,
+    reached,
+    nodes,
+    outdated: why === undefined ? undefined : { nodes: older, why },
+    applications: (await readIssued(state)).map(({ name, certificate, revokedAt }) => {
+      const [serial, ...chain] = serialsOf(certificate);
+      return { name, serial: serial!, chain, isRevoked: revokedAt !== undefined };
+    }),
+    operator: [],
+    needed: (await clusterSerials(state)).etcd,
+  };
+}

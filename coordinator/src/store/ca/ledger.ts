@@ -1,0 +1,155 @@
+/**
+ * The ledger of node and operator certificates, and of all revoked serial numbers. Revocations are only ever added, so no rollback may
+ * restore this file. Each function reads and rewrites it: call them one at a time, under the state lock.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { readCertificate, serialsOf } from '@etcd-agent/pki';
+import type { Revocations } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { type LedgerRecord, ledgerRecordSchema } from '../state/records.js';
+import type { StateDir } from '../state/state-dir.js';
+import { keepIssued, readIssued } from './issued.js';
+import { readAuthority } from './signing-authority.js';
+
+export type ListName = keyof Revocations;
+export type LedgerEntry = LedgerRecord['certificates'][number];
+
+const file = ['ca', 'ledger.json'] as const;
+const empty: LedgerRecord = { certificates: [], revoked: { etcd: [], peer: [] }, delivered: {} };
+
+export async function readLedger(state: StateDir): Promise<LedgerRecord> {
+  return (await state.json(ledgerRecordSchema, ...file)) ?? empty;
+}
+
+export async function updateLedger(
+  state: StateDir,
+  change: (ledger: LedgerRecord) => Partial<LedgerRecord>,
+): Promise<LedgerRecord> {
+  const before = await readLedger(state);
+  const after = { ...before, ...change(before) };
+  if (!isDeepStrictEqual(before, after)) await state.writeJson(ledgerRecordSchema.parse(after), ...file);
+  return after;
+}
+
+/** Call before installing a certificate, so that it can be revoked later. Idempotent. Drops expired entries. */
+export async function recordCertificates(
+  state: StateDir,
+  holder: { node: string } | 'operator',
+  certificates: readonly { list: ListName; pem: string }[],
+): Promise<void> {
+  const node = holder === 'operator' ? null : holder.node;
+  const entries = certificates.map(({ list, pem }): LedgerEntry => {
+    const { publicKeySha256, notAfter } = readCertificate(pem);
+    const [serial, ...chain] = serialsOf(pem);
+    return { node, list, serial: serial!, chain, publicKeySha256, notAfter: notAfter.toISOString() };
+  });
+  await updateLedger(state, ({ certificates: known }) => ({
+    certificates: [...known, ...entries].filter(
+      (entry, at, all) =>
+        Date.parse(entry.notAfter) > Date.now() &&
+        all.findIndex((each) => isDeepStrictEqual(each, entry)) === at,
+    ),
+  }));
+}
+
+/** Returns all revocations. Keeps the list of application certificates in step, which earlier releases use instead of the ledger. */
+export async function addRevocations(
+  state: StateDir,
+  ...added: readonly Partial<Revocations>[]
+): Promise<Revocations> {
+  const issued = await readIssued(state);
+  const serials = issued.map(({ certificate }) => serialsOf(certificate)[0]!);
+  const all: Partial<Revocations>[] = [
+    { etcd: serials.filter((_, at) => issued[at]!.revokedAt !== undefined) },
+    ...added,
+  ];
+  const { revoked } = await updateLedger(state, (ledger) => {
+    const union = (list: ListName) => [
+      ...new Set([ledger.revoked, ...all].flatMap((each) => each[list] ?? [])),
+    ];
+    return { revoked: { etcd: union('etcd'), peer: union('peer') } };
+  });
+  const now = new Date().toISOString();
+  const marked = issued.map((each, at) =>
+    revoked.etcd.includes(serials[at]!) ? { ...each, revokedAt: each.revokedAt ?? now } : each,
+  );
+  if (!isDeepStrictEqual(issued, marked)) await keepIssued(state, marked);
+  return revoked;
+}
+
+/** Revokes the first certificate in `pem`. If it is an intermediate CA, etcd rejects every client that presents it. */
+export async function revokeCertificate(state: StateDir, list: ListName, pem: string): Promise<void> {
+  await addRevocations(state, { [list]: serialsOf(pem).slice(0, 1) });
+}
+
+/** Returns the entries that stay valid, as `revokeRecorded` does. */
+export async function revokePreviousOperatorKeys(state: StateDir): Promise<LedgerEntry[]> {
+  const current = readCertificate((await state.text('admin', 'etcd-client.pem'))!).publicKeySha256;
+  return revokeRecorded(state, ({ node, publicKeySha256 }) => node === null && publicKeySha256 !== current);
+}
+
+/**
+ * Revokes entries on both lists, because the etcd CA and the peer CA may share a root. Returns those that stay valid because their serial
+ * number is also in use elsewhere.
+ */
+export async function revokeRecorded(
+  state: StateDir,
+  matches: (entry: LedgerEntry) => boolean,
+): Promise<LedgerEntry[]> {
+  const { certificates, revoked } = await readLedger(state);
+  const entries = certificates.filter(
+    (entry) => matches(entry) && !revoked[entry.list].includes(entry.serial),
+  );
+  if (entries.length === 0) return [];
+  const inUse = await clusterSerials(state, matches);
+  const applications = (await readIssued(state)).filter(({ revokedAt }) => revokedAt === undefined);
+  inUse.etcd.push(...applications.flatMap(({ certificate }) => serialsOf(certificate)));
+  const unshared = (list: ListName) =>
+    entries.map(({ serial }) => serial).filter((serial) => !inUse[list].includes(serial));
+  await addRevocations(state, { etcd: unshared('etcd'), peer: unshared('peer') });
+  return entries.filter(({ list, serial }) => inUse[list].includes(serial));
+}
+
+/**
+ * The serial numbers that the nodes and the operator depend on. etcd compares the list with every certificate in a chain and ignores the
+ * issuer, and CAs that number sequentially repeat each other's numbers.
+ */
+export async function clusterSerials(
+  state: StateDir,
+  except: (entry: LedgerEntry) => boolean = () => false,
+): Promise<Revocations> {
+  const entries = (await readLedger(state)).certificates.filter((entry) => !except(entry));
+  const of = async (list: ListName) => [
+    ...serialsOf((await readAuthority(state, list, new Date(), true)).chain),
+    ...entries.flatMap((entry) => (entry.list === list ? [entry.serial, ...entry.chain] : [])),
+  ];
+  const operator = serialsOf((await state.text('admin', 'etcd-client.pem')) ?? '');
+  return { etcd: [...(await of('etcd')), ...operator], peer: await of('peer') };
+}
+
+/** The first revoked serial number in this chain, if any. */
+export async function revokedSerialIn(
+  state: StateDir,
+  list: ListName,
+  pem: string,
+): Promise<string | undefined> {
+  const { revoked } = await readLedger(state);
+  return serialsOf(pem).find((serial) => revoked[list].includes(serial));
+}
+
+/** Throws Failure if etcd would reject a newly issued chain. An external CA may return an earlier certificate, or repeat a number. */
+export async function refuseRevoked(
+  state: StateDir,
+  list: ListName,
+  pem: string,
+  name: string,
+): Promise<void> {
+  const serial = await revokedSerialIn(state, list, pem);
+  if (serial !== undefined)
+    throw new Failure({
+      exit: 'refused',
+      what: `the certificate chain of ${name} contains the revoked serial number ${serial}`,
+      ...refusals.serialRevoked(),
+    });
+}
