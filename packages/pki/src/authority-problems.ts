@@ -5,7 +5,7 @@ import { describeNameConstraints } from './name-constraints.js';
 import { constraintOids, extensionOids } from './oids.js';
 import { PkiError } from './pki-error.js';
 import { hasPlainEncoding } from './public-key.js';
-import { displayName, type ParsedCertificate } from './read-certificate.js';
+import { displayName, type ParsedCertificate, parseCertificate } from './read-certificate.js';
 import { rejectedSignature, signatureAlgorithmFor, signingKinds } from './signature-algorithm.js';
 import { extendedUsageOid, keyUsageBits } from './usages.js';
 import { issuerPath, whyNotCa } from './verify-chain.js';
@@ -34,6 +34,12 @@ export function authorityProblems(chainPem: string, now: Date): AuthorityProblem
     if (!(error instanceof PkiError)) throw error;
     return [fatal(error.message, 'provide the complete chain, from the signing CA to the root')];
   }
+}
+
+/** Why Go or OpenSSL would reject the signature algorithm of a leaf; undefined if both accept it. */
+export function signatureProblem(pem: string): string | undefined {
+  const rejected = rejectedSignature(parseCertificate(pem).extensions.signatureAlgorithm);
+  return rejected && `it is signed with ${rejected}`;
 }
 
 interface Link extends ParsedCertificate {

@@ -18,7 +18,6 @@ export interface CertificateExtensions {
   readonly subjectName: Buffer;
   readonly issuerName: Buffer;
   readonly publicKeyInfo: Buffer;
-  readonly signatureOid: string;
   readonly signatureAlgorithm: Tlv;
   /** Every extension, undecoded, by OID. */
   readonly all: ReadonlyMap<string, Extension>;
@@ -48,7 +47,6 @@ export function readExtensions(der: Buffer): CertificateExtensions {
     publicKeyInfo: expectTag(fields[6 + shift], tags.sequence).der,
     all: new Map(extensions.map((extension) => [extension.oid, extension])),
     signatureAlgorithm: expectTag(certificate[1], tags.sequence),
-    signatureOid: oidText(children(expectTag(certificate[1], tags.sequence))[0]),
     unknownCritical: extensions
       .filter(({ critical, oid }) => critical && !understood.has(oid))
       .map(({ oid }) => oid),

@@ -127,7 +127,7 @@ describe('a certificate request', () => {
 });
 
 describe('keys', () => {
-  test('are written in the PEM forms that cfssl writes', async () => {
+  test('are written as PKCS#8, which Java clients need', async () => {
     expect(await generateKey(p256)).toMatch(/^-----BEGIN PRIVATE KEY-----\n/);
     expect(await generateKey({ algo: 'rsa', size: 2048 })).toMatch(/^-----BEGIN PRIVATE KEY-----\n/);
   });

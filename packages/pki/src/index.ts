@@ -1,6 +1,6 @@
 /** Certificates as values: cfssl's vocabulary in, PEM out. No file, no network; node-forge is used here only. */
 export { type Authority, createAuthority, crossCertify, renewAuthority } from './authority.js';
-export { type AuthorityProblem, authorityProblems } from './authority-problems.js';
+export { type AuthorityProblem, authorityProblems, signatureProblem } from './authority-problems.js';
 export { createRequest, type RequestedKey, readRequest } from './certificate-request.js';
 export {
   type ConfigJson,

@@ -5,7 +5,8 @@ import { hostProblems, type IssueInput, issue, readRequest, type Subject } from 
 import { identityUri } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../topology/node-addresses.js';
 import type { PkiSettings } from '../topology/pki-settings.js';
-import { signElsewhere } from './sign-elsewhere.js';
+import { defaultHostKinds } from '../topology/schema.js';
+import { type Elsewhere, signElsewhere } from './sign-elsewhere.js';
 import type { SigningAuthority } from './signing-authority.js';
 
 const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth'] as const;
@@ -39,7 +40,7 @@ export function issueCoordinator(
   return issueLink({ authority, publicKey, now, CN, hosts: [], uris, usages: ['signing', 'client auth'] });
 }
 
-interface Issue extends Omit<IssueInput, 'publicKey'> {
+interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<Elsewhere, 'omittedHosts'> {
   readonly authority: SigningAuthority;
   /** For people and other CAs; ours takes nothing but the key from a request. */
   readonly name: string;
@@ -123,16 +124,16 @@ export interface Named {
 }
 
 /**
- * Of the two certificates of a member. The server's has the node's own addresses and names, and the loopback that operators use on the host; that
+ * Of the two certificates of a member. The server's has the node's own addresses and names, and `pki.defaultHosts`; that
  * between members its own IPs only, which etcd compares with the address the connection comes from.
  */
 export function namesOf(
-  { leaf }: PkiSettings,
+  { leaf, defaultHosts }: PkiSettings,
   nodeAddress: NodeAddress,
 ): Readonly<Record<'etcd' | 'peer', Named>> {
   const { CN, names } = leaf;
   return {
-    etcd: { subject: { CN, names }, hosts: serverHosts(nodeAddress) },
+    etcd: { subject: { CN, names }, hosts: serverHosts(nodeAddress, defaultHosts) },
     peer: { subject: { CN: nodeAddress.name, names }, hosts: peerHosts(nodeAddress) },
   };
 }
@@ -146,11 +147,13 @@ export function issueMember(
 ): Promise<string> {
   const { usages, expiry } = settings.leaf;
   const name = `${node.name}-${purpose === 'etcd' ? 'server' : 'peer'}`;
+  const named = namesOf(settings, node)[purpose];
   return issueFor({
     authority,
     name,
     request,
-    ...namesOf(settings, node)[purpose],
+    ...named,
+    omittedHosts: purpose === 'etcd' ? serverHosts(node).filter((host) => !named.hosts.includes(host)) : [],
     uris: [],
     usages,
     expiry,
@@ -159,9 +162,13 @@ export function issueMember(
 }
 
 // A node name with an underscore is a fine node name and no host name.
-function serverHosts({ address, dns, ips, name }: NodeAddress): string[] {
+function serverHosts(
+  { address, dns, ips, name }: NodeAddress,
+  kinds: PkiSettings['defaultHosts'] = defaultHostKinds,
+): string[] {
   const names = hostProblems([name]).length === 0 ? [name] : [];
-  return [...new Set([address, ...dns, ...ips, ...names, 'localhost', '127.0.0.1'])];
+  const defaults = kinds.flatMap((kind) => (kind === 'nodeName' ? names : [kind]));
+  return [...new Set([address, ...dns, ...ips, ...defaults])];
 }
 
 /** No peer on another host comes from a loopback address; all of a playground's do. */

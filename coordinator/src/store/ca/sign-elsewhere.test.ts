@@ -1,12 +1,27 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import {
+  type Authority,
+  createAuthority,
+  createRequest,
+  crossCertify,
+  generateKey,
+  type IssueInput,
+  issue,
+  readRequest,
+} from '@etcd-agent/pki';
 import { processIdentity } from '@etcd-agent/platform';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { signElsewhere } from './sign-elsewhere.js';
 
+const key = { algo: 'ecdsa', size: 256 } as const;
+const newRequest = async () =>
+  createRequest({ key: await generateKey(key), subject: { CN: 'etcd', names: [] } });
+
 const asked = {
-  ...{ name: 'etcd0-server', request: 'a request', subject: { CN: 'etcd', names: [] }, hosts: [] },
+  ...{ name: 'etcd0-server', request: await newRequest(), subject: { CN: 'etcd', names: [] }, hosts: [] },
   ...{ usages: ['client auth'] as const, now: new Date() },
 };
 
@@ -35,4 +50,74 @@ it('a program that hangs is ended with everything that it has started', async ()
 it('one that is not there, or says nothing, is named', async () => {
   await expect(answer(['/no/such/program'])).rejects.toThrow('/no/such/program cannot be run');
   await expect(answer(['true'])).rejects.toThrow('true answers with another certificate');
+});
+
+const dayMs = 24 * 3_600_000;
+const earlier = new Date(Date.now() - 100 * dayMs);
+const newCa = (CN: string) =>
+  createAuthority({ subject: { CN, names: [] }, key, expiry: '87600h', now: earlier });
+const [root, current, previous, retired] = await Promise.all([
+  newCa('Root'),
+  newCa('Issuing'),
+  newCa('Previous'),
+  newCa('Retired'),
+]);
+const chain = await crossCertify(root, current.certificate, asked.now);
+const rotating = { known: chain + root.certificate + previous.certificate, chain };
+
+async function signedBy(authority: Authority, more: Partial<IssueInput> = {}, request = asked.request) {
+  const { publicKey } = await readRequest(request);
+  return issue({ ...asked, authority, publicKey, uris: [], expiry: '720h', ...more });
+}
+
+/** Both kinds of signer, answering with `content`. */
+function signers(content: string | Buffer) {
+  const requests = mkdtempSync(join(tmpdir(), 'requests-'));
+  onTestFinished(() => rmSync(requests, { recursive: true }));
+  const file = join(requests, 'etcd0-server.pem');
+  writeFileSync(file, content);
+  writeFileSync(join(requests, 'etcd0-server.csr'), asked.request);
+  return { directory: { requests }, program: { program: ['cat', file] } };
+}
+
+it('accepts an answer in DER, in JSON, or with CRLF and the root first', async () => {
+  const leaf = await signedBy(current);
+  for (const content of [
+    new X509Certificate(leaf).raw,
+    JSON.stringify({ cert: leaf, csr: asked.request }),
+    (root.certificate + chain + leaf).replaceAll('\n', '\r\n'),
+  ])
+    for (const signer of Object.values(signers(content)))
+      expect(await signElsewhere(signer, rotating, asked)).toBe(leaf + chain);
+});
+
+it('rejects a program that still signs with the previous CA', async () => {
+  await expect(signElsewhere(signers(await signedBy(previous)).program, rotating, asked)).rejects.toThrow(
+    'issued by "Previous", not by the current signing CA "Issuing"',
+  );
+});
+
+it('says that the cert file lacks the intermediate', async () => {
+  const { program } = signers(await signedBy(current));
+  await expect(signElsewhere(program, { known: root.certificate, chain: '' }, asked)).rejects.toThrow(
+    /"Issuing".*cert file lacks this intermediate/,
+  );
+});
+
+it.each([
+  ['issued by "Previous"', () => signedBy(previous)],
+  ['issued by "Retired"', () => signedBy(retired)],
+  ['for another key', async () => signedBy(current, {}, await newRequest())],
+  ['due for renewal', () => signedBy(current, { now: earlier })],
+  ['still includes localhost', () => signedBy(current, { hosts: ['localhost'] })],
+])('requests again if the stored answer is stale: %s', async (why, stale) => {
+  const { directory } = signers(await stale());
+  await expect(
+    signElsewhere(directory, rotating, { ...asked, omittedHosts: ['localhost'] }),
+  ).rejects.toMatchObject({ parts: { exit: 'refused' }, files: [expect.stringContaining(why)] });
+});
+
+it('fails if the answer to the current request is wrong', async () => {
+  const { directory } = signers(await signedBy(current, { usages: ['server auth'] }));
+  await expect(signElsewhere(directory, rotating, asked)).rejects.toThrow('not for "client auth"');
 });

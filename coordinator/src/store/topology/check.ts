@@ -22,6 +22,7 @@ export function checkTopology(topology: TopologyFile): Finding[] {
     ...timing(topology),
     ...options(topology),
     ...pkiSources(topology),
+    ...certifiedLoopback(topology),
     ...voterCount(topology),
   ];
   return findings.sort((a, b) => Number(a.severity === 'warning') - Number(b.severity === 'warning'));
@@ -123,6 +124,13 @@ function pkiSources({ pki }: TopologyFile): Finding[] {
     );
   }
   return findings;
+}
+
+function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): Finding[] {
+  const isOmitted = pki.defaultHosts?.includes('127.0.0.1') === false;
+  const listens = nodes.some((node) => (node.listenClient ?? etcd.listenClient)?.includes('127.0.0.1'));
+  const message = 'omits 127.0.0.1, but listenClient names it, so it stays in the server certificates';
+  return isOmitted && listens ? [warning(['pki', 'defaultHosts'], message)] : [];
 }
 
 function voterCount({ nodes }: TopologyFile): Finding[] {

@@ -11,11 +11,14 @@ export interface Difference {
 
 /** Every key whose value is another one, defaults included: leaving a default out changes nothing. */
 export function differences(before: Topology, after: Topology): Difference[] {
-  return compare(before, after, []).map(({ path, ...values }) => ({
-    // What the cfssl files say counts as part of pki, where they are named.
-    path: path.replace(/^pkiSettings/, 'pki'),
-    ...values,
-  }));
+  // pkiSettings repeats pki.defaultHosts.
+  return compare(before, after, [])
+    .filter(({ path }) => !path.startsWith('pkiSettings.defaultHosts'))
+    .map(({ path, ...values }) => ({
+      // What the cfssl files say counts as part of pki, where they are named.
+      path: path.replace(/^pkiSettings/, 'pki'),
+      ...values,
+    }));
 }
 
 function compare(before: unknown, after: unknown, path: Path): Difference[] {

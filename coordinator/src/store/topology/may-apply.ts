@@ -15,7 +15,7 @@ const places =
 /** Those that `apply` refuses. */
 export function notApplicable(changes: readonly Difference[], stage: Stage): Difference[] {
   // `init` has made the CAs for this name and these settings.
-  if (stage === 'made') return changes.filter(({ path }) => /^(name$|pki\b)/.test(path));
+  if (stage === 'made') return changes.filter(({ path }) => /^(name$|pki\b(?!\.defaultHosts))/.test(path));
   return changes.filter(
     (change) =>
       !isPolicy(change) && !needsRestart(change) && !isPlace(change) && !change.path.startsWith('nodes.'),
@@ -45,7 +45,7 @@ export function changesMembers(changes: readonly Difference[]): boolean {
 /** Agents go by it as soon as they are told, and the next certificates are made by it. */
 function isPolicy(change: Difference): boolean {
   return (
-    /^(healing\.|snapshots$|snapshots\.|pki\.((ca|leaf)\.expiry|expiry|caExpiry)$|pki\.(etcdCa|peerCa|own)\b)/.test(
+    /^(healing\.|snapshots$|snapshots\.|pki\.((ca|leaf)\.expiry|expiry|caExpiry)$|pki\.(etcdCa|peerCa|own|defaultHosts)\b)/.test(
       change.path,
     ) || isInstall(change)
   );

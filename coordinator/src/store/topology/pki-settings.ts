@@ -14,7 +14,7 @@ import {
   type Usage,
 } from '@etcd-agent/pki';
 import type { Path } from '@etcd-agent/strict-yaml';
-import type { TopologyFile } from './schema.js';
+import { defaultHostKinds, type TopologyFile } from './schema.js';
 import { chooseProfile } from './signing-profile.js';
 
 /** A CA of the user's, as the topology has it. */
@@ -47,6 +47,8 @@ export interface PkiSettings {
     readonly expiry: string;
     readonly usages: readonly Usage[];
   };
+  /** Undefined means all of them. */
+  readonly defaultHosts?: readonly (typeof defaultHostKinds)[number][];
   /** Left out where all CAs are made. */
   readonly own?: OwnCas;
 }
@@ -108,6 +110,7 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
       expiry,
       usages,
     },
+    ...(pki.defaultHosts === undefined ? {} : { defaultHosts: pki.defaultHosts }),
     ...(files.own === undefined ? {} : { own: files.own }),
   };
   return { settings, problems, warnings: (topology) => [...notes, ...hostWarnings(topology, files)] };
@@ -116,11 +119,15 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
 // The product takes hosts from the nodes, not from the file: say so where the two differ.
 function hostWarnings(topology: TopologyFile, { csr }: CfsslFiles): string[] {
   if (csr === undefined) return [];
-  const ours = new Set([
-    '127.0.0.1',
-    'localhost',
-    ...topology.nodes.flatMap((node) => [node.name, node.address, ...(node.dns ?? []), ...(node.ips ?? [])]),
-  ]);
+  const kinds = topology.pki.defaultHosts ?? defaultHostKinds;
+  const ours = new Set(
+    topology.nodes.flatMap(({ name, address, dns = [], ips = [] }) => [
+      address,
+      ...dns,
+      ...ips,
+      ...kinds.map((kind) => (kind === 'nodeName' ? name : kind)),
+    ]),
+  );
   const extra = csr.hosts.filter((host) => !ours.has(host));
   return extra.length === 0
     ? []

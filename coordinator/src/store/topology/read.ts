@@ -4,7 +4,14 @@
  */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { PkiError, pathToRoot, readConfigJson, readCsrJson, splitCertificates } from '@etcd-agent/pki';
+import {
+  decodeCertificateFile,
+  PkiError,
+  pathToRoot,
+  readConfigJson,
+  readCsrJson,
+  splitCertificates,
+} from '@etcd-agent/pki';
 import { decodeText, dotted, type Path, type Problem, readStrictYaml } from '@etcd-agent/strict-yaml';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -26,15 +33,17 @@ export interface TopologyReading {
 
 /** Reads and checks `file`. Throws Failure (usage) that lists every problem with its line. */
 export function readTopology(file: string): TopologyReading {
-  return parseTopology(readText(file), file, (name) => readText(resolve(dirname(file), name)));
+  return parseTopology(readText(file), file, (name, kind) => {
+    const path = resolve(dirname(file), name);
+    // Only the certificates are stored: the file may be binary, or also contain the key.
+    return kind === 'text' ? readText(path) : decodeCertificateFile(readBytes(path), name).join('');
+  });
 }
 
+type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;
+
 /** As readTopology, over texts: `readNamed` gives the cfssl files that the topology names. */
-export function parseTopology(
-  text: string,
-  label: string,
-  readNamed: (name: string) => string,
-): TopologyReading {
+export function parseTopology(text: string, label: string, readNamed: ReadNamed): TopologyReading {
   const reading = readStrictYaml(text, topologySchema, label);
   if (reading.kind === 'problems') throw topologyFailure(label, reading.problems);
   const { value, locate } = reading;
@@ -57,7 +66,7 @@ export function parseTopology(
 
 function readCfsslFiles(
   { pki }: TopologyFile,
-  readNamed: (name: string) => string,
+  readNamed: ReadNamed,
   locate: (path: Path) => string,
   errors: Problem[],
   sources: Map<string, string>,
@@ -70,7 +79,7 @@ function readCfsslFiles(
     const name = typeof named === 'object' ? named.cert : named;
     if (name === undefined) return undefined;
     try {
-      const text = readNamed(name);
+      const text = readNamed(name, typeof named === 'object' ? 'certificates' : 'text');
       sources.set(name, text);
       return parse(text, name);
     } catch (error) {

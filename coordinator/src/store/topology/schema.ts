@@ -13,6 +13,8 @@ import { snapshotsSchema } from './snapshot-settings.js';
 /** The most voters that etcd's authors advise is seven; nine leaves room for a migration. */
 export const nodesMax = 9;
 
+export const defaultHostKinds = ['nodeName', 'localhost', '127.0.0.1'] as const;
+
 const address = z
   .string()
   .refine((text) => isIP(text) !== 0, {
@@ -208,6 +210,13 @@ export const topologySchema = z.strictObject({
         .describe('Subject of the CAs and certificates: C, ST, L, O, OU.'),
       expiry: duration.describe('How long certificates are valid. Left out: ten years.'),
       caExpiry: duration.describe('How long their CAs are valid. Left out: twice as long.'),
+      defaultHosts: z
+        .array(z.enum(defaultHostKinds))
+        .max(defaultHostKinds.length)
+        .optional()
+        .describe(
+          'Names added to every server certificate: any of nodeName, localhost and 127.0.0.1, or [] for none. Left out: all three.',
+        ),
       etcdCa: ownCaSchema.describe('A CA of your own for clients and servers. Left out: one is made.'),
       peerCa: ownCaSchema.describe(
         'The same for members. Whoever has a certificate of it can act as a member.',

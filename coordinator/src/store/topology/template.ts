@@ -67,6 +67,7 @@ pki:
   key: { algo: rsa, size: 4096 }     # or { algo: ecdsa, size: 256 }: a thousand times faster to make
   names: [{ C: CN, ST: Beijing, L: Beijing, O: etcd, OU: etcd Security }]
   expiry: 87600h
+  # defaultHosts: []                 # omit the node name, localhost and 127.0.0.1 from server certificates
   # A CA that exists already, for clients and servers; cert begins with the one that signs and ends with the root:
   # etcdCa: { cert: company-ca.pem, key: /root/company-ca-key.pem }
   # etcdCa: { cert: company-ca.pem, signer: [/usr/local/bin/sign-for-etcd] }   # its key is elsewhere

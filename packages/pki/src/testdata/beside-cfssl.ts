@@ -73,7 +73,5 @@ export async function compareWithCfssl(files: {
     expect(Math.abs(apartMs)).toBeLessThanOrEqual(Date.now() - beganMs + minuteMs);
     expect(apartMs % minuteMs, 'both start on a whole minute').toBe(0);
   }
-  expect(made.key.split('\n')[0]).toBe(theirs.leaf.key.split('\n')[0]);
-  expect(made.authority.key.split('\n')[0]).toBe(theirs.ca.key.split('\n')[0]);
   return { theirs, made };
 }

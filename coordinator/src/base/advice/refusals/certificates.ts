@@ -52,6 +52,9 @@ export const certificateRefusals = {
   requestsWait: () => ({
     next: `have each NAME.csr there signed, put the certificate beside it as NAME.pem, then ${runAgainToResume}`,
   }),
+  signerIssuerUnknown: () => ({
+    next: `put the issuing CA first in the cert file and apply the topology (before the first bootstrap, initialize a new state directory), or correct the signer; then ${runAgainToResume}`,
+  }),
   signerFailed: () => ({ next: `mend what signs, then ${runAgainToResume}` }),
   cannotCertify: () => ({
     cause: 'the former CA has to certify the next one',

@@ -1,0 +1,81 @@
+/** Checks a certificate from an external CA against the request that it answers. */
+import {
+  type Certificate,
+  certificateName,
+  decodeCertificateFile,
+  type IssueInput,
+  isIssuedBy,
+  PkiError,
+  pathToRoot,
+  readCertificate,
+  readHost,
+  signatureProblem,
+  verifyChain,
+} from '@etcd-agent/pki';
+import type { SigningAuthority } from './signing-authority.js';
+
+const livesMsMin = 3 * 24 * 3_600_000;
+
+/** The first certificate of `known` is the signing CA. Previous CAs may follow its root. */
+export type ExternalCa = Pick<SigningAuthority, 'known' | 'chain'>;
+export type Requested = Pick<IssueInput, 'subject' | 'hosts' | 'usages' | 'now'>;
+
+export interface Objection {
+  readonly kind: 'otherKey' | 'otherCa' | 'unknownCa' | 'invalid';
+  readonly why: string;
+}
+
+/** The certificate for this key, wherever it is in the answer. */
+export function leafIn(answer: Uint8Array, publicKeySha256: string): string | Objection {
+  try {
+    const leaf = decodeCertificateFile(answer, 'the answer').find(
+      (pem) => readCertificate(pem).publicKeySha256 === publicKeySha256,
+    );
+    return leaf ?? { kind: 'otherKey', why: 'it is for another key' };
+  } catch (error) {
+    if (error instanceof PkiError) return { kind: 'invalid', why: error.message };
+    throw error;
+  }
+}
+
+/** Undefined if the current signing CA issued `leaf` with the requested names and usages. */
+export function objectionTo(
+  leaf: string,
+  { known, chain }: ExternalCa,
+  asked: Requested,
+): Objection | undefined {
+  const path = pathToRoot(known);
+  if (!isIssuedBy(leaf, path[0]!)) return issuerObjection(leaf, known);
+  const chainFaults = (['server auth', 'client auth'] as const)
+    .filter((usage) => asked.usages.includes(usage))
+    .map((usage) => verifyChain({ leaf: leaf + chain, authority: path.at(-1)!, now: asked.now, usage }))
+    .flatMap((verdict) => (verdict.ok ? [] : [verdict.message]));
+  const why = contentProblem(readCertificate(leaf), asked) ?? signatureProblem(leaf) ?? chainFaults[0];
+  return why === undefined ? undefined : { kind: 'invalid', why };
+}
+
+function issuerObjection(leaf: string, known: string): Objection {
+  const [issuer, current] = [certificateName(leaf, 'issuer'), certificateName(known)];
+  const why = `it was issued by ${issuer === current ? 'another CA named ' : ''}${issuer}, not by the current signing CA ${current}`;
+  return isIssuedBy(leaf, known)
+    ? { kind: 'otherCa', why }
+    : {
+        kind: 'unknownCa',
+        why: `${why}; if that issuer is correct, the topology's cert file lacks this intermediate and must begin with it`,
+      };
+}
+
+function contentProblem(found: Certificate, { subject, hosts, now }: Requested): string | undefined {
+  if (found.subject.CN !== subject.CN)
+    return `its common name is ${JSON.stringify(found.subject.CN)}, not ${JSON.stringify(subject.CN)}`;
+  const missing = hosts.filter((host) => !hasHost(found, host));
+  if (missing.length > 0) return `it is not for ${missing.join(', ')}`;
+  if (found.notAfter.getTime() - now.getTime() < livesMsMin)
+    return `it expires at ${found.notAfter.toISOString()}, before the daily renewals have had three tries`;
+  return undefined;
+}
+
+export function hasHost({ dns, ips }: Certificate, host: string): boolean {
+  const read = readHost(host);
+  return [...dns, ...ips].includes(read.kind === 'bad' ? host : read.name);
+}

@@ -1,0 +1,47 @@
+/** CAs created by openssl, as companies have them; not part of the package. */
+import type { Authority } from '../authority.js';
+import { file, openssl } from './tools.js';
+
+export interface CaOptions {
+  /** Arguments of `openssl genpkey -algorithm`. */
+  readonly key?: string;
+  /** Overrides the extensions of a well-formed CA. An empty value omits one. */
+  readonly extensions?: Readonly<Record<string, string>>;
+  /** More arguments of `openssl x509`. */
+  readonly flags?: string;
+}
+
+export const curve = (name: string) => `EC -pkeyopt ec_paramgen_curve:${name}`;
+
+/** An intermediate named "Issuing" under a root named "Root". */
+export function companyChain(options: { root?: CaOptions; issuing?: CaOptions } = {}) {
+  const root = companyCa('Root', options.root);
+  const issuing = companyCa('Issuing', options.issuing, root);
+  return { root, issuing, chain: issuing.certificate + root.certificate };
+}
+
+const keys = new Map<string, string>();
+
+function companyCa(name: string, options: CaOptions = {}, issuer?: Authority): Authority {
+  const { key: kind = curve('P-256'), flags } = options;
+  const key = keys.get(name + kind) ?? openssl('genpkey', '-algorithm', ...kind.split(' '));
+  keys.set(name + kind, key);
+  const extensions = Object.entries({
+    basicConstraints: 'critical,CA:TRUE',
+    keyUsage: 'critical,keyCertSign,cRLSign',
+    subjectKeyIdentifier: 'hash',
+    authorityKeyIdentifier: 'keyid',
+    ...options.extensions,
+  }).flatMap(([extension, value]) => (value === '' ? [] : [`${extension}=${value}\n`]));
+  const keyFile = file('company.key', key);
+  const request = openssl('req', '-new', '-key', keyFile, '-subj', `/DC=example/CN=${name}`);
+  const certificate = openssl(
+    ...['x509', '-req', '-in', file('company.csr', request), '-days', '365'],
+    ...['-extfile', file('company.ext', `${extensions.join('')}[directory]\nO=Company\n`)],
+    ...(issuer === undefined
+      ? ['-signkey', keyFile]
+      : ['-CA', file('issuer.pem', issuer.certificate), '-CAkey', file('issuer.key', issuer.key)]),
+    ...(flags?.split(' ') ?? []),
+  );
+  return { certificate, key };
+}
