@@ -1,13 +1,19 @@
 // npm run test:all [-- vitest arguments]: every test that `npm test` leaves: booted hosts, real etcds of each version, long simulations and
 // new random ones. Arguments choose among all tests, and then nothing else is run. Exit code 0 only when all passed.
+import { runInTerminal } from './setup/child.mjs';
 import { runScript } from './setup/failure.mjs';
+import { prepare } from './setup/prepare.mjs';
 import { runChosen } from './setup/run-chosen.mjs';
 import { runWhole } from './setup/run-whole.mjs';
 
 process.env.ETCD_AGENT_TEST_COMMAND = 'npm run test:all';
 
-await runScript(() => {
+await runScript(async () => {
   const chosen = process.argv.slice(2);
+  if (chosen.length === 0 || chosen.some((word) => word.includes('kube'))) {
+    await prepare();
+    await runInTerminal(process.execPath, ['test/dist/worlds/kubernetes/install.js']);
+  }
   if (chosen.length > 0) return runChosen(chosen);
   return runWhole({
     run: 'all',

@@ -10,6 +10,11 @@ export interface EtcdUser {
   readonly roles: readonly string[];
 }
 
+export interface AuthSettings {
+  readonly enabled: boolean;
+  readonly users: readonly EtcdUser[];
+}
+
 /**
  * As `connectEtcd`. Every call fails with EtcdError.
  * @param oldest the version of the oldest member. Even reads go through the raft log here, and a member that does not know a request

@@ -1,5 +1,5 @@
 /** `@etcd-agent/etcd`: etcd's own rules as values, and the client of one etcd endpoint. */
-export { type AccessClient, connectAccess, type EtcdUser } from './access-client.js';
+export { type AccessClient, type AuthSettings, connectAccess } from './access-client.js';
 export type {
   Alarm,
   EtcdAdmin,
@@ -66,12 +66,15 @@ export { optionsFor } from './renamed-options.js';
 export type { SnapshotChunk, SnapshotClient } from './snapshot-client.js';
 export type { SnapshotChecksum, SnapshotSum } from './snapshot-digest.js';
 export { SnapshotDigest } from './snapshot-digest.js';
+export { readStoredAuth } from './stored-auth.js';
 export type { EtcdUnit, UnitStyle } from './unit-style.js';
 export { classifyUnit, parseUnit } from './unit-style.js';
 export { countV2Keys } from './v2-traces.js';
 export type { EtcdMinor, EtcdVersion, MinorFeatures, VersionFeatures, VersionJudgement } from './versions.js';
 export {
+  authFixedIn,
   compareVersions,
+  divergesWithAuth,
   featuresOf,
   isAtLeast,
   isOlderMinor,

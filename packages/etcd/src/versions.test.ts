@@ -44,7 +44,9 @@ describe('etcd versions', () => {
   it.each([
     ['3.2.32', 'refuse', /too old/],
     ['2.3.8', 'refuse', /too old/],
-    ['3.3.0', 'ok', undefined],
+    ['3.3.0', 'warn', /does not reload certificates/],
+    ['3.3.3', 'warn', /does not reload certificates/],
+    ['3.3.4', 'ok', undefined],
     ['3.4.23', 'ok', undefined],
     ['3.4.23+dfsg', 'ok', undefined],
     ['3.5.0', 'refuse', /consistency/],

@@ -206,6 +206,25 @@ function addsWithQuorum(version: EtcdVersion): boolean {
   return isAtLeast(version, '3.6.11');
 }
 
+/** These releases lose their permission cache when they receive a raft snapshot, and then reject writes that other members apply. */
+export function divergesWithAuth({ major, minor, patch }: EtcdVersion): boolean {
+  return ['3.4.20', '3.4.21', '3.5.5'].includes(`${major}.${minor}.${patch}`);
+}
+
+const authFloors: typeof upgradeFloors = {
+  '3.3': '3.4.42',
+  '3.4': '3.4.42',
+  '3.5': '3.5.33',
+  '3.6': '3.6.14',
+  '3.7': '3.7.1',
+};
+
+/** The release that fixes the published vulnerabilities in this version's role checks; undefined if it has the fixes. */
+export function authFixedIn(version: EtcdVersion): string | undefined {
+  const floor = authFloors[minorOf(version)];
+  return floor === undefined || isAtLeast(version, floor) ? undefined : floor;
+}
+
 /** What preflight says about running a version. */
 export type VersionJudgement =
   | { readonly kind: 'ok' }
@@ -239,6 +258,12 @@ export function judgeVersion(version: EtcdVersion): VersionJudgement {
   }
   if (/^\d+\.\d+\.\d+[-~]/.test(text)) {
     return { kind: 'warn', why: `etcd ${text} looks like a pre-release` };
+  }
+  if (!isAtLeast(version, '3.3.4')) {
+    return {
+      kind: 'warn',
+      why: `etcd ${text} does not reload certificates: restart the members after every renewal`,
+    };
   }
   return { kind: 'ok' };
 }

@@ -61,6 +61,7 @@ const sample: UnionToIntersection<RowFacts> = {
   ours: '3.5',
   bytes: 8_000_000_000,
   enough: true,
+  enabled: true,
   canTakeBack: true,
   host: 'etcd1.example',
   byHand: 'ssh etcd1.example',

@@ -11,6 +11,7 @@ import { askingRefusals } from './refusals/asking.js';
 import { bootstrapRefusals } from './refusals/bootstrap.js';
 import { certificateRefusals } from './refusals/certificates.js';
 import { checkRefusals } from './refusals/checks.js';
+import { clientRefusals } from './refusals/clients.js';
 import { etcdRefusals } from './refusals/etcd.js';
 import { hostRefusals } from './refusals/hosts.js';
 import { keyRefusals } from './refusals/keys.js';
@@ -30,6 +31,7 @@ export const refusals = {
   ...askingRefusals,
   ...bootstrapRefusals,
   ...certificateRefusals,
+  ...clientRefusals,
   ...checkRefusals,
   ...etcdRefusals,
   ...hostRefusals,

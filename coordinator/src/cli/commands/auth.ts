@@ -1,57 +1,72 @@
 /** `coordinator auth status|enable|disable`. */
 import { coordinator } from '../../base/advice/coordinator.js';
-import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import {
-  disableAuthentication,
-  enableAuthentication,
-  lockedOutText,
-  readAuthentication,
-} from '../../operations/clients/authentication.js';
+import { authChange, observeAuth } from '../../operations/clients/authentication.js';
+import { lockedOut } from '../../operations/clients/plan/access.js';
+import { type AuthPlan, authSteps } from '../../operations/clients/plan/plan-auth.js';
+import type { RunOptions } from '../../operations/runner/change.js';
+import { declined, numbered, runChange } from '../../operations/runner/run-change.js';
+import { lockedOutNotes } from '../output/locked-out.js';
 import { table } from '../output/table.js';
 
 export async function authStatus({ stateDir }: CommandContext): Promise<View> {
-  const { isOn, rows, locked } = await readAuthentication(stateDir);
+  const { access, applications } = await observeAuth(stateDir);
+  const { enabled } = access;
+  const locked = lockedOut(applications, access);
+  const users = access.users.map(({ name, roles }) => ({
+    name,
+    roles,
+    usedBy: [
+      ...(name === 'root' ? ['operator', 'agents'] : []),
+      ...(applications.some((each) => each.name === name) ? [name] : []),
+    ],
+  }));
+  const rows = users.map(({ name, roles, usedBy }) => [name, roles.join(', '), usedBy.join(', ')]);
   return {
-    document: { kind: 'AccessControl', enabled: isOn, users: rows, lockedOut: locked },
+    document: { kind: 'AccessControl', enabled, users, lockedOut: locked },
     table: [
-      `access control is ${isOn ? 'on' : 'off'}`,
-      ...(rows.length === 0
-        ? []
-        : [
-            table(
-              ['USER', 'ROLES', 'USED BY'],
-              rows.map(({ name, roles, usedBy }) => [name, roles.join(', '), usedBy.join(', ')]),
-            ),
-          ]),
+      stateText(enabled),
+      ...(rows.length === 0 ? [] : [table(['USER', 'ROLES', 'USED BY'], rows)]),
     ].join('\n\n'),
-    exit: isOn && locked.length > 0 ? 'degraded' : 'ok',
-    notes:
-      locked.length === 0
-        ? []
-        : [...locked.map(lockedOutText), `next: ${refusals.lockedOut({ locked }).next}`],
+    exit: enabled && locked.length > 0 ? 'degraded' : 'ok',
+    notes: lockedOutNotes(locked),
   };
 }
 
-export async function authEnable(context: CommandContext, yes: boolean): Promise<View> {
-  const hosts = await enableAuthentication(context, yes);
-  const document = { kind: 'AccessControl', enabled: true };
-  if (hosts === 'alreadyEnabled') return { document, table: 'access control is on already' };
+export async function authSwitch(
+  context: CommandContext,
+  enabled: boolean,
+  flags: Pick<RunOptions, 'yes' | 'dryRun'>,
+): Promise<View> {
+  const outcome = await runChange(context, authChange(context.stateDir, enabled), {
+    ...flags,
+    preview: (plan) => [numbered(plan.steps.map((step) => authSteps[step])), ...warningsOf(plan)].join('\n'),
+  });
+  const { kind, plan, observed, steps, notes } = outcome;
+  if (kind === 'declined') throw declined();
+  const isDone = kind === 'done';
   return {
-    document,
-    table: 'access control is on',
+    document: {
+      kind: 'AccessControl',
+      enabled: isDone ? enabled : observed.access.enabled,
+      outcome: kind,
+      steps,
+      warnings: plan.warnings,
+    },
+    table: isDone || steps.length === 0 ? stateText(enabled) : numbered(steps),
     notes: [
-      ...(hosts.length === 0 ? [] : [`connected: ${hosts.join(', ')}`]),
-      `where an application is refused: ${coordinator()} auth disable`,
+      ...warningsOf(plan),
+      ...notes,
+      ...(isDone && enabled ? [`if an application is rejected: ${coordinator()} auth disable`] : []),
     ],
   };
 }
 
-export async function authDisable(context: CommandContext, yes: boolean): Promise<View> {
-  await disableAuthentication(context, yes);
-  return {
-    document: { kind: 'AccessControl', enabled: false },
-    table: 'access control is off; users and roles stay',
-  };
+function warningsOf({ warnings }: AuthPlan): string[] {
+  return warnings.map((warning) => `warning: ${warning}`);
+}
+
+function stateText(enabled: boolean): string {
+  return `authentication is ${enabled ? 'enabled' : 'disabled'}`;
 }

@@ -2,17 +2,25 @@
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { coordinator } from '../../base/advice/coordinator.js';
-import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { issueClientCertificate, listClients } from '../../operations/clients/client-certificates.js';
-import type { ClientOrder } from '../../operations/clients/make-client.js';
-import { directories, fileNames, settingsFor } from '../../operations/clients/plan/settings.js';
+import { clientChange } from '../../operations/clients/client-change.js';
+import { listClients } from '../../operations/clients/list-clients.js';
+import { applicationsOf, lockedOut } from '../../operations/clients/plan/access.js';
+import { deploySteps, reissueCommand } from '../../operations/clients/plan/deployment.js';
+import { type ClientRequest, clientWarnings } from '../../operations/clients/plan/plan-client.js';
+import { fileNames, settingsFor } from '../../operations/clients/plan/settings.js';
+import { resultOfChange, runChange } from '../../operations/runner/run-change.js';
+import { lockedOutNotes } from '../output/locked-out.js';
 import { table } from '../output/table.js';
 
-export async function certsClient(context: CommandContext, order: ClientOrder): Promise<View> {
-  const { name } = order;
-  const { issued, endpoints } = await issueClientCertificate(context, order);
+export async function certsClient(context: CommandContext, request: ClientRequest): Promise<View> {
+  const { name } = request;
+  const outcome = await runChange(context, clientChange(context, request));
+  const issued = resultOfChange(outcome);
+  const { endpoints, access, authority, replaced } = outcome.observed;
+  const warnings = clientWarnings(issued, authority.signer !== undefined);
+  const locked = access?.enabled === true ? lockedOut(applicationsOf([issued]), access) : [];
   const { program, directory, keyElsewhere } = issued;
   const { serial, notAfter, subject } = readCertificate(issued.certificate);
   const settings = program === undefined ? undefined : settingsFor(program, name, endpoints);
@@ -24,13 +32,21 @@ export async function certsClient(context: CommandContext, order: ClientOrder): 
       ...{ kind: 'ClientCertificate', name, commonName: subject.CN || null, serial },
       ...{ notAfter: notAfter.toISOString(), files: Object.fromEntries(files), endpoints },
       settings: settings ?? null,
+      warnings,
+      lockedOut: locked,
     },
     table: settings ?? files.map(([, file]) => file).join('\n'),
     notes: [
-      program === undefined
-        ? `copy these files to the host of ${name}, readable for its account only`
-        : `copy ${shellWord(directory!)} to ${directories[program]} on the hosts of ${name}, readable for its account only`,
-      `valid until ${notAfter.toISOString().slice(0, 10)}; to renew it: ${coordinator()} certs client ${name}${keyElsewhere === true ? ' --csr FILE' : ''}`,
+      ...warnings.map((warning) => `warning: ${warning}`),
+      ...lockedOutNotes(locked),
+      ...deploySteps(issued),
+      ...replaced
+        .filter((old) => old !== serial)
+        .map(
+          (old) =>
+            `once it is deployed, revoke the previous certificate: ${coordinator()} certs revoke ${old}`,
+        ),
+      `valid until ${notAfter.toISOString().slice(0, 10)}; to renew it: ${reissueCommand(issued)}`,
     ],
   };
 }

@@ -40,6 +40,7 @@ export function undoPlanText(
   return [
     `Taking restore ${of} of ${topology.name} back: ${source === undefined ? `cluster ${clusterId} again` : `the data of cluster ${clusterId} again`}`,
     ...losses.map((line) => `  ${line}`),
+    '  authentication, users and roles return to their state before that restore',
     ...(goesBack
       ? [
           `  warning: the revision goes back to what clients have seen: stop ${watchingClients} before, and start them after`,
@@ -53,7 +54,7 @@ export function undoPlanText(
 /** What is so now, and how it is taken back. */
 export function restoredView(
   { nodeAddresses }: Cluster,
-  { operation, record, seen, missed }: OperationResult,
+  { operation, record, seen, missed, authDrift }: OperationResult,
 ): View {
   const shown = nodeAddresses.filter(({ name }) => seen.endpoints.some((endpoint) => endpoint.name === name));
   const rows = memberRows(shown, seen);
@@ -67,11 +68,15 @@ export function restoredView(
       clusterId: record.clusterId,
       generation: record.generation,
       members: rows,
+      authDrift: authDrift ?? null,
       missed: missed.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what })),
     },
     table: [memberTable(rows), '', ...seen.endpoints.map(healthLine)].join('\n'),
     exit: missed.length + unhealthy.length === 0 ? 'ok' : 'degraded',
     notes: [
+      ...(authDrift === undefined
+        ? []
+        : [...authDrift.changes.map((change) => `warning: ${change}`), `next: ${authDrift.next}`]),
       ...unhealthy.map(
         (name) =>
           `${name} is what it was before, and not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,

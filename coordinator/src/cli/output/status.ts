@@ -45,6 +45,7 @@ export function statusDocument(status: ClusterStatus) {
     snapshots: status.snapshots,
     certificates: status.certificates,
     caExchange: status.rotation ?? null,
+    authDrift: status.authDrift ?? null,
     staleState: status.stale ?? null,
     unfinished: status.unfinished ?? null,
     failedWrites: status.failedWrites,
@@ -67,6 +68,7 @@ export function statusPage(status: ClusterStatus): string {
         ? []
         : [`unfinished change: ${status.unfinished.action}`]),
       ...status.failedWrites.map(({ node, reason }) => `${node}: writes fail: ${reason}`),
+      ...(status.authDrift?.changes ?? []),
       ...pauseLines(status.healing),
       ...advice
         // Said with its end and its reason.
@@ -125,6 +127,7 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
   const next = new Set([...resume, ...lost, ...advice.flatMap((each) => each.next)]);
   if (verdict === 'unreachable') next.add(readdressAdvice());
+  if (status.authDrift !== undefined) next.add(status.authDrift.next);
   if (status.failedWrites.some(({ kind }) => kind === 'tooLarge'))
     next.add(refusals.requestLimitTooLow().next);
   if (resume.length === 0 && restartLines(agents).length > 0)

@@ -69,24 +69,22 @@ export function certificateCommands(): void {
 }
 
 export function accessCommands(): void {
-  const auth = commandGroup('auth', "show and switch etcd's access control");
-  command(
-    auth,
-    'status',
-    'show whether it is on, whom etcd knows, and who is or would be turned away',
-  ).action(() => runCommand(async () => (await import('../commands/auth.js')).authStatus(await context())));
-  command(auth, 'enable', 'switch it on, if no application that has a certificate loses access')
-    .option('-y, --yes', 'do not ask')
-    .action(({ yes }: { yes?: boolean }) =>
-      runCommand(async () => (await import('../commands/auth.js')).authEnable(await context(), yes === true)),
-    );
-  command(auth, 'disable', 'switch it off; users and roles stay')
-    .option('-y, --yes', 'do not ask')
-    .action(({ yes }: { yes?: boolean }) =>
-      runCommand(async () =>
-        (await import('../commands/auth.js')).authDisable(await context(), yes === true),
-      ),
-    );
+  const auth = commandGroup('auth', "show, enable and disable etcd's authentication");
+  command(auth, 'status', 'show authentication status, users, and applications that lack access').action(() =>
+    runCommand(async () => (await import('../commands/auth.js')).authStatus(await context())),
+  );
+  for (const [name, summary] of [
+    ['enable', 'enable authentication, unless a known application would lose access'],
+    ['disable', 'disable authentication; users and roles are kept'],
+  ] as const)
+    command(auth, name, summary)
+      .option('--dry-run', 'print the steps and change nothing')
+      .option('-y, --yes', 'do not ask')
+      .action((flags: { yes?: boolean; dryRun?: boolean }) =>
+        runCommand(async () =>
+          (await import('../commands/auth.js')).authSwitch(await context(), name === 'enable', flags),
+        ),
+      );
 }
 
 type RotateOptions = Partial<Record<'stolen' | 'finish' | 'dryRun' | 'yes', boolean>>;

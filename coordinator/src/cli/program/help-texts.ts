@@ -63,7 +63,7 @@ export const examples: Readonly<Record<string, readonly [string, string]>> = {
   'certs revoke': ['certs revoke app', 'certs revoke 661d46a7 --yes'],
   'certs rotate-ca': ['certs rotate-ca --dry-run', 'certs rotate-ca --finish'],
   'auth status': ['auth status', 'auth status -o json'],
-  'auth enable': ['auth enable', 'auth enable --yes'],
+  'auth enable': ['auth enable --dry-run', 'auth enable --yes'],
   'auth disable': ['auth disable', 'auth disable --yes'],
   restart: ['restart --pending', 'restart --canary etcd2 --soak 30m'],
   upgrade: ['upgrade --dry-run', 'upgrade --canary etcd2 --soak 1h'],

@@ -1,14 +1,25 @@
 /** A client for etcd's authentication API that is safe to use while members run different versions. */
-import { type AccessClient, connectAccess, EtcdError } from '@etcd-agent/etcd';
+import { type AccessClient, type AuthSettings, connectAccess, EtcdError } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import type { ClusterRecord } from '../../store/state/records.js';
 import { etcdFailure } from './etcd-failure.js';
+import { wantedNodes } from './finished-record.js';
+import { observeMembers } from './observe-members.js';
+import type { Cluster } from './open-cluster.js';
 import { healthyMember, type Maintenance } from './open-maintenance.js';
 import { oldestRunning } from './plan/versions.js';
 
 const callMsMax = 10_000;
 
+export interface Access extends AuthSettings {
+  /** etcd 3.3 has no users without a password. */
+  readonly needsPasswords: boolean;
+}
+
 export async function withAccess<T>(
-  { observe, credentials, record }: Maintenance,
+  { observe, credentials, record }: Pick<Maintenance, 'observe' | 'credentials' | 'record'>,
   act: (access: AccessClient) => Promise<T>,
 ): Promise<T> {
   const state = await observe();
@@ -20,8 +31,36 @@ export async function withAccess<T>(
     return await act(access);
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    throw etcdFailure(error, "etcd's access control cannot be asked or changed", refusals.clusterUnhealthy());
+    throw etcdFailure(
+      error,
+      'cannot read or change the authentication settings',
+      refusals.clusterUnhealthy(),
+    );
   } finally {
     access.close();
+  }
+}
+
+export async function readAccess(access: AccessClient): Promise<Access> {
+  return {
+    enabled: await access.isOn(),
+    users: await access.users(),
+    needsPasswords: access.needsPasswords(),
+  };
+}
+
+/** For commands that must also work without a running cluster: undefined if no member answers. */
+export async function tryReadAccess(
+  { state, nodeAddresses }: Cluster,
+  record: ClusterRecord | undefined,
+): Promise<Access | undefined> {
+  if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
+  try {
+    const credentials = await readAdminCredentials(state);
+    const observe = () => observeMembers(wantedNodes(nodeAddresses, record), credentials, Infinity);
+    return await withAccess({ observe, credentials, record }, readAccess);
+  } catch (error) {
+    if (error instanceof Failure) return undefined;
+    throw error;
   }
 }

@@ -10,7 +10,7 @@ const dayMs = 24 * 3_600_000;
 export interface CertificateView extends CertificateRow {
   readonly ca: string;
   readonly daysLeft: number;
-  readonly standing: Standing;
+  readonly standing: Standing | 'untrusted';
   /** The command that makes it anew. */
   readonly renewedBy: string;
 }
@@ -31,7 +31,8 @@ const commands: Readonly<Record<CertificateUse, string>> = {
   loaded: 'restart --pending',
 };
 
-function renewedBy({ name, isClient }: CertificateRow, own: readonly string[]): string {
+function renewedBy({ name, isClient, replacedSerial }: CertificateRow, own: readonly string[]): string {
+  if (replacedSerial !== undefined) return `certs revoke ${replacedSerial}`;
   if (isClient) return `certs client ${name}`;
   return own.includes(name) ? 'apply -f FILE' : commands[certificateUse(name)];
 }
@@ -46,7 +47,7 @@ export function certificateRows(certificates: readonly CertificateRow[], now: Da
       ...row,
       ca: row.isClient ? 'etcd' : (authorities[row.name] ?? 'itself'),
       daysLeft: Math.floor((notAfter.getTime() - now.getTime()) / dayMs),
-      standing: standingOf({ notBefore, notAfter }, now),
+      standing: row.isUntrusted ? 'untrusted' : standingOf({ notBefore, notAfter }, now),
       renewedBy: renewedBy(row, own),
     };
   });
@@ -61,18 +62,20 @@ export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>
 /** The commands that those need which end soon. An etcd whose CA has ended is restarted by the renewal. */
 export function renewals(rows: readonly CertificateView[]): string[] {
   const ending = rows.filter(({ standing }) => standing !== 'good');
-  const needed = ending.map(({ name, standing, renewedBy }) =>
-    standing === 'expired' && certificateUse(name) === 'loaded' ? commands.current : renewedBy,
-  );
+  const needed = ending.map(({ name, standing, renewedBy, replacedSerial }) => {
+    if (replacedSerial !== undefined) return `${renewedBy}   # after deploying its replacement`;
+    return standing === 'expired' && certificateUse(name) === 'loaded' ? commands.current : renewedBy;
+  });
   return [...new Set(needed)];
 }
 
 /** Those that end soon, a line for each standing; empty where there are none. */
 export function certificateWarnings(rows: readonly CertificateView[]): string[] {
-  return (['expired', 'urgent', 'soon'] as const).flatMap((standing) => {
+  return (['untrusted', 'expired', 'urgent', 'soon'] as const).flatMap((standing) => {
     const of = rows.filter((row) => row.standing === standing);
     if (of.length === 0) return [];
     const names = of.map(({ node, name }) => `${name} of ${node}`).join(', ');
+    if (standing === 'untrusted') return [`certificates whose CA is no longer trusted: ${names}`];
     const last = Math.max(...of.map(({ daysLeft }) => daysLeft));
     return [
       standing === 'expired'

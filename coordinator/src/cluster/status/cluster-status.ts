@@ -34,6 +34,7 @@ export interface ClusterStatus {
   readonly snapshots: ReturnType<typeof scheduledSnapshots>;
   readonly certificates: readonly CertificateView[];
   readonly rotation: StatusFacts['rotation'];
+  readonly authDrift: StatusFacts['authDrift'];
   readonly stale: StatusFacts['stale'];
   readonly unfinished: StatusFacts['unfinished'];
   /** Members that serve reads but did not commit a write. */
@@ -72,6 +73,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
       bootstrapped: record !== undefined,
       isStale: stale !== undefined,
       writesFail: failedWrites.length > 0,
+      authChanged: facts.authDrift !== undefined,
       counts: quorum,
       anyAnswers:
         observed?.endpoints.some((view) => view.status !== undefined) === true ||
@@ -95,6 +97,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     snapshots: scheduledSnapshots(topology.snapshots, agents.views),
     certificates,
     rotation: facts.rotation,
+    authDrift: facts.authDrift,
     stale,
     unfinished,
     failedWrites,

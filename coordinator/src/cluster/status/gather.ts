@@ -9,12 +9,13 @@ import type {
 } from '@etcd-agent/protocol';
 import { adviceOnWait } from '../../base/advice/advice.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
-import { type CertificateRow, clientNode, rowOf } from '../../store/ca/certificate-row.js';
-import { inUse, readIssued } from '../../store/ca/issued.js';
+import { type CertificateRow, rowOf } from '../../store/ca/certificate-row.js';
+import { clientRows } from '../../store/ca/issued.js';
 import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { type AuthDrift, authDrift } from '../core/auth-drift.js';
 import { wantedNodes } from '../core/finished-record.js';
 import { type Cluster, credentialsOf, readClusterRecord } from '../core/open-cluster.js';
 import { entryOf } from '../core/plan/entry-of.js';
@@ -48,6 +49,7 @@ export interface StatusFacts {
   /** Set if the cluster was changed from another copy of this state. */
   readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
   readonly unfinished: UnfinishedChange | undefined;
+  readonly authDrift?: AuthDrift | undefined;
   readonly at: Date;
   /** Undefined where no CAs are being exchanged. */
   readonly rotation: RotationRecord | undefined;
@@ -71,6 +73,7 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     wanted,
     observed,
     agents,
+    authDrift: await authDrift(cluster, record),
     at: new Date(),
     rotation,
     certificates,
@@ -215,8 +218,8 @@ export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promis
     ['operator', 'admin', 'etcd-client.pem'],
     ['coordinator', 'link', 'coordinator.pem'],
   ] as const;
-  const [issued, ...texts] = await Promise.all([
-    readIssued(state),
+  const [clients, ...texts] = await Promise.all([
+    clientRows(state, new Date()),
     ...own.map(async ([name, ...path]) => {
       const text = await state.text(...path);
       const isOwn = text !== undefined && path[0] === 'ca' && (await isOwnCa(state, text));
@@ -227,9 +230,6 @@ export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promis
     ...texts.flatMap(({ name, text, isOwn }) =>
       text === undefined ? [] : [{ ...rowOf('coordinator', name, text), ...(isOwn ? { isOwn } : {}) }],
     ),
-    ...inUse(issued).map(({ name, certificate }) => ({
-      ...rowOf(clientNode, name, certificate),
-      isClient: true as const,
-    })),
+    ...clients,
   ];
 }

@@ -28,6 +28,8 @@ export interface VerdictInputs {
   /** A stale state may have wrong addresses or certificates, so it cannot show that the quorum is lost. */
   readonly isStale?: boolean;
   readonly writesFail?: boolean;
+  /** A restore changed authentication, and the operator has not confirmed it. */
+  readonly authChanged?: boolean;
   readonly counts: VoterCounts;
   /** An endpoint of etcd, or an agent, answers at all. */
   readonly anyAnswers: boolean;
@@ -47,7 +49,8 @@ export function verdictOf(inputs: VerdictInputs): ExitName {
   if (inputs.isStale === true) return 'degraded';
   if (!bootstrapped) return 'failed';
   const isWhole = missing === 0 && allAgents && alarms.length === 0 && !certificateEnds;
-  if (healthy === voters) return isWhole && inputs.writesFail !== true ? 'ok' : 'degraded';
+  if (healthy === voters)
+    return isWhole && inputs.writesFail !== true && inputs.authChanged !== true ? 'ok' : 'degraded';
   if (healthy >= quorum(voters)) return 'degraded';
   return anyAnswers ? 'noQuorum' : 'unreachable';
 }

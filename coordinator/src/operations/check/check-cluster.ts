@@ -9,6 +9,7 @@ import { credentialsOf, openCluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { reachAll } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { checkAuthentication } from '../../cluster/preflight/check-authentication.js';
 import { type Finding, finding } from '../../cluster/preflight/findings.js';
 import { judge } from '../../cluster/preflight/judge.js';
 import { comparedKeys } from '../../cluster/preflight/judge-etcd.js';
@@ -80,6 +81,11 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         new Map(decisions.filter(isToInstall).map((each) => [each.node, describeDecision(each)])),
       ),
       ...waits.flat(),
+      ...(await checkAuthentication(
+        cluster,
+        record,
+        members.map(({ value }) => value.etcd),
+      )),
       ...comparedKeys(members.map(({ nodeAddress, value: { etcd } }) => ({ nodeAddress, etcd }))),
       ...endings
         .flatMap(({ node, rows }) => endingOf(node, rows))

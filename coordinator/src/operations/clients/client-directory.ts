@@ -1,21 +1,16 @@
 /** The directory with the three files of an application, on the host of the coordinator. */
 import { join } from 'node:path';
-import { isPrivateKey, PkiError, readCertificate } from '@etcd-agent/pki';
+import { isLeafKey, PkiError, readCertificate } from '@etcd-agent/pki';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
-import { refusals } from '../../base/advice/refusals.js';
-import { Failure } from '../../base/failure.js';
 import type { Issued } from '../../store/ca/issued.js';
 import { fileNames } from './plan/settings.js';
 
-/**
- * The key there, which the application keeps. Throws Failure where there are files that were not made for it. `issued`: the certificates that it has had.
- * `ca`: what a run that was cut short has left.
- */
-export async function keyIn(
+/** `issued`: the certificates of this application. `ca` identifies a directory that an interrupted run left without a certificate. */
+export async function readClientDirectory(
   path: string,
   issued: readonly Issued[],
   ca: string,
-): Promise<string | undefined> {
+): Promise<{ readonly key: string | undefined; readonly isForeign: boolean }> {
   const [trusted, certificate, key] = await Promise.all(
     [fileNames.ca, fileNames.certificate, fileNames.key].map((name) => textOf(join(path, name))),
   );
@@ -24,23 +19,24 @@ export async function keyIn(
     certificate === undefined
       ? isNew || trusted === ca
       : issued.some((each) => keySha256(each.certificate) === keySha256(certificate));
-  if (isOurs && (key === undefined || isPrivateKey(key))) return key;
-  throw new Failure({
-    exit: 'refused',
-    what: `${path} has files that were made for somebody else; they are left as they are`,
-    ...refusals.clientFilesExist(),
-  });
+  const isForeign = !isOurs || (key !== undefined && !isLeafKey(key));
+  return { key: isForeign ? undefined : key, isForeign };
 }
 
-/** The certificate comes last: it says whose directory it is. */
-export async function writeClientFile(
+/** Writes the certificate last, because it identifies the owner of the directory. */
+export async function writeClientFiles(
   path: string,
-  what: keyof typeof fileNames,
-  text: string,
+  files: { readonly [File in keyof typeof fileNames]?: string | undefined },
 ): Promise<void> {
-  // One that is there already has a mode that its users need.
+  // An existing directory keeps its mode.
   if ((await linuxFiles.stat(path)).kind === 'missing') await linuxFiles.makeDirectory(path, { mode: 0o700 });
-  await linuxFiles.writeAtomic(join(path, fileNames[what]), text, { mode: what === 'key' ? 0o600 : 0o644 });
+  for (const file of ['ca', 'key', 'certificate'] as const) {
+    const text = files[file];
+    if (text !== undefined)
+      await linuxFiles.writeAtomic(join(path, fileNames[file]), text, {
+        mode: file === 'key' ? 0o600 : 0o644,
+      });
+  }
 }
 
 function keySha256(certificate: string): string | undefined {

@@ -1,24 +1,27 @@
 /** Replaces the data of a cluster with a snapshot file. */
-import { effectiveQuota } from '@etcd-agent/etcd';
+import { type AuthSettings, effectiveQuota, readStoredAuth } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { expectedAuth } from '../../cluster/core/auth-drift.js';
 import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import type { KnownAuth } from '../../cluster/core/plan/authentication.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { rehearse } from '../rehearsal/rehearse.js';
 import type { Change, Outline, Scope, Steps } from '../runner/change.js';
-import { isTooOldFor, refuseNewer } from '../snapshots/snapshot-file.js';
+import { isTooOldFor, readSnapshot, refuseNewer } from '../snapshots/snapshot-file.js';
 import { linksOf, observeForRestore, observeOrigin } from './observe.js';
+import { authWarnings } from './plan/authentication.js';
 import type { RestoreEtcd } from './plan/choose-etcd.js';
 import type { RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
 import { revisionsAfter, stopWatchersFirst } from './plan/revisions.js';
 import type { RestorableFile } from './restorable-file.js';
-import { restoreCluster } from './restore-cluster.js';
+import { recordAuth, restoreCluster } from './restore-cluster.js';
 import { keepEtcdBefore, observeRestoreEtcd } from './restore-etcd.js';
 import type { OperationResult } from './run-operation.js';
 import { auditOperation, restoreCommand } from './run-operation.js';
@@ -38,6 +41,7 @@ export interface ObservedRestore {
   readonly reached: Reached;
   readonly etcd: RestoreEtcd;
   readonly facts: RestoreFacts;
+  readonly auth: { readonly before: KnownAuth | undefined; readonly snapshot: AuthSettings };
   readonly tested: { readonly content: SnapshotContent } & Pick<RestorePlan, 'losses' | 'warnings'>;
 }
 
@@ -83,15 +87,24 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
       );
       this.tested = { content, ...(await observeOrigin(cluster, file, content)) };
     } else await resendWhereMissing(file, links, progress);
-    return { cluster, record, reached, etcd, facts: await observeFacts(), tested: this.tested };
+    const [facts, before, snapshot] = await Promise.all([
+      observeFacts(),
+      expectedAuth(cluster, record),
+      readSnapshot(file.path, readStoredAuth),
+    ]);
+    return { cluster, record, reached, etcd, facts, auth: { before, snapshot }, tested: this.tested };
   }
 
-  plan({ facts, tested }: ObservedRestore): RestorePlan {
+  plan({ facts, tested, auth, etcd }: ObservedRestore): RestorePlan {
     const plan = requireRestorable(facts, refused);
     return {
       ...plan,
       losses: [...plan.losses, ...tested.losses],
-      warnings: [...plan.warnings, ...tested.warnings],
+      warnings: [
+        ...plan.warnings,
+        ...tested.warnings,
+        ...authWarnings(auth.before, auth.snapshot, etcd.version),
+      ],
     };
   }
 
@@ -131,6 +144,7 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
     const { change } = etcd;
     if (change !== undefined)
       await audited.step('record the installed etcd', () => keepEtcdBefore(cluster.state, id, change.from));
+    await recordAuth(cluster, observed.auth.before, audited);
     const snapshot = { sha256: file.sha256, bytes: file.bytes, bumpRevision };
     return restoreCluster(
       { cluster, reached, progress: this.context.progress, audited, timeoutMs },

@@ -3,6 +3,8 @@
  * a cluster with ids of its own. The snapshot is on all of them already, so that nothing is stopped before it has arrived.
  */
 import type { ClusterOperation } from '@etcd-agent/protocol';
+import { recordAuthBeforeRestore } from '../../cluster/core/auth-drift.js';
+import type { KnownAuth } from '../../cluster/core/plan/authentication.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Revisions } from './plan/revisions.js';
 import { recordBefore, recordOfRestore, recordOfUndo } from './record.js';
@@ -52,6 +54,16 @@ export async function undoRestore(
     ),
   );
   return runOperation(context, record);
+}
+
+/** Precedes a restore or undo, so that a resumed one also reports how authentication changed. */
+export async function recordAuth(
+  { state }: OperationContext['cluster'],
+  auth: KnownAuth | undefined,
+  audited: OperationContext['audited'],
+): Promise<void> {
+  if (auth !== undefined)
+    await audited.step('record the authentication settings', () => recordAuthBeforeRestore(state, auth));
 }
 
 /** Of the revisions only what the record keeps. */

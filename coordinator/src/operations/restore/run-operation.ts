@@ -8,6 +8,8 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
 import type { Silent } from '../../cluster/core/ask-agents.js';
+import type { AuthDrift } from '../../cluster/core/auth-drift.js';
+import { authDrift } from '../../cluster/core/auth-drift.js';
 import { keepRecord } from '../../cluster/core/cluster-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
@@ -47,6 +49,7 @@ export interface OperationResult {
   readonly operation: ClusterOperation;
   readonly record: ClusterRecord;
   readonly seen: ClusterView;
+  readonly authDrift: AuthDrift | undefined;
   /** Nodes that still act by what they were told before. */
   readonly missed: readonly Silent[];
 }
@@ -139,7 +142,13 @@ export async function runOperation(
   );
   return phase('Resume the agents', async () => {
     const { record: next, missed } = await publish(cluster, endedRecord(record), reached);
-    return { operation, record: next, seen, missed };
+    return {
+      operation,
+      record: next,
+      seen,
+      missed,
+      authDrift: await authDrift(cluster, next, { confirmIfSame: true }),
+    };
   });
 }
 

@@ -3,13 +3,14 @@
  * since. Until the members are stopped nothing of the cluster has changed; from then on it is a restore like any other.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
+import type { KnownAuth } from '../../cluster/core/plan/authentication.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { linksOf, observeForRestore } from './observe.js';
 import type { RestoreFacts } from './plan/plan-restore.js';
 import { requireRestorable } from './plan/plan-restore.js';
 import { revisionsAfter } from './plan/revisions.js';
 import { withQuarantineSnapshot } from './quarantine-snapshot.js';
-import { restoreCluster } from './restore-cluster.js';
+import { recordAuth, restoreCluster } from './restore-cluster.js';
 import { type OperationContext, type OperationResult, restoreCommand } from './run-operation.js';
 import { sendAndTest } from './send-and-test.js';
 
@@ -22,13 +23,14 @@ export interface UndoRequest {
   readonly without: readonly string[];
   readonly record: ClusterRecord;
   readonly etcd: EtcdVersion;
+  readonly auth?: KnownAuth | undefined;
 }
 
 export const undoRefused = 'this restore cannot be taken back now';
 
 export async function undoByRestoring(
   context: OperationContext,
-  { id, of, source, without, record, etcd }: UndoRequest,
+  { id, of, source, without, record, etcd, auth }: UndoRequest,
 ): Promise<OperationResult> {
   const { cluster, reached, progress } = context;
   const plan = async (snapshot: RestoreFacts['snapshot']) => {
@@ -43,6 +45,7 @@ export async function undoByRestoring(
   );
   const { nodes, bumpRevision, revisions } = await plan(tested);
   const snapshot = { sha256: tested.sha256, bytes: tested.bytes, bumpRevision };
+  await recordAuth(cluster, auth, context.audited);
   return restoreCluster(context, {
     before: record,
     etcdVersion: etcd.text,

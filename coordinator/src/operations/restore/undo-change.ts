@@ -2,6 +2,7 @@
 import { featuresOf } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { expectedAuth } from '../../cluster/core/auth-drift.js';
 import { oldestInstalled } from '../../cluster/core/etcd-versions.js';
 import { refuseWhileUnderWay, wantedNodes } from '../../cluster/core/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
@@ -15,7 +16,7 @@ import type { UndoFacts, UndoPlan } from './plan/plan-undo.js';
 import { planUndo } from './plan/plan-undo.js';
 import { stopWatchersFirst } from './plan/revisions.js';
 import { bootstrappedRecord, hasMovedSince, recordBefore } from './record.js';
-import { undoRestore } from './restore-cluster.js';
+import { recordAuth, undoRestore } from './restore-cluster.js';
 import { etcdBefore } from './restore-etcd.js';
 import type { OperationResult } from './run-operation.js';
 import { auditOperation, isUndoing, restoreCommand } from './run-operation.js';
@@ -50,11 +51,14 @@ export function undoChange(
       }
       return warnings;
     },
-    execute({ nodes, source, goesBack }, observed, audited) {
+    async execute({ nodes, source, goesBack }, observed, audited) {
       const { cluster, record, reached, of, former, revisions, etcd, switchTo } = observed;
       const { id } = audited;
       const context = { cluster, reached, progress, audited, timeoutMs };
-      if (source !== undefined) return undoByRestoring(context, { id, of, source, without, record, etcd });
+      const auth = await expectedAuth(cluster, record);
+      if (source !== undefined)
+        return undoByRestoring(context, { id, of, source, without, record, etcd, auth });
+      await recordAuth(cluster, auth, audited);
       // Clients cannot have seen the revisions of a restore that never served.
       const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
       return undoRestore(

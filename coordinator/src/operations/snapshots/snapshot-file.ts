@@ -7,6 +7,7 @@ import {
   type EtcdVersion,
   minorOf,
   parseEtcdVersion,
+  type ReadAt,
   readBackend,
   SnapshotDigest,
 } from '@etcd-agent/etcd';
@@ -55,10 +56,15 @@ export async function checkSnapshotFile(
 }
 
 /** Reads a few pages. Throws Failure where it is not etcd's. */
-export async function backendOf(path: string): Promise<Backend> {
+export function backendOf(path: string): Promise<Backend> {
+  return readSnapshot(path, readBackend);
+}
+
+/** Throws Failure if `read` finds damage. */
+export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Promise<T>): Promise<T> {
   const handle = await open(path, 'r');
   try {
-    return await readBackend(async (offset, length) => {
+    return await read(async (offset, length) => {
       const buffer = Buffer.alloc(length);
       const { bytesRead } = await handle.read(buffer, 0, length, offset);
       return buffer.subarray(0, bytesRead);

@@ -1,6 +1,12 @@
 /** Reads the facts that an upgrade depends on from every member and its agent. */
 import { stat } from 'node:fs/promises';
-import { compareVersions, type EtcdVersion, effectiveQuota, parseEtcdVersion } from '@etcd-agent/etcd';
+import {
+  compareVersions,
+  divergesWithAuth,
+  type EtcdVersion,
+  effectiveQuota,
+  parseEtcdVersion,
+} from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -43,7 +49,8 @@ export async function observeUpgrade(
   const { state, members } = await readMembers({ maintenance, reached, target });
   const needsAuth =
     state.members.some(({ healthy }) => healthy) &&
-    members.every(({ running }) => crosses(running, target.version, '3.5.0'));
+    (divergesWithAuth(target.version) ||
+      members.every(({ running }) => crosses(running, target.version, '3.5.0')));
   return {
     maintenance,
     reached,

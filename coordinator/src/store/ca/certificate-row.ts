@@ -11,6 +11,10 @@ export interface CertificateRow {
   readonly isOwn?: true;
   /** Issued to an application. */
   readonly isClient?: true;
+  /** A client certificate that no longer chains to a trusted CA. */
+  readonly isUntrusted?: true;
+  /** The serial number of a client certificate that was renewed but may still be deployed. */
+  readonly replacedSerial?: string;
 }
 
 /** Stands in the place of a node for certificates of applications; `name` is the application's. */

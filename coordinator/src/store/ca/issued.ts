@@ -2,6 +2,7 @@
 import { pathToRoot, readCertificate, verifyChain } from '@etcd-agent/pki';
 import { type IssuedRecord, issuedRecordSchema } from '../state/records.js';
 import type { StateDir } from '../state/state-dir.js';
+import { type CertificateRow, clientNode, rowOf } from './certificate-row.js';
 import { readAuthority } from './signing-authority.js';
 
 export type Issued = IssuedRecord['certificates'][number];
@@ -37,4 +38,36 @@ export async function needFormer(state: StateDir): Promise<string[]> {
   return stillValid(await readIssued(state), now)
     .filter(({ certificate: leaf }) => !verifyChain({ leaf, authority, now, usage: 'client auth' }).ok)
     .map(({ name }) => name);
+}
+
+/** Every certificate, with whether a newer one has its name and whether it chains to a trusted CA. Needs no CA key. */
+export async function readClients(state: StateDir, now: Date) {
+  const all = await readIssued(state);
+  const authority = (await state.text('ca', 'etcd-root-ca.pem')) ?? '';
+  // An offline CA returns the same certificate until it is due, so it can be on record twice.
+  const bySerial = new Map(
+    all.map((each) => [`${each.name} ${readCertificate(each.certificate).serial}`, each]),
+  );
+  return [...bySerial.values()].map((issued) => {
+    const verdict = verifyChain({ leaf: issued.certificate, authority, now, usage: 'client auth' });
+    return {
+      ...issued,
+      isReplaced: all.findLast(({ name }) => name === issued.name) !== issued,
+      isTrusted: verdict.ok || verdict.kind !== 'foreign',
+      isAccepted: verdict.ok && issued.revokedAt === undefined,
+    };
+  });
+}
+
+/** The certificates to monitor. A replaced one counts for as long as etcd accepts it, because it may still be deployed. */
+export async function clientRows(state: StateDir, now: Date): Promise<CertificateRow[]> {
+  return (await readClients(state, now)).flatMap(
+    ({ name, certificate, revokedAt, isReplaced, isTrusted, isAccepted }): CertificateRow[] => {
+      if (revokedAt !== undefined) return [];
+      const row = { ...rowOf(clientNode, name, certificate), isClient: true } as const;
+      if (!isReplaced) return [isTrusted ? row : { ...row, isUntrusted: true }];
+      const { serial } = readCertificate(certificate);
+      return isAccepted ? [{ ...row, name: `${name} (replaced)`, replacedSerial: serial }] : [];
+    },
+  );
 }

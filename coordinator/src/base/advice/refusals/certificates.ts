@@ -1,14 +1,6 @@
 /** Refusals about certificates and their CAs. */
 import { runAgainToResume } from '../again.js';
 import { coordinator, sameCommand } from '../coordinator.js';
-import { shellWord } from '../shell-word.js';
-
-/** Whom etcd would turn away. */
-export interface Locked {
-  readonly user: string;
-  readonly lacks: 'user' | 'role';
-  readonly needsPassword: boolean;
-}
 
 export const certificateRefusals = {
   rotationEndsFirst: ({ exchanged }: { readonly exchanged: boolean }) => ({
@@ -31,20 +23,6 @@ export const certificateRefusals = {
     next: `${coordinator()} auth status   # deny access through the roles of its etcd user instead`,
   }),
   noSuchClient: () => ({ next: `${coordinator()} certs list` }),
-  /** A role for each, named like the user; which keys it is for only a person knows. */
-  lockedOut: ({ locked }: { readonly locked: readonly Locked[] }) => ({
-    next: [
-      `eval "$(${coordinator()} env)"`,
-      ...locked.flatMap(({ user, lacks, needsPassword }) => {
-        const name = shellWord(user);
-        return [
-          ...(lacks === 'user' ? [`etcdctl user add ${name}${needsPassword ? '' : ' --no-password'}`] : []),
-          `etcdctl role add ${name}; etcdctl role grant-permission ${name} readwrite --prefix=true PREFIX`,
-          `etcdctl user grant-role ${name} ${name}`,
-        ];
-      }),
-    ].join('\n'),
-  }),
   agentsNameless: () => ({ next: `${coordinator()} certs renew, with a current etcd-agent on every host` }),
   nameAnotherCa: () => ({
     next: `change pki in the topology; ${coordinator()} apply -f FILE; ${coordinator()} certs rotate-ca`,

@@ -1,44 +1,65 @@
-/** Who can use etcd while its access control is on. Pure. */
-import type { EtcdUser } from '@etcd-agent/etcd';
+/** Which applications can use etcd while authentication is enabled. Pure. */
+import { readCertificate } from '@etcd-agent/pki';
+import type { Locked } from '../../../base/advice/refusals/clients.js';
+import type { Access } from '../../../cluster/core/with-access.js';
+import type { Issued } from '../../../store/ca/issued.js';
+import { type Program, programs } from './settings.js';
 
 export interface Application {
+  /** Also the name of its etcd user. */
   readonly name: string;
-  /** By it etcd knows the application; without one it has to give a name and a password. */
-  readonly commonName: string | undefined;
+  /** Without a common name, the application logs in with a password. */
+  readonly hasCN: boolean;
+  readonly program: Program | undefined;
 }
 
-export interface LockedOut {
+export interface LockedOut extends Locked {
   readonly application: string;
-  readonly user: string;
-  readonly lacks: 'user' | 'role';
-  readonly needsPassword: boolean;
 }
 
-/** What etcd knows. */
-export interface Access {
-  readonly users: readonly EtcdUser[];
-  /** It has no user without a password. */
-  readonly needsPasswords: boolean;
+/** Leaves out Prometheus, because metrics need no user. */
+export function applicationsOf(issued: readonly Issued[]): Application[] {
+  return issued
+    .filter(({ program }) => program !== 'prometheus')
+    .map(({ name, certificate, program }) => ({
+      name,
+      hasCN: readCertificate(certificate).subject.CN !== '',
+      program: program ?? programs.find((each) => each === name),
+    }));
 }
 
-/** Applications that etcd would turn away. */
 export function lockedOut(
   applications: readonly Application[],
   { users, needsPasswords }: Access,
 ): LockedOut[] {
-  return applications.flatMap(({ name: application, commonName }) => {
-    const user = commonName ?? application;
-    const known = users.find(({ name }) => name === user);
-    if (known !== undefined && known.roles.length > 0) return [];
-    // The operator's own: made when access control is switched on.
-    if (user === 'root') return [];
-    return [
-      {
-        application,
-        user,
-        lacks: known === undefined ? 'user' : 'role',
-        needsPassword: needsPasswords || commonName === undefined,
-      },
-    ];
+  return applications.flatMap((application) => {
+    const { name, hasCN, program } = application;
+    const lacks = missing(application, users.find((user) => user.name === name)?.roles);
+    if (lacks === undefined) return [];
+    return [{ application: name, user: name, program, lacks, needsPassword: needsPasswords || !hasCN }];
   });
+}
+
+function missing(
+  { name, hasCN, program }: Application,
+  roles: readonly string[] | undefined,
+): Locked['lacks'] | undefined {
+  if (program === (hasCN ? 'patroni' : 'kube-apiserver')) return 'certificate';
+  // `auth enable` creates this user.
+  if (name === 'root') return undefined;
+  if (roles === undefined) return 'user';
+  const suffices = program === 'kube-apiserver' ? roles.includes('root') : roles.length > 0;
+  return suffices ? undefined : 'role';
+}
+
+export function lockedOutText({ application, user, lacks, program }: LockedOut): string {
+  const isKubernetes = program === 'kube-apiserver';
+  const reasons = {
+    user: `etcd has no user ${user}`,
+    role: `the user ${user} ${isKubernetes ? 'lacks the root role, which compaction requires' : 'has no role'}`,
+    certificate: isKubernetes
+      ? 'its certificate has no common name, and kube-apiserver cannot send a password'
+      : "its certificate has a common name, which etcd's JSON gateway rejects",
+  };
+  return `${application}: ${reasons[lacks]}`;
 }

@@ -3,7 +3,9 @@
  * the upgrade. Sources: etcd's upgrade guides, and tests with real members of each version.
  */
 import {
+  authFixedIn,
   compareVersions,
+  divergesWithAuth,
   isAtLeast,
   isOlderMinor,
   judgeVersion,
@@ -14,6 +16,7 @@ import {
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
+import { divergenceText } from '../../../cluster/core/plan/authentication.js';
 import { oldestOf } from '../../../cluster/core/plan/versions.js';
 import { crosses, type MemberFacts, type MemberRow, remainingMembers, type UpgradeFacts } from './facts.js';
 
@@ -55,6 +58,10 @@ export function checkGates(facts: UpgradeFacts): void {
 
 /** Applies before the first member only: once versions are mixed, finishing is the way out. */
 function authGate({ members, target, authEnabled }: UpgradeFacts): Blocker[] {
+  const { version } = target;
+  const hasBegun = members.some(({ running }) => compareVersions(running, version) === 0);
+  if (authEnabled !== false && !hasBegun && divergesWithAuth(version))
+    return [{ why: divergenceText(version), ...refusals.upgradeForAuth({ version: authFixedIn(version)! }) }];
   if (authEnabled === false || !members.every(({ running }) => crosses(running, target.version, '3.5.0')))
     return [];
   const why = 'etcd does not support a rolling upgrade from 3.4 to 3.5 with authentication enabled';

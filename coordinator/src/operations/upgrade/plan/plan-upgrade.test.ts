@@ -149,6 +149,11 @@ it('refuses a renamed option only if an agent cannot translate it', () => {
 });
 
 describe('from 3.4 to 3.5', () => {
+  it('authentication blocks a release that diverges with it', () => {
+    expect(refusal({ ...cluster('3.5.4', '3.5.5'), authEnabled: true })).toContain('diverges');
+    expect(kinds(cluster('3.5.4', '3.5.5'))).toContain('restart');
+  });
+
   it.each([true, undefined])('authentication (%s) blocks the start, but not the end', (authEnabled) => {
     expect(refusal({ ...cluster('3.4.23', '3.5.36'), authEnabled })).toContain('auth disable');
     expect(kinds({ ...cluster('3.5.36 3.4.23 3.4.23', '3.5.36'), authEnabled })).toContain('restart');

@@ -1,0 +1,60 @@
+/** Advice on applications and authentication. */
+import { coordinator, sameCommand } from '../coordinator.js';
+import { shellWord } from '../shell-word.js';
+
+/** An application that cannot work while authentication is enabled. */
+export interface Locked {
+  readonly user: string;
+  readonly program?: string | undefined;
+  readonly lacks: 'user' | 'role' | 'certificate';
+  readonly needsPassword: boolean;
+}
+
+type LockedFacts = { readonly locked: readonly Locked[] };
+
+export const clientRefusals = {
+  lockedOut: ({ locked }: LockedFacts) => ({ next: grantAccess(locked) }),
+  grantAccessFirst: ({ locked }: LockedFacts) => ({ next: `${grantAccess(locked)}\n${sameCommand()}` }),
+  /** `enabled` is the setting before the restore. */
+  confirmAuth: ({ enabled }: { readonly enabled: boolean }) => ({
+    next: enabled
+      ? `${coordinator()} auth enable   # or "auth disable", to run without authentication`
+      : `${coordinator()} auth disable   # or "auth enable", to keep authentication`,
+  }),
+  upgradeForAuth: ({ version }: { readonly version: string }) => ({
+    next: `choose etcd ${version} or newer (etcd.install in the topology, or the package on every host), then: ${coordinator()} upgrade`,
+  }),
+  disableV2: () => ({
+    next: 'run etcd 3.4 or later, without ETCD_ENABLE_V2 in etcd.options',
+  }),
+  restrictCommonNames: () => ({
+    next: 'make sure that no CA under that root issues the names of etcd users to others, or give etcd its own root CA',
+  }),
+};
+
+function grantAccess(locked: readonly Locked[]): string {
+  return [`eval "$(${coordinator()} env)"`, ...locked.flatMap(commandsFor)].join('\n');
+}
+
+function commandsFor({ user, program, lacks, needsPassword }: Locked): string[] {
+  const name = shellWord(user);
+  if (lacks === 'certificate')
+    return [
+      `${coordinator()} certs client ${name} ${program === 'patroni' ? '--no-cn' : '--cn'}   # deploy it before you continue`,
+    ];
+  const password =
+    program === 'patroni' ? '   # set the same username and password in Patroni, and reload it' : '';
+  const add =
+    lacks === 'user' ? [`etcdctl user add ${name}${needsPassword ? password : ' --no-password'}`] : [];
+  // Only the root role may compact.
+  if (program === 'kube-apiserver') return [...add, `etcdctl user grant-role ${name} root`];
+  const prefix =
+    program === 'patroni'
+      ? '/service/   # the namespace setting of Patroni'
+      : 'PREFIX   # the prefix of its keys';
+  return [
+    ...add,
+    `etcdctl role add ${name}; etcdctl role grant-permission ${name} readwrite --prefix=true ${prefix}`,
+    `etcdctl user grant-role ${name} ${name}`,
+  ];
+}

@@ -1,0 +1,9 @@
+/** Applications that authentication locks out, and the commands that give them access. */
+import { refusals } from '../../base/advice/refusals.js';
+import { type LockedOut, lockedOutText } from '../../operations/clients/plan/access.js';
+
+export function lockedOutNotes(locked: readonly LockedOut[]): string[] {
+  if (locked.length === 0) return [];
+  const commands = refusals.lockedOut({ locked }).next.split('\n');
+  return [...locked.map(lockedOutText), ...commands.map((command) => `next: ${command}`)];
+}

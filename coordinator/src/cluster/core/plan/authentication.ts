@@ -1,0 +1,87 @@
+/** Differences between authentication settings, and the known gaps in etcd's authentication. Pure. */
+import {
+  type AuthSettings,
+  authFixedIn,
+  divergesWithAuth,
+  type EtcdVersion,
+  featuresOf,
+} from '@etcd-agent/etcd';
+import { refusals } from '../../../base/advice/refusals.js';
+import type { Topology } from '../../../store/topology/read.js';
+
+/** The users are unknown if the cluster had no quorum. */
+export interface KnownAuth {
+  readonly enabled: boolean;
+  readonly users?: AuthSettings['users'] | undefined;
+}
+
+/** One phrase per difference. Users do not matter while authentication stays off. */
+export function authChanges(before: KnownAuth, after: AuthSettings): string[] {
+  if (!before.enabled && !after.enabled) return [];
+  const switched = after.enabled
+    ? 'authentication is enabled, so clients without a user are rejected'
+    : 'authentication is disabled, so every client certificate can read and write all keys';
+  const [old, current] = [rolesByUser(before.users ?? after.users), rolesByUser(after.users)];
+  const users = [...new Set([...old.keys(), ...current.keys()])].flatMap((name) => {
+    if (name === 'root' || old.get(name) === current.get(name)) return [];
+    if (!current.has(name)) return [`user ${name} is removed`];
+    return [`user ${name} ${old.has(name) ? 'has' : 'is added with'} the roles [${current.get(name)}]`];
+  });
+  return [...(before.enabled === after.enabled ? [] : [switched]), ...users];
+}
+
+function rolesByUser(users: AuthSettings['users']): Map<string, string> {
+  return new Map(users.map(({ name, roles }) => [name, [...roles].sort().join(', ')]));
+}
+
+export interface AuthRisk {
+  /** Authentication must not be enabled. */
+  readonly isFatal?: true;
+  readonly why: string;
+  readonly next: string;
+}
+
+export type AuthTopology = {
+  readonly etcd: Pick<Topology['etcd'], 'options'>;
+  readonly pkiSettings: Pick<Topology['pkiSettings'], 'own'>;
+};
+
+/** The risks of running this cluster with authentication enabled. */
+export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings }: AuthTopology): AuthRisk[] {
+  const risks: AuthRisk[] = [];
+  for (const version of versions) {
+    const { text } = version;
+    const fixed = authFixedIn(version);
+    if (fixed !== undefined) {
+      const advice = refusals.upgradeForAuth({ version: fixed });
+      risks.push(
+        divergesWithAuth(version)
+          ? { isFatal: true, why: divergenceText(version), ...advice }
+          : {
+              why: `etcd ${text} has published vulnerabilities in its role checks, fixed in ${fixed}`,
+              ...advice,
+            },
+      );
+    }
+    if (servesV2(version, etcd.options?.ETCD_ENABLE_V2))
+      risks.push({
+        why: `etcd ${text} serves the v2 API, which authentication does not cover`,
+        ...refusals.disableV2(),
+      });
+  }
+  if (pkiSettings.own?.etcd !== undefined)
+    risks.push({
+      why: 'any client certificate with the common name root under the root of pki.etcdCa is an etcd administrator',
+      ...refusals.restrictCommonNames(),
+    });
+  return risks;
+}
+
+export function divergenceText({ text }: EtcdVersion): string {
+  return `with authentication enabled, a member on etcd ${text} diverges after receiving a snapshot`;
+}
+
+function servesV2(version: EtcdVersion, option: string | undefined): boolean {
+  const { v2Api } = featuresOf(version);
+  return option === undefined ? v2Api === 'onByDefault' : v2Api !== 'removed' && /^[t1]/i.test(option);
+}

@@ -1,0 +1,121 @@
+/** Issues or renews the client certificate of an application. */
+import { readFile } from 'node:fs/promises';
+import { resolve } from 'node:path';
+import { createRequest, generateKey, PkiError, readCertificate, readRequest, toPkcs8 } from '@etcd-agent/pki';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { wantedNodes } from '../../cluster/core/finished-record.js';
+import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { tryReadAccess } from '../../cluster/core/with-access.js';
+import { clientSubject, issueClient } from '../../store/ca/issue.js';
+import { type Issued, keepIssued, readClients, readIssued } from '../../store/ca/issued.js';
+import { refuseRevoked } from '../../store/ca/ledger.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import type { Change, Steps } from '../runner/change.js';
+import { readClientDirectory, writeClientFiles } from './client-directory.js';
+import { type ClientPlan, type ClientRequest, planClient } from './plan/plan-client.js';
+
+type Observed = Awaited<ReturnType<typeof observe>>;
+
+export function clientChange(
+  context: CommandContext,
+  request: ClientRequest,
+): Change<Observed, ClientPlan, Issued> {
+  return {
+    action: 'certs client',
+    observe: () => observe(context.stateDir, request),
+    plan: (observed) => planClient(request, observed),
+    outline: ({ key }, { directory }) => ({
+      steps: [
+        ...(key === 'generate' ? ['generate a key'] : []),
+        `issue a certificate for ${request.name}`,
+        `write the files to ${directory}`,
+      ],
+    }),
+    execute: (plan, observed, operation) => issue(context, request.name, plan, observed, operation),
+    audit: ({ name, certificate }) => ({ after: { name, serial: readCertificate(certificate).serial } }),
+  };
+}
+
+async function observe(stateDir: string, { name, out, csr: csrFile }: ClientRequest) {
+  const cluster = await openCluster(stateDir);
+  const { state, nodeAddresses } = cluster;
+  const record = await readClusterRecord(state);
+  const authority = await readAuthority(state, 'etcd', new Date());
+  const issued = await readIssued(state);
+  const own = issued.filter((each) => each.name === name);
+  const directory = resolve(out ?? own.at(-1)?.directory ?? name);
+  const { key, isForeign } = await readClientDirectory(directory, own, authority.trusted);
+  const csr = csrFile === undefined ? undefined : await readCsr(csrFile);
+  const proof = csr ?? (key && (await createRequest({ key, subject: { CN: 'client', names: [] } })));
+  return {
+    cluster,
+    authority,
+    issued,
+    directory,
+    key,
+    isForeign,
+    csr,
+    publicKeySha256: proof === undefined ? undefined : (await readRequest(proof)).publicKeySha256,
+    endpoints: wantedNodes(nodeAddresses, record).map(({ clientURL }) => clientURL),
+    replaced: (await readClients(state, new Date()))
+      .filter((each) => each.name === name && each.isAccepted)
+      .map(({ certificate }) => readCertificate(certificate).serial),
+    access: await tryReadAccess(cluster, record),
+  };
+}
+
+async function issue(
+  { progress }: CommandContext,
+  name: string,
+  plan: ClientPlan,
+  observed: Observed,
+  operation: Steps,
+): Promise<Issued> {
+  const { cluster, authority, directory, csr } = observed;
+  const { hasCN, expiry, program } = plan;
+  const { pkiSettings } = cluster.topology;
+  const { leaf } = pkiSettings;
+  const newKey =
+    plan.key === 'generate' ? await progress.phase('Key', () => generateKey(leaf.key)) : undefined;
+  const key = plan.key === 'keep' ? toPkcs8(observed.key!) : newKey;
+  const writeKey = () =>
+    operation.step('write the CA and the key', () =>
+      writeClientFiles(directory, { ca: authority.trusted, key: key === observed.key ? undefined : key }),
+    );
+  // A request that is signed offline ends this run, and the next run needs the same key.
+  const isOffline = authority.signer !== undefined && 'requests' in authority.signer;
+  if (isOffline) await writeKey();
+  const now = new Date();
+  const request = csr ?? (await createRequest({ key: key!, subject: clientSubject(leaf, name, hasCN) }));
+  const certificate = await issueClient(authority, pkiSettings, { name, request, expiry, hasCN }, now);
+  await refuseRevoked(cluster.state, 'etcd', certificate, name);
+  if (!isOffline) await writeKey();
+  const keyElsewhere = plan.key === 'elsewhere' || undefined;
+  const issued: Issued = {
+    name,
+    certificate,
+    issuedAt: now.toISOString(),
+    directory,
+    program,
+    expiry,
+    keyElsewhere,
+  };
+  // Recorded first, so that every certificate in use can be revoked.
+  await operation.step('record the certificate', () =>
+    keepIssued(cluster.state, [...observed.issued, issued]),
+  );
+  await operation.step('write the certificate', () => writeClientFiles(directory, { certificate }));
+  return issued;
+}
+
+async function readCsr(file: string): Promise<string> {
+  const invalid = (why: string) => new Failure({ exit: 'usage', what: `${file}: ${why}` });
+  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    throw invalid(`cannot be read (${error.code})`);
+  });
+  await readRequest(text).catch((error: unknown) => {
+    throw error instanceof PkiError ? invalid(error.message) : error;
+  });
+  return text;
+}

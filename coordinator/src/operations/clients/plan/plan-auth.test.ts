@@ -1,0 +1,80 @@
+import { expect, it } from 'vitest';
+import type { Failure } from '../../../base/failure.js';
+import type { OwnCa } from '../../../store/topology/pki-settings.js';
+import type { Application } from './access.js';
+import { type AuthFacts, planDisable, planEnable } from './plan-auth.js';
+
+const access = { enabled: false, users: [], needsPasswords: false };
+const kubernetes: Application = { name: 'k8s', hasCN: true, program: 'kube-apiserver' };
+
+function facts(overrides: Partial<AuthFacts> = {}, version = '3.7.4'): AuthFacts {
+  const member = { node: 'n0', endpoint: '', answers: true, healthy: true, why: '', memberId: '1' };
+  return {
+    access,
+    applications: [],
+    members: { members: [{ ...member, isLeader: true, version }], listed: [], alarms: [] },
+    topology: { etcd: {}, pkiSettings: {} },
+    unconfirmed: false,
+    ...overrides,
+  };
+}
+
+function refusal(given: AuthFacts): Failure['parts'] | undefined {
+  try {
+    planEnable(given);
+    return undefined;
+  } catch (error) {
+    expect(error).toMatchObject({ parts: { exit: 'refused' } });
+    return (error as Failure).parts;
+  }
+}
+
+it('kube-apiserver needs the root role', () => {
+  const withRoles = (...roles: string[]) =>
+    facts({ applications: [kubernetes], access: { ...access, users: [{ name: 'k8s', roles }] } });
+  expect(refusal(withRoles('k8s'))?.next).toContain('etcdctl user grant-role k8s root');
+  expect(refusal(withRoles('k8s', 'root'))).toBeUndefined();
+});
+
+it.each<[Application, string]>([
+  [{ name: 'db', hasCN: true, program: 'patroni' }, 'certs client db --no-cn'],
+  [{ name: 'db', hasCN: false, program: 'patroni' }, '--prefix=true /service/'],
+  [{ ...kubernetes, hasCN: false }, 'certs client k8s --cn'],
+])('refuses to lock out %j', (application, advice) => {
+  expect(refusal(facts({ applications: [application] }))?.next).toContain(advice);
+});
+
+it.each(['3.4.20', '3.4.21', '3.5.5'])('refuses on etcd %s, but can disable', (version) => {
+  expect(refusal(facts({}, version))?.what).toContain('diverges');
+  expect(planDisable(facts({ access: { ...access, enabled: true } }, version)).steps).toContain('disable');
+});
+
+it.each([
+  ['3.4.41', '3.4.42'],
+  ['3.5.32', '3.5.33'],
+  ['3.6.13', '3.6.14'],
+  ['3.7.0', '3.7.1'],
+])('warns about the role checks of etcd %s, but not %s', (version, fixed) => {
+  expect(planEnable(facts({}, version)).warnings).toEqual([expect.stringContaining(fixed)]);
+  expect(planEnable(facts({}, fixed)).warnings).toEqual([]);
+});
+
+it('warns about the v2 API and about a company root', () => {
+  expect(planEnable(facts({}, '3.3.25')).warnings.join()).toContain('v2 API');
+  const topology = {
+    etcd: { options: { ETCD_ENABLE_V2: 'true' } },
+    pkiSettings: { own: { etcd: {} as OwnCa } },
+  };
+  expect(planEnable(facts({ topology }, '3.5.36')).warnings.join()).toMatch(/v2 API.*common name root/);
+});
+
+it('refuses if an agent has no client certificate', () => {
+  const agents = { failure: undefined, withoutCertificate: ['n0'], clientHosts: [] };
+  expect(refusal(facts({ agents }))?.next).toContain('certs renew');
+});
+
+it.each([true, false])('an unchanged setting (%s) is only confirmed, and only after a restore', (enabled) => {
+  const plan = enabled ? planEnable : planDisable;
+  const same = facts({ access: { ...access, enabled } });
+  expect([plan(same).steps, plan({ ...same, unconfirmed: true }).steps]).toEqual([[], ['confirm']]);
+});

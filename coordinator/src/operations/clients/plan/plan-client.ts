@@ -1,0 +1,99 @@
+/** Plans `certs client`. A renewal inherits every option that the request omits. Pure. */
+import { PkiError, parseExpiry, readCertificate } from '@etcd-agent/pki';
+import { nameSchema } from '@etcd-agent/protocol';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { Issued } from '../../../store/ca/issued.js';
+import type { Program } from './settings.js';
+
+export interface ClientRequest {
+  readonly name: string;
+  readonly out?: string | undefined;
+  /** The path of a certificate signing request. */
+  readonly csr?: string | undefined;
+  /** Whether the name is also the common name, which etcd uses as the user name. */
+  readonly cn?: boolean | undefined;
+  readonly expiry?: string | undefined;
+  readonly program?: Program | undefined;
+}
+
+export interface ClientFacts {
+  /** The certificates of all applications, oldest first. */
+  readonly issued: readonly Issued[];
+  readonly directory: string;
+  /** The directory has files that were not written for this application. */
+  readonly isForeign: boolean;
+  /** The public key of `--csr`, or else of the key in the directory. */
+  readonly publicKeySha256: string | undefined;
+}
+
+export interface ClientPlan {
+  readonly key: 'generate' | 'keep' | 'elsewhere';
+  readonly hasCN: boolean;
+  readonly expiry: string | undefined;
+  readonly program: Program | undefined;
+}
+
+/** CAs backdate certificates by up to this much. */
+const backdateMsMax = 15 * 60_000;
+
+export function planClient(request: ClientRequest, facts: ClientFacts): ClientPlan {
+  const { name, csr, out } = request;
+  validate(request);
+  const last = facts.issued.findLast((each) => each.name === name);
+  if (csr === undefined && out === undefined && last?.keyElsewhere === true)
+    throw new Failure({ exit: 'usage', what: `the key of ${name} is elsewhere`, ...refusals.needsRequest() });
+  const isRevoked = isKeyRevoked(facts);
+  if (csr !== undefined && isRevoked) throw usage(`${csr}: a certificate for this key was revoked`);
+  if (facts.isForeign)
+    throw new Failure({
+      exit: 'refused',
+      what: `${facts.directory} has files that were not issued to ${name}`,
+      ...refusals.clientFilesExist(),
+    });
+  const hadCN = last === undefined || readCertificate(last.certificate).subject.CN !== '';
+  const localKey = facts.publicKeySha256 === undefined || isRevoked ? 'generate' : 'keep';
+  return {
+    key: csr === undefined ? localKey : 'elsewhere',
+    hasCN: request.cn ?? (request.program !== 'patroni' && hadCN),
+    expiry: request.expiry ?? last?.expiry,
+    program: request.program ?? last?.program,
+  };
+}
+
+/** Properties of an issued certificate that the operator may not expect. */
+export function clientWarnings({ certificate, expiry }: Issued, hasSigner: boolean): string[] {
+  const { subject, notBefore, notAfter } = readCertificate(certificate);
+  const lifeMs = notAfter.getTime() - notBefore.getTime();
+  const warnings: string[] = [];
+  if (subject.CN === 'root')
+    warnings.push('the common name root makes this certificate an etcd administrator: no role restricts it');
+  if (expiry !== undefined && Math.abs(lifeMs - parseExpiry(expiry)) > backdateMsMax)
+    warnings.push(
+      `the certificate is valid for ${Math.round(lifeMs / 3_600_000)}h instead of --expiry ${expiry}: ${hasSigner ? 'the external CA sets the lifetime' : 'it cannot outlive its CA'}`,
+    );
+  return warnings;
+}
+
+/** Revoking only a replaced certificate is routine, and does not mark its key as compromised. */
+function isKeyRevoked({ issued, publicKeySha256 }: ClientFacts): boolean {
+  const withKey = issued.filter(
+    ({ certificate }) => readCertificate(certificate).publicKeySha256 === publicKeySha256,
+  );
+  const newest = new Map(withKey.map(({ name, revokedAt }) => [name, revokedAt]));
+  return [...newest.values()].some((revokedAt) => revokedAt !== undefined);
+}
+
+function validate({ name, expiry }: ClientRequest): void {
+  const parsed = nameSchema.safeParse(name);
+  if (!parsed.success) throw usage(`${JSON.stringify(name)} ${parsed.error.issues[0]!.message}`);
+  try {
+    if (expiry !== undefined) parseExpiry(expiry);
+  } catch (error) {
+    throw error instanceof PkiError ? usage(error.message) : error;
+  }
+}
+
+function usage(what: string): Failure {
+  return new Failure({ exit: 'usage', what });
+}

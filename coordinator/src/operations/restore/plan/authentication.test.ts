@@ -1,0 +1,23 @@
+import { parseEtcdVersion } from '@etcd-agent/etcd';
+import { expect, it } from 'vitest';
+import { authWarnings } from './authentication.js';
+
+const off = { enabled: false, users: [] };
+const on = { enabled: true, users: [{ name: 'app', roles: ['reader'] }] };
+
+it.each([
+  ['stays disabled', { ...on, enabled: false }, off, '3.7.4', /^$/],
+  ['is disabled, according to the record', { enabled: true }, off, '3.7.4', /is disabled, so/],
+  ['cannot be compared', undefined, off, '3.7.4', /is disabled; the current setting cannot be read/],
+  ['is enabled', off, on, '3.7.4', /is enabled, so.*user app is added/],
+  [
+    'changes roles',
+    { ...on, users: [{ name: 'app', roles: [] }] },
+    on,
+    '3.7.4',
+    /app has the roles \[reader]/,
+  ],
+  ['is unsafe', on, on, '3.5.5', /diverges/],
+])('the plan of a restore in which authentication %s', (_, before, snapshot, version, text) => {
+  expect(authWarnings(before, snapshot, parseEtcdVersion(version)!).join()).toMatch(text);
+});

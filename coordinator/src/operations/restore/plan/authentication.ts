@@ -1,0 +1,21 @@
+/** What a restore does to authentication. Pure. */
+import { type AuthSettings, divergesWithAuth, type EtcdVersion } from '@etcd-agent/etcd';
+import { authChanges, divergenceText, type KnownAuth } from '../../../cluster/core/plan/authentication.js';
+
+/** `before` is undefined if the cluster does not answer and the state has no record. */
+export function authWarnings(
+  before: KnownAuth | undefined,
+  snapshot: AuthSettings,
+  etcd: EtcdVersion,
+): string[] {
+  const { enabled } = snapshot;
+  const changes =
+    before === undefined
+      ? [`authentication is ${enabled ? 'enabled' : 'disabled'}; the current setting cannot be read`]
+      : authChanges(before, snapshot);
+  if (enabled) changes.push('users, passwords and permissions are those of the snapshot');
+  return [
+    ...changes.map((change) => `after the restore, ${change}`),
+    ...(enabled && divergesWithAuth(etcd) ? [divergenceText(etcd)] : []),
+  ];
+}

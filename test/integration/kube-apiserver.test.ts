@@ -1,0 +1,68 @@
+/** A real kube-apiserver, whose files, restarts and etcd user come only from the steps that the coordinator prints. */
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { expectEnd, type Outcome } from '../support/index.js';
+import { KubernetesWorld, lifeMsMax, whyUnavailable } from '../worlds/kubernetes/kubernetes-world.js';
+
+const createCompanyCa = `
+ca() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -addext keyUsage=critical,keyCertSign,cRLSign "$@"; }
+ca -subj '/CN=Company Root' -days 7300 -keyout root-key.pem -out root.pem
+ca -subj '/CN=Company Servers' -days 3650 -keyout issuing-key.pem -out issuing.pem -CA root.pem -CAkey root-key.pem \\
+  -addext basicConstraints=critical,CA:true,pathlen:0
+cat issuing.pem root.pem > company.pem`;
+
+const unavailable = whyUnavailable();
+const title = 'kube-apiserver keeps writing and compacting through a CA rotation and auth enable';
+
+if (unavailable !== undefined) test.skip(`${title} (not run here: ${unavailable})`);
+else
+  test(title, { timeout: lifeMsMax }, async () => {
+    const world = new KubernetesWorld();
+    const { dir } = world;
+    await world.start();
+    const issued = await world.must('coordinator certs client k8s --for kube-apiserver');
+    const flags = issued.stdout.replaceAll('=/etc/', `=${dir}/etc/`).trim().split('\n');
+
+    /** Performs the printed steps in order, and returns the outcome of the last command among them. */
+    const follow = async (printed: Outcome): Promise<Outcome> => {
+      let last = printed;
+      for (const line of printed.stderr.split('\n')) {
+        const copy = /copy the files in (\S+) to (\S+)/.exec(line);
+        const command = /coordinator (certs client|certs rotate-ca|restart)\b[^#;]*/.exec(line);
+        if (copy !== null) cpSync(copy[1]!, join(dir, copy[2]!), { recursive: true });
+        else if (line.includes('restart every kube-apiserver')) await world.restartApiServer(flags);
+        else if (command !== null && !/to renew it|--abort/.test(line)) {
+          last = await world.must(command[1] === 'certs client' ? command[0] : `${command[0]} --yes`);
+          await world.expectWritesAndCompaction();
+        }
+      }
+      return last;
+    };
+    await follow(issued);
+
+    await world.must(createCompanyCa);
+    const { stdout: topology } = await world.must('coordinator topology');
+    const etcdCa = `etcdCa: { cert: ${dir}/company.pem, key: ${dir}/issuing-key.pem }`;
+    writeFileSync(join(dir, 'cluster.yaml'), topology.replace('pki: {', `pki: { ${etcdCa},`));
+    const rotated = await follow(await world.must('coordinator apply -f cluster.yaml --yes'));
+    const finished = await follow(rotated);
+    await follow(finished);
+    const status = JSON.parse((await world.must('coordinator status -o json')).stdout);
+    expect(status.caExchange).toBeNull();
+    expect((await world.must('coordinator restart --pending')).stdout).toContain('no member waits');
+    await world.must('openssl verify -CAfile root.pem -untrusted issuing.pem etc/kubernetes/etcd/client.pem');
+
+    const refused = await world.run('coordinator auth enable --yes');
+    expectEnd(refused, 6);
+    await world.must(
+      `${refused.stderr
+        .split(/^ *next:/m)
+        .slice(1)
+        .join('')
+        .trimEnd()} --yes`,
+    );
+    const auth = JSON.parse((await world.must('coordinator auth status -o json')).stdout);
+    expect(auth).toMatchObject({ enabled: true, lockedOut: [] });
+    await world.expectWritesAndCompaction();
+  });

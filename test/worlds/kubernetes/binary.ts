@@ -1,0 +1,6 @@
+/** The kube-apiserver that `npm run test:all` installs. */
+import { join } from 'node:path';
+import { root } from '../../support/programs.js';
+
+export const kubernetesVersion = '1.34.3';
+export const kubeApiserver = join(root, '.cache', 'kubernetes', `kube-apiserver-${kubernetesVersion}`);

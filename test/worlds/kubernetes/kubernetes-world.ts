@@ -1,0 +1,132 @@
+/** A three-node playground and a real kube-apiserver, in a network namespace with loopback only. */
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { expect } from 'vitest';
+import {
+  etcdBinaries,
+  expectEnd,
+  type Outcome,
+  patientEtcdctl,
+  programs,
+  type Running,
+  startProgram,
+  usualVersion,
+  waitFor,
+  workspace,
+} from '../../support/index.js';
+import { kubeApiserver } from './binary.js';
+
+export const lifeMsMax = 600_000;
+const waitMsMax = 120_000;
+const configMaps = '/api/v1/namespaces/default/configmaps';
+const functions = `
+coordinator() { "$NODE" "$COORDINATOR" "$@"; }
+etcdctl() { "$ETCDCTL" "$@"; }
+api() { curl -fsSk -m 15 -H 'Authorization: Bearer test' -H 'Content-Type: application/json' "https://127.0.0.1:6443$@"; }`;
+
+export function whyUnavailable(): string | undefined {
+  if (!existsSync(kubeApiserver))
+    return 'kube-apiserver is not installed; npm run test:all needs micromamba for that';
+  const { status } = spawnSync('unshare', [
+    '--net',
+    'sh',
+    '-c',
+    'ip link set lo up && command -v nsenter && command -v curl',
+  ]);
+  return status === 0 ? undefined : 'it needs root, unshare, nsenter, ip and curl';
+}
+
+export class KubernetesWorld {
+  readonly dir = workspace('kubernetes');
+  /** Keeps the namespace alive. Every process names `dir`, so closing the workspace stops it. */
+  private readonly namespace = startProgram(
+    'unshare',
+    ['--net', 'sh', '-ec', 'ip link set lo up; echo up; while sleep 1; do :; done', this.dir],
+    { timeoutMs: lifeMsMax },
+  );
+  private server: Running | undefined;
+  private writer: Running | undefined;
+
+  async start(): Promise<void> {
+    await waitFor('the network namespace', () => this.namespace.stdout() !== '');
+    await this.must(`coordinator playground up --dir playground --etcd "$ETCD" --detach
+      openssl ecparam -name prime256v1 -genkey -noout -out accounts.pem
+      echo test,admin,admin,system:masters > tokens.csv`);
+  }
+
+  run(script: string): Promise<Outcome> {
+    return this.spawn(script).ended;
+  }
+
+  async must(script: string): Promise<Outcome> {
+    const outcome = await this.run(script);
+    expectEnd(outcome, 0);
+    return outcome;
+  }
+
+  /** The first call also starts a client that creates ConfigMaps until the end of the test. */
+  async restartApiServer(etcdFlags: readonly string[]): Promise<void> {
+    this.server?.kill('SIGKILL');
+    await this.server?.ended;
+    const flags = [
+      ...etcdFlags,
+      '--etcd-compaction-interval=1s',
+      `--cert-dir=${this.dir}/serving --token-auth-file=tokens.csv`,
+      '--bind-address=127.0.0.1 --advertise-address=127.0.0.1 --endpoint-reconciler-type=none',
+      '--service-account-issuer=test --service-account-key-file=accounts.pem --service-account-signing-key-file=accounts.pem',
+    ];
+    this.server = this.spawn(`exec "$KUBE_APISERVER" ${flags.join(' ')}`);
+    this.writer ??= this.spawn(`n=0; while sleep 0.2; do
+      n=$((n + 1))
+      if api ${configMaps} -o /dev/null -d '{"metadata":{"name":"write-'$n'"}}'; then echo write-$n; fi
+    done`);
+    await this.expectWritesAndCompaction();
+  }
+
+  /** Waits for new writes and for a compaction beyond the current revision, and checks that no acknowledged write is lost. */
+  async expectWritesAndCompaction(): Promise<void> {
+    const written = () => this.writer!.stdout().split('\n').slice(0, -1);
+    const get = (flags: string) => `eval "$(coordinator env)"; etcdctl get key ${flags}`;
+    const before = written().length;
+    await this.until('writes', () => written().length > before + 1);
+    const { revision } = JSON.parse((await this.must(get('-w json'))).stdout).header;
+    await this.until('a compaction', async () =>
+      (await this.run(get(`--rev=${revision}`))).stderr.includes('has been compacted'),
+    );
+    const acknowledged = written();
+    const { stdout } = await this.must(`api ${configMaps} --retry 5`);
+    expect(acknowledged.filter((name) => !stdout.includes(`"${name}"`))).toEqual([]);
+  }
+
+  private async until(what: string, check: () => boolean | Promise<boolean>): Promise<void> {
+    await waitFor(`${what} by kube-apiserver`, check, waitMsMax, 500).catch(({ message }: Error) => {
+      throw new Error(`${message}\n${this.server!.stderr().slice(-4_000)}`);
+    });
+  }
+
+  private spawn(script: string): Running {
+    const { etcd, etcdctl } = etcdBinaries(usualVersion);
+    const args = [
+      '--target',
+      String(this.namespace.pid),
+      '--net',
+      'sh',
+      '-ec',
+      `${functions}\n${script}`,
+      this.dir,
+    ];
+    return startProgram('nsenter', args, {
+      cwd: this.dir,
+      timeoutMs: lifeMsMax,
+      env: {
+        ...patientEtcdctl,
+        NODE: process.execPath,
+        COORDINATOR: programs.coordinator,
+        COORDINATOR_STATE: `${this.dir}/playground/coordinator`,
+        ETCD: etcd,
+        ETCDCTL: etcdctl,
+        KUBE_APISERVER: kubeApiserver,
+      },
+    });
+  }
+}
