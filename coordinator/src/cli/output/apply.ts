@@ -62,6 +62,9 @@ function remarksOf(plan: ApplyPlan, { reading, clientNotes }: ApplyObserved): st
     ...(plan.kind === 'live' && plan.leaving.length > 0
       ? [`${plan.leaving.join(', ')} stays until the new nodes have joined, and leaves then`]
       : []),
+    ...(plan.kind === 'live' && plan.changes.some(({ path }) => path.startsWith('pki.defaultHosts'))
+      ? [`the names in the server certificates change after: ${coordinator()} certs renew`]
+      : []),
     ...(isOtherCa
       ? [
           `the CA of the topology signs after: ${coordinator()} certs rotate-ca`,
