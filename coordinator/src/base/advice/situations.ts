@@ -3,12 +3,16 @@ import { coordinator } from './coordinator.js';
 import { bootstrapRefusals } from './refusals/bootstrap.js';
 import type { Row } from './row.js';
 
-export type ClusterSituation = 'notBootstrapped' | 'agentSilent';
+export type ClusterSituation = 'notBootstrapped' | 'agentSilent' | 'tlsFailure';
 
 export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
   notBootstrapped: {
     cause: 'this state has no running cluster yet',
     next: () => [`${coordinator()} bootstrap`],
+  },
+  tlsFailure: {
+    cause: 'its agent cannot read from etcd because a certificate has expired or is not trusted',
+    next: () => [`${coordinator()} certs renew`],
   },
   agentSilent: {
     cause: 'its host is off, cut off from the network, or its agent does not run',

@@ -3,7 +3,9 @@ import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import { askAgents, withAgents } from '../../cluster/core/ask-agents.js';
 import { nodeAddressOf, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import { OutdatedCa } from '../../cluster/link/missed-rotation.js';
 import { reachabilityRows } from '../../cluster/status/reachability.js';
+import { tlsRemedy } from '../../cluster/status/tls-advice.js';
 import { adviceLines, type ExplainInputs, explanation } from '../output/explain.js';
 
 export async function explain({ stateDir }: CommandContext, node: string): Promise<View> {
@@ -17,6 +19,8 @@ export async function explain({ stateDir }: CommandContext, node: string): Promi
         : { view: await link.call('peer.view', {}) },
     ),
   );
+  const outdated = silent.find(({ failure }) => failure instanceof OutdatedCa);
+  if (outdated !== undefined && answered.length === 0) throw outdated.failure;
   const status = answered.flatMap(({ value }) => value.status ?? [])[0];
   const views = answered.flatMap(({ value }) => value.view ?? []);
   const inputs: ExplainInputs = {
@@ -34,6 +38,7 @@ export async function explain({ stateDir }: CommandContext, node: string): Promi
         : { kind: 'answers', status },
     views,
     isUnwanted: record?.unwanted.includes(node) === true,
+    tlsRemedy: await tlsRemedy(cluster, status),
     now: new Date(),
   };
   const paragraphs = explanation(inputs);

@@ -3,6 +3,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
+import { OutdatedCa } from '../../cluster/link/missed-rotation.js';
 import { type Refreshed, type RefreshRequest, refreshState } from '../../operations/state/refresh-state.js';
 import { unpackExport, writeExport } from '../../operations/state/transfer-state.js';
 import { readPassphrase } from './passphrase.js';
@@ -46,7 +47,11 @@ export async function refresh(context: CommandContext, request: RefreshRequest):
 function viewOf(kind: string, { stateDir }: CommandContext, headline: string, result: Refreshed): View {
   const { generation, newer, changes, answered, silent, notes } = result;
   const unreachable = silent.map(({ failure }) => failure.parts.what);
-  const incomplete = answered === 0 ? refusals.noKnownAgent() : refusals.refreshIncomplete();
+  const incomplete = silent.some(({ failure }) => failure instanceof OutdatedCa)
+    ? refusals.stateCaOutdated()
+    : answered === 0
+      ? refusals.noKnownAgent()
+      : refusals.refreshIncomplete();
   return {
     document: { kind, state: stateDir, generation, newer, changes, unreachable },
     table: [headline, ...changes.map((change) => `  ${change}`)].join('\n'),

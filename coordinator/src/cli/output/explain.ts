@@ -26,6 +26,8 @@ export interface ExplainInputs {
   readonly views: readonly PeerView[];
   /** The coordinator's own record says that the node is not wanted. */
   readonly isUnwanted: boolean;
+  /** Set if a TLS failure explains why the agent sees no quorum. */
+  readonly tlsRemedy?: readonly string[] | undefined;
   readonly now: Date;
 }
 
@@ -90,11 +92,11 @@ function nextWords({ own, isUnwanted }: ExplainInputs, now: Date, isWell: boolea
   return [isWell ? 'nothing is to be done' : 'nothing by its agent, which sees a healthy etcd'];
 }
 
-function known({ node, dataDir, own, isUnwanted }: ExplainInputs): readonly Advice[] {
+function known({ node, dataDir, own, isUnwanted, tlsRemedy }: ExplainInputs): readonly Advice[] {
   if (isUnwanted) return [adviceOn('wanted', { node })];
   return own.kind === 'silent'
     ? [adviceOn('agentSilent', { node })]
-    : adviceOnNode({ node, dataDir }, own.status);
+    : adviceOnNode({ node, dataDir }, own.status, tlsRemedy);
 }
 
 /** What a person does comes before what is only to be watched. */

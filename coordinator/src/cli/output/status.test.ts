@@ -19,6 +19,7 @@ test('the etcd of a node that was removed on purpose is no trouble', () => {
       snapshots: { every: null, newest: null, overdue: [] },
       certificates: [],
       failedWrites: [],
+      trust: { tlsFailures: [], stale: [] },
     } as unknown as ClusterStatus);
   expect(page([])).toContain('etcd of n2: down 60s');
   expect(page(['n2'])).not.toContain('etcd of n2');

@@ -49,11 +49,14 @@ export function statusDocument(status: ClusterStatus) {
     staleState: status.stale ?? null,
     unfinished: status.unfinished ?? null,
     failedWrites: status.failedWrites,
+    tlsFailures: status.trust.tlsFailures,
+    staleTrust: status.trust.stale,
+    stateCaOutdated: status.trust.stateOutdated,
   } satisfies View['document'];
 }
 
 export function statusPage(status: ClusterStatus): string {
-  if (status.stale !== undefined) return stalePage(status, status.stale);
+  if (status.stale !== undefined && !status.trust.stateOutdated) return stalePage(status, status.stale);
   const { record, verdict, quorum, alarms, members, agents, advice, reachability, certificates } = status;
   const id = record === undefined ? '' : ` (${record.clusterId})`;
   const names = agents.map(({ name }) => name);
@@ -69,6 +72,7 @@ export function statusPage(status: ClusterStatus): string {
         : [`unfinished change: ${status.unfinished.action}`]),
       ...status.failedWrites.map(({ node, reason }) => `${node}: writes fail: ${reason}`),
       ...(status.authDrift?.changes ?? []),
+      ...trustLines(status.trust),
       ...pauseLines(status.healing),
       ...advice
         // Said with its end and its reason.
@@ -119,13 +123,24 @@ export function statusPage(status: ClusterStatus): string {
 /** What to do next. `agentNotes`: why agents were not reached. */
 export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]): readonly string[] {
   const { record, verdict, alarms, agents, advice, certificates, rotation, unwell = 'NODE' } = status;
+  const remedy = status.trust.next.map((line) => `next: ${line}`);
+  if (status.trust.stateOutdated) return remedy;
   if (status.stale !== undefined) return [`next: ${refusals.stateStale().next}`];
   if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
+  // Other findings are symptoms until TLS works. The remedy needs the agents, and an unfinished change may be the cause.
+  if (verdict === 'identity')
+    return [
+      ...new Set([
+        ...agentNotes,
+        ...(status.unfinished ? [`next: ${status.unfinished.next}`] : []),
+        ...remedy,
+      ]),
+    ];
   // Finishing the change comes first: it may be the reason for a lost quorum, and it restarts the pending members.
   const upgrade = versionLines(status).length === 0 ? [] : [refusals.upgradeInstead().next];
   const resume = status.unfinished === undefined ? upgrade : [status.unfinished.next];
   const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
-  const next = new Set([...resume, ...lost, ...advice.flatMap((each) => each.next)]);
+  const next = new Set([...resume, ...status.trust.next, ...lost, ...advice.flatMap((each) => each.next)]);
   if (verdict === 'unreachable') next.add(readdressAdvice());
   if (status.authDrift !== undefined) next.add(status.authDrift.next);
   if (status.failedWrites.some(({ kind }) => kind === 'tooLarge'))
@@ -152,6 +167,17 @@ function stalePage({ name, members }: ClusterStatus, stale: NonNullable<ClusterS
     '',
     memberTable(members),
   ].join('\n');
+}
+
+function trustLines({ stateOutdated, tlsFailures, stale }: ClusterStatus['trust']): readonly string[] {
+  return [
+    ...(stateOutdated ? [`this state is outdated: ${refusals.stateCaOutdated().cause}`] : []),
+    ...tlsFailures.map(({ node, reason }) => `${node}: TLS failure: ${reason}`),
+    ...stale.map(
+      ({ node, ca, installed }) =>
+        `${node}: stale trust: it trusts a previous ${ca}${installed ? '' : ' until etcd restarts'}`,
+    ),
+  ];
 }
 
 function rotationLines(rotation: ClusterStatus['rotation']): readonly string[] {

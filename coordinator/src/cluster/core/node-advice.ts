@@ -1,18 +1,28 @@
 /** What there is to say about nodes, from what their agents tell: `explain` shows it of one, `status` of all. Pure. */
 import type { HealStatus } from '@etcd-agent/protocol';
-import { type Advice, adviceOn, adviceOnWait } from '../../base/advice/advice.js';
+import { type Advice, adviceOn, adviceOnWait, type Situation } from '../../base/advice/advice.js';
 import type { About } from '../../base/advice/row.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** By what is so, in the order in which the agent's rules are asked; each cause once. */
-export function adviceOnNode(about: About, status: HealStatus): readonly Advice[] {
+const tlsSymptoms: readonly Situation[] = ['quorumLost', 'quorum', 'certificate'];
+
+/** By what is so, in the order in which the agent's rules are asked; each cause once. `tlsRemedy` replaces the advice for symptoms of a TLS failure. */
+export function adviceOnNode(
+  about: About,
+  status: HealStatus,
+  tlsRemedy?: readonly string[],
+): readonly Advice[] {
   const { pause, policy, view, waiting } = status;
   const found = [
     ...(pause === null ? [] : [adviceOn('notPaused', about)]),
     ...(policy?.mode === 'watch' ? [adviceOn('mode', about)] : []),
     ...(view.generation === 0 ? [adviceOn('notBootstrapped', about)] : []),
     ...waiting.flatMap((wait) => adviceOnWait(wait, about) ?? []),
-  ];
+  ].map((advice) =>
+    tlsRemedy !== undefined && tlsSymptoms.includes(advice.situation)
+      ? { ...adviceOn('tlsFailure', about), next: tlsRemedy }
+      : advice,
+  );
   return found.filter(({ cause }, at) => found.findIndex((each) => each.cause === cause) === at);
 }
 
@@ -24,11 +34,12 @@ export interface SharedAdvice extends Advice {
 export function adviceOnNodes(
   statuses: readonly HealStatus[],
   nodeAddresses: readonly NodeAddress[],
+  tlsRemedyOf?: (node: string) => readonly string[] | undefined,
 ): readonly SharedAdvice[] {
   const shared = new Map<string, SharedAdvice>();
   for (const status of statuses) {
     const { dataDir } = nodeAddresses.find(({ name }) => name === status.node) ?? {};
-    for (const advice of adviceOnNode({ node: status.node, dataDir }, status)) {
+    for (const advice of adviceOnNode({ node: status.node, dataDir }, status, tlsRemedyOf?.(status.node))) {
       const nodes = [...(shared.get(advice.cause)?.nodes ?? []), status.node];
       shared.set(advice.cause, { ...advice, ...shared.get(advice.cause), nodes });
     }

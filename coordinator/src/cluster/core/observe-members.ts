@@ -22,7 +22,7 @@ export async function observeMembers(
 ): Promise<ClusterState> {
   const view = await viewCluster(nodeAddresses, credentials);
   const members = await Promise.all(
-    view.endpoints.map(async ({ name, endpoint, health, status }): Promise<MemberState> => {
+    view.endpoints.map(async ({ name, endpoint, health, status, tlsError }): Promise<MemberState> => {
       const nodeAddress = nodeAddresses.find((each) => each.name === name)!;
       const entry = view.members === undefined ? undefined : entryOf(nodeAddress, view.members);
       const common = {
@@ -31,6 +31,7 @@ export async function observeMembers(
         answers: status !== undefined,
         healthy: health.kind === 'healthy',
         why: health.kind === 'unhealthy' ? health.why : '',
+        tlsError,
         memberId: status?.memberId ?? entry?.id,
       };
       if (status === undefined) return common;

@@ -8,6 +8,7 @@ import { finishedRecord, wantedNodes } from './finished-record.js';
 import { observeMembers } from './observe-members.js';
 import { type Cluster, openCluster } from './open-cluster.js';
 import type { ClusterState, MemberState } from './plan/member-states.js';
+import { refuseTlsFailure } from './plan/tls-failure.js';
 import type { AdminCredentials } from './probe-members.js';
 
 export interface Maintenance {
@@ -39,6 +40,7 @@ export function healthyMember({ members }: ClusterState): MemberState {
   const healthy = members.filter((member) => member.healthy);
   const found = healthy.find(({ isLeader }) => isLeader !== true) ?? healthy[0];
   if (found !== undefined) return found;
+  refuseTlsFailure(members);
   throw new Failure({
     exit: members.some(({ answers }) => answers) ? 'noQuorum' : 'unreachable',
     what: 'no member answers a linearizable read',

@@ -1,9 +1,12 @@
 /**
  * The cluster as etcd itself tells it: every endpoint asked on its own, at once, with the operator's certificate.
  */
+import type { EtcdErrorKind } from '@etcd-agent/etcd';
 import { connectReader, EtcdError, type EtcdReader, type Member, type MemberStatus } from '@etcd-agent/etcd';
 import { openGrpc } from '@etcd-agent/platform';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { probeTls } from '../link/probe-tls.js';
+import type { Contact } from './plan/tls-failure.js';
 
 /** Longest wait for one endpoint: etcdctl's own command timeout. */
 const endpointMsMax = 5_000;
@@ -20,8 +23,10 @@ export interface EndpointView {
   /** A linearizable read, as `etcdctl endpoint health` does it. */
   readonly health:
     | { readonly kind: 'healthy'; readonly tookMs: number }
-    | { readonly kind: 'unhealthy'; readonly why: string };
+    | { readonly kind: 'unhealthy'; readonly why: string; readonly error?: EtcdErrorKind };
   readonly status: MemberStatus | undefined;
+  /** Set by `viewCluster` if the TLS handshake failed. */
+  readonly tlsError?: string | undefined;
   /** Why a write failed although reads succeed. Set only if writes were probed. */
   readonly writeError?: EtcdError | undefined;
 }
@@ -58,13 +63,42 @@ export async function viewCluster(
       view.endpoints.map(async (each, at) =>
         probeWrites && each.health.kind === 'healthy'
           ? { ...each, writeError: await writeErrorOf(clients[at]!.admin.probeWrite()) }
-          : each,
+          : withTlsError(each, credentials),
       ),
     );
     return { ...view, endpoints: endpoints.map(({ name }) => whereItAnswers(name, views)) };
   } finally {
     for (const { admin } of clients) admin.close();
   }
+}
+
+export function contactsOf(endpoints: readonly EndpointView[]): Contact[] {
+  return endpoints.map(({ name, status, health, tlsError }) => ({
+    node: name,
+    answers: status !== undefined,
+    healthy: health.kind === 'healthy',
+    tlsError,
+  }));
+}
+
+export async function handshakeError(
+  endpoint: string,
+  credentials: AdminCredentials,
+): Promise<string | undefined> {
+  const { hostname, port } = new URL(endpoint);
+  return (await probeTls(hostname.replace(/^\[|\]$/g, ''), Number(port || 443), credentials)).error;
+}
+
+const neverConnected = /^(connect|getaddrinfo) E|^no connection in time/;
+
+/** A rejected certificate can look like a dropped connection, so those get a second handshake. */
+async function withTlsError(view: EndpointView, credentials: AdminCredentials): Promise<EndpointView> {
+  const { health, status, endpoint } = view;
+  if (health.kind === 'healthy' || status !== undefined) return view;
+  if (health.error === 'tls') return { ...view, tlsError: health.why };
+  if (health.error !== 'unreachable' || neverConnected.test(health.why)) return view;
+  const tlsError = await handshakeError(endpoint, credentials);
+  return tlsError === undefined ? view : { ...view, tlsError, health: { ...health, why: tlsError } };
 }
 
 async function writeErrorOf(probe: Promise<void>): Promise<EtcdError | undefined> {
@@ -107,7 +141,7 @@ async function healthOf(admin: EtcdReader): Promise<EndpointView['health']> {
     return { kind: 'healthy', tookMs: (await admin.linearizableRead()).tookMs };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    return { kind: 'unhealthy', why: error.reason };
+    return { kind: 'unhealthy', why: error.reason, error: error.kind };
   }
 }
 

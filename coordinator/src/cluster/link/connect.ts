@@ -3,6 +3,7 @@ import { Failure } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { nodeFailure } from './dial-error.js';
 import type { NodeLink } from './dial-node.js';
+import { missedRotation } from './missed-rotation.js';
 import { type ReachOptions, reachNode } from './reach-node.js';
 
 export interface Reached {
@@ -20,7 +21,9 @@ export async function reachAll(
       try {
         return { link: await reachNode(nodeAddress, options), failed: undefined };
       } catch (error) {
-        return { link: undefined, failed: { nodeAddress, failure: nodeFailure(nodeAddress, error) } };
+        const failure =
+          (await missedRotation(nodeAddress, error, options)) ?? nodeFailure(nodeAddress, error);
+        return { link: undefined, failed: { nodeAddress, failure } };
       }
     }),
   );

@@ -62,11 +62,21 @@ function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
         clockParts(nodeAddress, error.offsetMs) ?? {
           exit: 'identity',
           what: `the agent of ${nodeAddress.name} does not let this coordinator in: ${error.message}`,
-          // Of a coordinator it has nothing else to refuse than that it has no identity yet: a certificate of another CA is 401.
-          ...(error.status === 403 ? refusals.notEnrolled(about) : refusals.enrolledByOtherState()),
+          ...refusals[refusalOf(error)](about),
         }
       );
   }
+}
+
+function refusalOf({ status, message }: DialError) {
+  if (status === 403) return 'notEnrolled';
+  // The coordinator verified its own chain before dialling, so the expired certificate is the agent's copy of the CA.
+  return message.includes('CERT_HAS_EXPIRED') ? 'agentCaExpired' : 'enrolledByOtherState';
+}
+
+/** Whether either side may have rejected the other's CA. */
+export function isForeignCa({ stage, status, code = '' }: DialError): boolean {
+  return status === 401 || (stage === 'tls' && foreignCertificate.test(code));
 }
 
 /** OpenSSL's names for a certificate that does not chain to our CA; an agent without identity shows such a one. */
@@ -80,7 +90,9 @@ function tlsParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
     return {
       exit: 'identity',
       what: `the certificate of ${nodeAddress.name}'s agent ${state}`,
-      ...refusals.certificateNotOfNow({ node: nodeAddress.name }),
+      ...refusals[code === 'CERT_HAS_EXPIRED' ? 'agentCertificateExpired' : 'certificateNotOfNow']({
+        node: nodeAddress.name,
+      }),
     };
   }
   if (foreignCertificate.test(code)) {

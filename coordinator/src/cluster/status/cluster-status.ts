@@ -6,12 +6,15 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { adviceOnNodes } from '../core/node-advice.js';
 import { entryOf } from '../core/plan/entry-of.js';
+import { contactsOf } from '../core/probe-members.js';
 import { type AlarmRow, alarmRows } from './alarms.js';
 import { type CertificateView, certificateExit, certificateRows } from './certificates.js';
 import type { AgentRow, StatusFacts } from './gather.js';
 import { leaderOf, type MemberRow, memberRows } from './members.js';
 import { reachabilityRows } from './reachability.js';
 import { scheduledSnapshots } from './scheduled-snapshots.js';
+import type { Trust } from './trust.js';
+import { diagnoseTrust, remedyFor } from './trust.js';
 import { countVoters, type VoterCounts, verdictOf } from './verdict.js';
 
 export interface ClusterStatus {
@@ -33,6 +36,7 @@ export interface ClusterStatus {
   readonly reachability: ReturnType<typeof reachabilityRows>;
   readonly snapshots: ReturnType<typeof scheduledSnapshots>;
   readonly certificates: readonly CertificateView[];
+  readonly trust: Trust;
   readonly rotation: StatusFacts['rotation'];
   readonly authDrift: StatusFacts['authDrift'];
   readonly stale: StatusFacts['stale'];
@@ -48,8 +52,9 @@ export interface ClusterStatus {
 export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const { cluster, record, wanted, observed, agents, stale, unfinished } = facts;
   const { topology, nodeAddresses } = cluster;
-  const members = observed === undefined ? [] : memberRows(nodeAddresses, observed);
-  const quorum = countVoters(nodeAddresses.length, members);
+  const listed = observed?.members === undefined ? wanted : nodeAddresses;
+  const members = observed === undefined ? [] : memberRows(listed, observed);
+  const quorum = countVoters(wanted.length, members);
   const alarms = observed === undefined ? [] : alarmRows(observed.endpoints, agents.waiting, members);
   const isWanted = (name: string) => wanted.some((each) => each.name === name);
   const missing = wanted.filter(
@@ -61,6 +66,15 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   const failedWrites = (observed?.endpoints ?? []).flatMap(({ name, writeError }) =>
     writeError === undefined ? [] : [{ node: name, kind: writeError.kind, reason: writeError.reason }],
   );
+  const trust = diagnoseTrust({
+    members: contactsOf(observed?.endpoints ?? []),
+    reported: agents.hashed.filter(({ node }) => isWanted(node)),
+    known: facts.knownCas,
+    operatorRevoked: facts.operatorRevoked,
+    agentCaOutdated: agents.caOutdated,
+    rotation: facts.rotation,
+    at: facts.at,
+  });
   const unwell = [
     ...missing,
     ...members.filter(({ health }) => health !== 'healthy'),
@@ -72,6 +86,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     verdict: verdictOf({
       bootstrapped: record !== undefined,
       isStale: stale !== undefined,
+      tlsHidesQuorum: trust.hidesQuorum,
+      trustDiffers: trust.next.length > 0,
       writesFail: failedWrites.length > 0,
       authChanged: facts.authDrift !== undefined,
       counts: quorum,
@@ -92,10 +108,14 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     withoutVoter: missing.map(({ name }) => name),
     unwell: unwell?.name ?? failedWrites[0]?.node,
     healing,
-    advice: record === undefined || stale !== undefined ? [] : adviceOnNodes(healing, nodeAddresses),
+    advice:
+      record === undefined || stale !== undefined
+        ? []
+        : adviceOnNodes(healing, nodeAddresses, (node) => remedyFor(node, trust)),
     reachability: reachabilityRows(agents.views),
     snapshots: scheduledSnapshots(topology.snapshots, agents.views),
     certificates,
+    trust,
     rotation: facts.rotation,
     authDrift: facts.authDrift,
     stale,

@@ -7,14 +7,19 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { wantedNodes } from '../core/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../core/open-cluster.js';
-import { viewCluster } from '../core/probe-members.js';
+import { refuseTlsFailure, tlsHidesQuorum } from '../core/plan/tls-failure.js';
+import { contactsOf, viewCluster } from '../core/probe-members.js';
 import { judgedByAlarms } from './alarms.js';
 
 export async function readMemberList(stateDir: string) {
-  const { cluster } = await openBootstrapped(stateDir);
-  const { members } = await viewCluster(cluster.nodeAddresses, await readAdminCredentials(cluster.state));
-  if (members === undefined) throw nobodyAnswers(cluster);
-  return members;
+  const { cluster, record } = await openBootstrapped(stateDir);
+  const { members, endpoints } = await viewCluster(
+    cluster.nodeAddresses,
+    await readAdminCredentials(cluster.state),
+  );
+  if (members !== undefined) return members;
+  refuseTlsFailure(contactsOf(endpoints.filter(({ name }) => !record.unwanted.includes(name))));
+  throw nobodyAnswers(cluster);
 }
 
 export async function readHealth(stateDir: string) {
@@ -26,6 +31,7 @@ export async function readHealth(stateDir: string) {
   const healthy = endpoints.filter(({ health: { kind } }) => kind === 'healthy').length;
   const answering = endpoints.filter((view) => view.status !== undefined).length;
   const judged = endpoints.map(judgedByAlarms);
+  if (tlsHidesQuorum(contactsOf(endpoints))) return { judged, exit: 'identity' as const };
   const isAlarmed = judged.some((view, index) => view !== endpoints[index]);
   const exit: ExitName =
     healthy === endpoints.length

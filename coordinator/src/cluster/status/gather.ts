@@ -1,4 +1,5 @@
 /** What a cluster shows from here: members as etcd tells them, every agent, and the certificates. Nothing is concluded. */
+import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import type {
   HealStatus,
   MemberSpec,
@@ -11,6 +12,7 @@ import { adviceOnWait } from '../../base/advice/advice.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { type CertificateRow, rowOf } from '../../store/ca/certificate-row.js';
 import { clientRows } from '../../store/ca/issued.js';
+import { revokedSerialIn } from '../../store/ca/ledger.js';
 import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
@@ -21,6 +23,8 @@ import { type Cluster, credentialsOf, readClusterRecord } from '../core/open-clu
 import { entryOf } from '../core/plan/entry-of.js';
 import { type ClusterView, viewCluster } from '../core/probe-members.js';
 import { reachAll } from '../link/connect.js';
+import { OutdatedCa } from '../link/missed-rotation.js';
+import type { HashedCertificate } from './trust.js';
 import type { UnfinishedChange } from './unfinished-change.js';
 import { unfinishedChange } from './unfinished-change.js';
 
@@ -55,17 +59,20 @@ export interface StatusFacts {
   readonly rotation: RotationRecord | undefined;
   /** Of the coordinator itself. */
   readonly certificates: readonly CertificateRow[];
+  readonly operatorRevoked: boolean;
+  readonly knownCas: readonly HashedCertificate[];
 }
 
 export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
   const record = await readClusterRecord(cluster.state);
   const wanted = wantedNodes(cluster.nodeAddresses, record);
-  const [agents, observed, certificates, rotation, unfinished] = await Promise.all([
-    viewAgents(cluster, record?.generation ?? 0),
+  const [agents, observed, certificates, rotation, unfinished, knownCas] = await Promise.all([
+    viewAgents(cluster, record),
     record === undefined ? undefined : viewMembers(cluster, wanted),
     ownCertificates(cluster),
     readRotation(cluster.state),
     unfinishedChange(cluster.state),
+    readKnownCas(cluster),
   ]);
   const facts = {
     cluster,
@@ -78,6 +85,8 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     rotation,
     certificates,
     unfinished,
+    knownCas,
+    operatorRevoked: await isOperatorRevoked(cluster),
   };
   return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec)) };
 }
@@ -119,6 +128,9 @@ interface AgentsView {
   /** What those that answer see of each other. */
   readonly views: PeerView[];
   readonly certificates: CertificateRow[];
+  /** The same certificates with their fingerprints. */
+  readonly hashed: HashedCertificate[];
+  readonly caOutdated: boolean;
   /** What those that answer wait for. */
   readonly waiting: Waiting[];
   /** What they do by themselves, and what holds them back. */
@@ -128,7 +140,8 @@ interface AgentsView {
   readonly newerSpec: MemberSpec | undefined;
 }
 
-async function viewAgents(cluster: Cluster, generation: number): Promise<AgentsView> {
+async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): Promise<AgentsView> {
+  const generation = record?.generation ?? 0;
   const { state, topology, nodeAddresses } = cluster;
   const credentials = await credentialsOf(cluster);
   const { links, failures } = await reachAll(nodeAddresses, {
@@ -180,20 +193,28 @@ async function viewAgents(cluster: Cluster, generation: number): Promise<AgentsV
           pendingRestart: seen.pendingRestart ?? null,
         };
   });
-  const certificates = nodeAddresses.flatMap(({ name }) => {
+  const hashed = nodeAddresses.flatMap(({ name }) => {
     const seen = snapshots.get(name)!;
-    return typeof seen === 'string'
-      ? []
-      : seen.certificates.map(({ sha256: _, ...each }) => ({ node: name, ...each }));
+    return typeof seen === 'string' ? [] : seen.certificates.map((each) => ({ node: name, ...each }));
   });
   const waiting = [...snapshots.values()].flatMap((seen) => (typeof seen === 'string' ? [] : seen.waiting));
-  const notes = failures.flatMap(({ failure }) =>
-    failure.parts.next === undefined ? [] : [`next: ${failure.parts.next}`],
+  const notes = failures.flatMap(
+    ({
+      nodeAddress,
+      failure: {
+        parts: { next },
+      },
+    }) =>
+      next === undefined || record?.unwanted.includes(nodeAddress.name)
+        ? []
+        : [`next: ${next.replaceAll('\n', '\n      ')}`],
   );
   return {
     rows,
     views: nodeAddresses.flatMap(({ name }) => views.get(name) ?? []),
-    certificates,
+    certificates: hashed.map(({ sha256: _, ...each }) => each),
+    hashed,
+    caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCa),
     waiting,
     healing: nodeAddresses.flatMap(({ name }) => healing.get(name) ?? []),
     notes: [...new Set(notes)],
@@ -209,12 +230,35 @@ function describeService({ service, waiting }: NodeObservation): string {
   return `${service.kind}${detail}${waits}`;
 }
 
+async function isOperatorRevoked({ state }: Cluster): Promise<boolean> {
+  const pem = await state.text('admin', 'etcd-client.pem');
+  return pem !== undefined && (await revokedSerialIn(state, 'etcd', pem)) !== undefined;
+}
+
+const caFiles = [
+  ['etcd CA', 'ca', 'etcd-root-ca.pem'],
+  ['peer CA', 'ca', 'peer-ca.pem'],
+  ['agent CA', 'ca', 'agent-ca.pem'],
+] as const;
+
+async function readKnownCas({ state }: Cluster): Promise<HashedCertificate[]> {
+  const bundles = caFiles.map(async ([name, ...path]) => {
+    const text = await state.text(...path);
+    if (text === undefined) return [];
+    const isOwn = await isOwnCa(state, text);
+    return splitCertificates(text).map((pem) => ({
+      ...rowOf('coordinator', name, pem),
+      sha256: certificateSha256(pem),
+      ...(isOwn ? { isOwn } : {}),
+    }));
+  });
+  return (await Promise.all(bundles)).flat();
+}
+
 /** Those of the coordinator, its operator, the CAs and applications. */
 export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promise<CertificateRow[]> {
   const own = [
-    ['etcd CA', 'ca', 'etcd-root-ca.pem'],
-    ['peer CA', 'ca', 'peer-ca.pem'],
-    ['agent CA', 'ca', 'agent-ca.pem'],
+    ...caFiles,
     ['operator', 'admin', 'etcd-client.pem'],
     ['coordinator', 'link', 'coordinator.pem'],
   ] as const;

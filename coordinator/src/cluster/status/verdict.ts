@@ -30,6 +30,9 @@ export interface VerdictInputs {
   readonly writesFail?: boolean;
   /** A restore changed authentication, and the operator has not confirmed it. */
   readonly authChanged?: boolean;
+  readonly tlsHidesQuorum?: boolean;
+  /** The nodes and the state disagree about the CAs. */
+  readonly trustDiffers?: boolean;
   readonly counts: VoterCounts;
   /** An endpoint of etcd, or an agent, answers at all. */
   readonly anyAnswers: boolean;
@@ -50,8 +53,9 @@ export function verdictOf(inputs: VerdictInputs): ExitName {
   if (!bootstrapped) return 'failed';
   const isWhole = missing === 0 && allAgents && alarms.length === 0 && !certificateEnds;
   if (healthy === voters)
-    return isWhole && inputs.writesFail !== true && inputs.authChanged !== true ? 'ok' : 'degraded';
+    return isWhole && !inputs.writesFail && !inputs.authChanged && !inputs.trustDiffers ? 'ok' : 'degraded';
   if (healthy >= quorum(voters)) return 'degraded';
+  if (inputs.tlsHidesQuorum === true) return 'identity';
   return anyAnswers ? 'noQuorum' : 'unreachable';
 }
 
@@ -67,6 +71,8 @@ export function verdictText(exit: ExitName, counts: VoterCounts, alarms: readonl
       return `degraded: ${count}, tolerates ${more} more failure${more === 1 ? '' : 's'}${active}`;
     case 'noQuorum':
       return `NO QUORUM: ${count}, ${quorum(voters)} needed${active}`;
+    case 'identity':
+      return `TLS FAILURE: etcd is running, but its quorum cannot be checked`;
     case 'unreachable':
       return 'no member and no agent can be reached from here';
     default:

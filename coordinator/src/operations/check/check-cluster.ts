@@ -5,6 +5,7 @@ import type { ExitName } from '../../base/failure.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import { followEtcd } from '../../cluster/core/follow-etcd-version.js';
 import { adviceOnNode } from '../../cluster/core/node-advice.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { credentialsOf, openCluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { reachAll } from '../../cluster/link/connect.js';
@@ -23,6 +24,7 @@ import {
   renewals,
 } from '../../cluster/status/certificates.js';
 import { ownCertificates } from '../../cluster/status/gather.js';
+import { tlsRemedy } from '../../cluster/status/tls-advice.js';
 import { openKeyNotes } from '../../store/ca/authority.js';
 import { decideInstalls } from '../etcd-install/install-on.js';
 import {
@@ -61,7 +63,10 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         ? []
         : await progress.phase('Check', () => runPreflight(reached.links, topology));
     const decisions = await decide(reached.links, topology.etcd.install);
-    const waits = record === undefined ? [] : await Promise.all(reached.links.map(healingFindings));
+    const waits =
+      record === undefined
+        ? []
+        : await Promise.all(reached.links.map((link) => healingFindings(cluster, link)));
     const { answered: members } = await askAgents(reached, (link) => link.call('node.observe', {}));
     const endings = [
       ...members.map(({ nodeAddress: { name: node }, value: { certificates } }) => ({
@@ -137,10 +142,14 @@ function agentFindings(reached: Reached): Finding[] {
 }
 
 /** What keeps the agent of a cluster that was made from its work, and what it waits for. */
-async function healingFindings({ nodeAddress, call }: NodeLink): Promise<readonly Finding[]> {
+async function healingFindings(
+  cluster: Cluster,
+  { nodeAddress, call }: NodeLink,
+): Promise<readonly Finding[]> {
   const { name: node, dataDir } = nodeAddress;
   const status = await call('heal.status', {}).catch(() => undefined);
-  return (status === undefined ? [] : adviceOnNode({ node, dataDir }, status)).map((advice) => ({
+  if (status === undefined) return [];
+  return adviceOnNode({ node, dataDir }, status, await tlsRemedy(cluster, status)).map((advice) => ({
     node,
     check: ['access', 'accessDenied'].includes(advice.situation) ? 'access' : 'healing',
     result: 'warn',

@@ -6,7 +6,9 @@ import { connectKeys, EtcdError, type KeyClient } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { refuseTlsFailure } from '../../cluster/core/plan/tls-failure.js';
 import type { AdminCredentials, ClusterView } from '../../cluster/core/probe-members.js';
+import { contactsOf } from '../../cluster/core/probe-members.js';
 import { pickFollower } from './plan/pick-follower.js';
 
 /** A count of ten million keys takes some seconds. */
@@ -61,8 +63,12 @@ export class KeyReach {
   private async client(): Promise<KeyClient> {
     if (this.current === undefined) {
       const { look, credentials, answerBytesMax } = this.parts;
-      const found = pickFollower(await look(), this.failedAt);
-      if (found === undefined) throw new NoHealthyMember();
+      const view = await look();
+      const found = pickFollower(view, this.failedAt);
+      if (found === undefined) {
+        refuseTlsFailure(contactsOf(view.endpoints));
+        throw new NoHealthyMember();
+      }
       const { name: node, endpoint } = found;
       const client = await connectKeys({ endpoint, ...credentials, deadlineMs: callMsMax, answerBytesMax });
       this.current = { node, client };

@@ -6,7 +6,8 @@ import { keepRecord } from '../../cluster/core/cluster-record.js';
 import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
 import { entryOf } from '../../cluster/core/plan/entry-of.js';
-import { viewCluster } from '../../cluster/core/probe-members.js';
+import { refuseTlsFailure } from '../../cluster/core/plan/tls-failure.js';
+import { contactsOf, viewCluster } from '../../cluster/core/probe-members.js';
 import { makeToken } from '../../cluster/link/join-tokens.js';
 import { readNode } from '../../cluster/link/node-records.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -99,6 +100,7 @@ async function observeReplaced(cluster: Cluster, node: string): Promise<Observed
     await readAdminCredentials(state),
   );
   if (members === undefined) {
+    refuseTlsFailure(contactsOf(endpoints));
     throw new Failure({
       exit: 'unreachable',
       what: `no member tells which member ${node} was`,

@@ -8,7 +8,9 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type Cluster, nodeAddressOf } from '../../cluster/core/open-cluster.js';
 import { entryOf } from '../../cluster/core/plan/entry-of.js';
+import { refuseTlsFailure } from '../../cluster/core/plan/tls-failure.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
+import { contactsOf } from '../../cluster/core/probe-members.js';
 import { type Published, publish } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
@@ -143,6 +145,8 @@ function entryIn({ cluster, node }: Removal, { members }: ClusterView): Member |
 
 async function readList({ observe, cluster }: Removal): Promise<ClusterView> {
   const seen = await observe();
+  if (!seen.endpoints.some(({ health }) => health.kind === 'healthy'))
+    refuseTlsFailure(contactsOf(seen.endpoints));
   if (seen.members === undefined) throw noList(cluster);
   return seen;
 }

@@ -2,7 +2,7 @@
 import type { DiskReport } from '@etcd-agent/protocol';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
-import { viewCluster } from '../../cluster/core/probe-members.js';
+import { contactsOf, viewCluster } from '../../cluster/core/probe-members.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -28,12 +28,15 @@ export async function observeForRecovery(
     const report = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;
     if (report !== undefined) return { name, kind: 'reported', report };
     const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
-    const etcdAnswers = endpoints.some((each) => each.name === name && each.status !== undefined);
+    const etcdAnswers = endpoints.some(
+      (each) => each.name === name && (each.status ?? each.tlsError) !== undefined,
+    );
     return { name, kind: 'silent', why: failure?.parts.what ?? 'it was not asked', etcdAnswers };
   });
   return {
     cluster: { name: cluster.topology.name, clusterId: record.clusterId },
     nodes,
+    contacts: contactsOf(endpoints),
     reads: endpoints.filter(({ health }) => health.kind === 'healthy').map(({ name }) => name),
   };
 }

@@ -3,6 +3,7 @@ import type { CommandContext } from '../../base/context.js';
 import { oldestInstalled } from '../../cluster/core/etcd-versions.js';
 import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
+import { refuseTlsFailure } from '../../cluster/core/plan/tls-failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { observeForRestore } from '../restore/observe.js';
 import type { RestoreFacts } from '../restore/plan/plan-restore.js';
@@ -58,6 +59,7 @@ export function recoverChange(
       return { ...work, shown, disks, facts };
     },
     plan(observed) {
+      refuseTlsFailure(observed.disks.contacts ?? [], options.giveUp);
       const plan = requireReport(observed.cluster.topology.name, planRecover(observed.shown));
       if (plan.kind === 'recover')
         planRecoveryRestore(requireUnchanged(plan, observed.disks), observed.facts);

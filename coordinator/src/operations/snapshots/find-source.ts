@@ -3,7 +3,8 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import { type Cluster, nodeAddressOf, readClusterRecord } from '../../cluster/core/open-cluster.js';
-import { type EndpointView, viewCluster } from '../../cluster/core/probe-members.js';
+import { refuseTlsFailure } from '../../cluster/core/plan/tls-failure.js';
+import { contactsOf, type EndpointView, viewCluster } from '../../cluster/core/probe-members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { pickSource, type Source } from './plan/pick-source.js';
 
@@ -20,8 +21,9 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
   const nodeAddresses = wantedNodes(cluster.nodeAddresses, await readClusterRecord(cluster.state));
   const { endpoints } = await viewCluster(nodeAddresses, credentials);
   const source = pickSource(endpoints);
-  if (source === undefined) throw nobody(endpoints);
-  return source;
+  if (source !== undefined) return source;
+  refuseTlsFailure(contactsOf(endpoints));
+  throw nobody(endpoints);
 }
 
 /** A person's choice: also one that has lost touch with the others. It says so. */

@@ -6,6 +6,12 @@ import { stateRefusals } from './state.js';
 
 const newIdentity = ({ node }: About) =>
   `${coordinator()} token ${node} > F, copy F to that host, then there: etcd-agent enrol --token-file F`;
+const enrolAgain = (node: string, option = '') =>
+  [
+    `${coordinator()} token ${node}${option} > ${node}.token`,
+    `copy ${node}.token to ${node}, then there: etcd-agent enrol --token-file ${node}.token`,
+    `${coordinator()} bootstrap   # once every such host has its token`,
+  ].join('\n');
 const agentOf = ({ node }: About) => `on ${node}: systemctl status etcd-agent; then ${runAgain}`;
 
 export const linkRefusals = {
@@ -49,8 +55,20 @@ export const linkRefusals = {
     cause: 'this coordinator state is not the one the agent was enrolled with',
     ...stateRefusals.otherState(),
   }),
+  missedRotation: ({ node, unwanted }: { node: string; unwanted: readonly string[] }) => ({
+    cause: 'its agent trusts only a CA that is no longer in use, so it must be enrolled again',
+    next: enrolAgain(node, unwanted.includes(node) ? ' --replace' : ''),
+  }),
+  agentCaExpired: ({ node }: About) => ({
+    cause: 'its copy of the agent CA has expired, so it must be enrolled again',
+    next: enrolAgain(node),
+  }),
+  agentCertificateExpired: () => ({
+    cause: 'it was not renewed in time, or the clock of this host is wrong',
+    next: `${coordinator()} certs renew   # if date -u shows the correct time`,
+  }),
   certificateNotOfNow: (about: About) => ({
-    cause: 'its time is over, or the clock of this host is wrong',
+    cause: 'the clock of this host is wrong, or was wrong when the certificate was issued',
     next: `compare date -u here and on ${about.node}; for a new certificate: ${newIdentity(about)}`,
   }),
   clockOff: ({ node }: About) => ({

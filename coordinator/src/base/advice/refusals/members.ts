@@ -13,6 +13,13 @@ export const memberRefusals = {
     cause: 'etcd is down on all of them, or a firewall is between',
     next: `${coordinator()} status`,
   }),
+  tlsFails: () => ({
+    cause: 'a certificate has expired or is not trusted; the data is not affected',
+    next: `${coordinator()} status`,
+  }),
+  ownCaExpired: () => ({
+    next: `name a renewed CA certificate under pki in the topology, then: ${coordinator()} apply -f FILE`,
+  }),
   memberUnhealthy: ({ node }: About) => ({ next: `${coordinator()} explain ${node}` }),
   ownHost: ({ others }: { readonly others: readonly string[] }) => ({
     next: [

@@ -6,6 +6,8 @@ import { shellWord } from '../shell-word.js';
 const importCopy =
   'bring a copy back into a new directory: coordinator --state NEWDIR state import FILE' as const;
 
+const noCopy = 'if no such copy exists: follow docs/recovery.md#the-coordinator-is-lost';
+
 export const stateRefusals = {
   stateForbidden: () => ({ next: 'run as the user who made it' }),
   ownDiskFull: ({ path }: { path: string }) => ({
@@ -16,7 +18,7 @@ export const stateRefusals = {
   }),
   unforeseen: () => ({ next: 'run again with COORDINATOR_DEBUG=1 for the stack, and report it' }),
   stateMissing: () => ({
-    next: `${coordinator()} init -f cluster.yaml, or --state DIR (or COORDINATOR_STATE) where it is`,
+    next: `${coordinator()} init -f cluster.yaml, or --state DIR (or COORDINATOR_STATE) where it is\nif the state of a running cluster is lost, do not run init; ${importCopy}\n${noCopy}`,
   }),
   stateLocked: () => ({ next: 'wait until it has ended, then run this again' }),
   changedMeanwhile: () => ({
@@ -55,7 +57,12 @@ export const stateRefusals = {
     next: `use the newer state directory, or ${importCopy}`,
   }),
   otherState: () => ({
-    next: `use the state directory that it belongs to, or ${importCopy}`,
+    next: `use the state directory that it belongs to, or ${importCopy}\n${noCopy}`,
+  }),
+  stateCaOutdated: () => ({
+    cause:
+      'the CAs were rotated or renewed from another copy of this state, and the agents do not hold CA keys',
+    next: `use that state directory, or an export made after the CA change: coordinator --state NEWDIR state import FILE\n${noCopy}`,
   }),
   ownCertificate: () => ({
     cause: 'it is damaged, expired, or of another state than the agent CA',
@@ -64,7 +71,7 @@ export const stateRefusals = {
   ownCertificateExpired: () => ({ next: `${coordinator()} certs renew` }),
   stateFileUnusable: () => ({ next: `restore the state dir from a backup, or ${importCopy}` }),
   caOutOfTime: () => ({
-    next: `compare date -u here and elsewhere; where the CA is really past its time: ${coordinator()} certs renew`,
+    next: `${coordinator()} certs renew   # if date -u shows the correct time; otherwise set the clock`,
   }),
   notAnExport: () => ({
     cause: 'another file, or cut short',

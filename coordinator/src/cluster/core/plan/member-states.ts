@@ -10,6 +10,8 @@ export interface MemberState {
   readonly healthy: boolean;
   /** Why it is not healthy. */
   readonly why: string;
+  /** Set if the TLS handshake failed. */
+  readonly tlsError?: string | undefined;
   readonly memberId: string | undefined;
   readonly version?: string;
   readonly isLeader?: boolean;

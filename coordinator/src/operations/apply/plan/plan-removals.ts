@@ -4,6 +4,7 @@ import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { entryOf } from '../../../cluster/core/plan/entry-of.js';
 import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
+import { refuseTlsFailure } from '../../../cluster/core/plan/tls-failure.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import type { LiveFacts, LivePlan } from './apply-facts.js';
@@ -27,13 +28,15 @@ export function planRemovals(
   const unhealthy = state.members
     .filter((member) => !member.healthy)
     .map(({ node, why }) => `${node} is not healthy: ${why}`);
-  if (healthy.length === 0)
+  if (healthy.length === 0) {
+    refuseTlsFailure(state.members);
     throw new Failure({
       exit: 'noQuorum',
       what: 'no member can be removed without a quorum',
       where: unhealthy,
       ...refusals.clusterUnhealthy(),
     });
+  }
 
   let voters = state.listed.filter(({ role }) => role === 'voter');
   for (const node of now) {

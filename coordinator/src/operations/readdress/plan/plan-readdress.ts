@@ -7,6 +7,7 @@
 import { type EtcdVersion, minorOf, quorum } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
+import { refuseTlsFailure } from '../../../cluster/core/plan/tls-failure.js';
 import { changeLine, type Difference } from '../../../store/topology/differences.js';
 import { isPlace } from '../../../store/topology/may-apply.js';
 import type { Move } from '../../../store/topology/moves.js';
@@ -52,6 +53,10 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
       where: lost.map(({ why }) => why),
       ...refusals.newAddressSilent(),
     });
+  refuseTlsFailure(
+    disks.contacts ?? [],
+    moves.map(({ after }) => after.name),
+  );
   const found = planRecover(disks);
   if (found.kind === 'quorum')
     throw refusal(

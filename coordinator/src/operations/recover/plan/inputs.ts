@@ -1,5 +1,6 @@
 /** What a recovery is decided from: every wanted node's word on its disk, or that there is none. Plain values. */
 import type { DiskReport } from '@etcd-agent/protocol';
+import type { Contact } from '../../../cluster/core/plan/tls-failure.js';
 
 export type ObservedNode = { readonly name: string } & (
   | { readonly kind: 'reported'; readonly report: DiskReport }
@@ -13,6 +14,8 @@ export interface RecoveryInputs {
   readonly nodes: readonly ObservedNode[];
   /** Nodes through whose etcd a linearizable read of this coordinator went. */
   readonly reads: readonly string[];
+  /** The result of connecting to each member. */
+  readonly contacts?: readonly Contact[];
   /** Nodes that a person gives up: they are silent, and their data counts for nothing. */
   readonly givenUp: readonly string[];
   /** The survivor that a person wants instead of the recommended one. */

@@ -12,6 +12,7 @@ import { timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
+import { refuseTlsFailure } from '../../../cluster/core/plan/tls-failure.js';
 import { blockers } from '../../rolling/plan/next-member.js';
 import { refuseQuota } from '../../rolling/plan/quota-rules.js';
 import { crosses, type MemberFacts, remainingMembers, type Target, type UpgradeFacts } from './facts.js';
@@ -56,7 +57,10 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
   checkGates(facts);
   refuseQuota(state.members, facts.quotaBytes, 'the members cannot be restarted');
   const hasQuorum = state.members.some(({ healthy }) => healthy);
-  if (!hasQuorum) requireAgents(agentLevels, 3, 'an upgrade without a quorum');
+  if (!hasQuorum) {
+    refuseTlsFailure(state.members);
+    requireAgents(agentLevels, 3, 'an upgrade without a quorum');
+  }
   const accepted = optionsFor(options, target.version);
   const renamed = Object.keys(options).filter((name) => !(name in accepted));
   if (renamed.length > 0)

@@ -1,0 +1,28 @@
+/** Distinguishes a TLS failure from a lost quorum. A member that fails the handshake is running and may be serving other clients. */
+import { quorum } from '@etcd-agent/etcd';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { MemberState } from './member-states.js';
+
+export type Contact = Pick<MemberState, 'node' | 'answers' | 'healthy' | 'tlsError'>;
+
+/** Whether a majority is running, and TLS failures explain why no majority is healthy. */
+export function tlsHidesQuorum(members: readonly Contact[]): boolean {
+  const failing = members.filter(({ tlsError }) => tlsError !== undefined);
+  if (failing.length === 0) return false;
+  const needed = quorum(members.length);
+  const running = members.filter((member) => member.answers || failing.includes(member));
+  return running.length >= needed && members.filter(({ healthy }) => healthy).length < needed;
+}
+
+/** Call this before concluding that the quorum is lost. `ignored`: nodes whose certificates are not expected to match their addresses. */
+export function refuseTlsFailure(all: readonly Contact[], ignored: readonly string[] = []): void {
+  const members = all.map((each) => (ignored.includes(each.node) ? { ...each, tlsError: undefined } : each));
+  if (!tlsHidesQuorum(members)) return;
+  throw new Failure({
+    exit: 'identity',
+    what: 'etcd is running, but the TLS handshake fails',
+    where: members.flatMap(({ node, tlsError }) => (tlsError === undefined ? [] : `${node}: ${tlsError}`)),
+    ...refusals.tlsFails(),
+  });
+}

@@ -1,0 +1,108 @@
+/** Diagnoses TLS failures and mismatched CAs, and selects the remedy. Pure. */
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CertificateRow } from '../../store/ca/certificate-row.js';
+import type { RotationRecord } from '../../store/state/records.js';
+import { type Contact, tlsHidesQuorum } from '../core/plan/tls-failure.js';
+
+export type HashedCertificate = CertificateRow & { readonly sha256: string };
+
+export interface TrustFacts {
+  readonly members: readonly Contact[];
+  /** The certificates and CAs that wanted nodes report. */
+  readonly reported: readonly HashedCertificate[];
+  /** All CA certificates in the state. Within each name, the signing CA comes first. */
+  readonly known: readonly HashedCertificate[];
+  /** An agent rejected the link because it has a newer agent CA. */
+  readonly agentCaOutdated: boolean;
+  readonly operatorRevoked?: boolean;
+  readonly rotation: RotationRecord | undefined;
+  readonly at: Date;
+}
+
+export interface Trust {
+  readonly tlsFailures: readonly { readonly node: string; readonly reason: string }[];
+  readonly hidesQuorum: boolean;
+  /** The CAs were renewed or rotated from another copy of the state. */
+  readonly stateOutdated: boolean;
+  /** CAs that a node trusts and the state has dropped. `installed` is false if only the running etcd still has it. */
+  readonly stale: readonly { readonly node: string; readonly ca: string; readonly installed: boolean }[];
+  readonly next: readonly string[];
+}
+
+const authorities = ['etcd CA', 'peer CA', 'agent CA'];
+
+export function diagnoseTrust(facts: TrustFacts): Trust {
+  const members = facts.members.map((member) => ({
+    ...member,
+    tlsError: member.tlsError ?? peerError(member, facts),
+  }));
+  const tlsFailures = members.flatMap(({ node, tlsError: reason }) =>
+    reason === undefined ? [] : [{ node, reason }],
+  );
+  const found = { tlsFailures, hidesQuorum: tlsHidesQuorum(members) };
+  // Nodes and state differ by design during a rotation.
+  const isSettled = facts.rotation === undefined;
+  if (facts.agentCaOutdated || (isSettled && authorities.some((ca) => isSuperseded(ca, facts))))
+    return { ...found, stateOutdated: true, stale: [], next: refusals.stateCaOutdated().next.split('\n') };
+  const stale = isSettled ? staleTrust(facts) : [];
+  const needsRemedy = tlsFailures.length > 0 || stale.some(({ installed }) => installed);
+  return { ...found, stateOutdated: false, stale, next: needsRemedy ? remedy(facts) : [] };
+}
+
+/** The coordinator has no peer certificate, so it infers failures between members from expiry dates. */
+function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustFacts): string | undefined {
+  if (healthy || !answers) return undefined;
+  const expired = reported.find(
+    (row) => row.node === node && row.name.startsWith('peer') && isExpired(row, at),
+  );
+  return expired && `certificate has expired: ${expired.name}`;
+}
+
+/** A CA that is unknown to the state may also be older: a renewal can be interrupted before it reaches any node. */
+function isSuperseded(ca: string, { reported, known, members, at }: TrustFacts): boolean {
+  const own = known.find(({ name }) => name === ca);
+  const current = reported.filter(({ name }) => name === ca);
+  if (own === undefined || current.some((row) => isAmong(known, row) || isExpired(row, at))) return false;
+  return (
+    reported.some((row) => row.name === `former ${ca}` && isAmong(known, row)) ||
+    current.some(({ notBefore = '' }) => Date.parse(notBefore) > Date.parse(own.notBefore ?? '')) ||
+    (ca === 'etcd CA' && current.length > 0 && tlsHidesQuorum(members))
+  );
+}
+
+function staleTrust({ reported, known }: TrustFacts): Trust['stale'] {
+  const unknown = reported.filter((row) => !isAmong(known, row));
+  return [...new Set(unknown.map(({ node }) => node))].flatMap((node) =>
+    authorities.flatMap((ca) => {
+      const has = (name: string) => unknown.some((row) => row.node === node && row.name === name);
+      const installed = has(ca) || has(`former ${ca}`);
+      return installed || has(`former ${ca} in use`) ? [{ node, ca, installed }] : [];
+    }),
+  );
+}
+
+function remedy({ rotation, operatorRevoked, known, at }: TrustFacts): string[] {
+  if (rotation !== undefined && rotation.exchanged !== true)
+    return [refusals.rotationEndsFirst({ exchanged: false }).next];
+  if (operatorRevoked) return [`${coordinator()} certs revoke --operator   # replaces the revoked operator certificate and its key`];
+  const ownCaExpired = known.some((row) => row.isOwn && isExpired(row, at));
+  return [...(ownCaExpired ? [refusals.ownCaExpired().next] : []), `${coordinator()} certs renew`];
+}
+
+function isAmong(rows: readonly HashedCertificate[], { sha256 }: HashedCertificate): boolean {
+  return rows.some((row) => row.sha256 === sha256);
+}
+
+function isExpired({ notAfter }: CertificateRow, at: Date): boolean {
+  return Date.parse(notAfter) <= at.getTime();
+}
+
+/** Undefined unless certificates explain why the agent of `node` sees no quorum. */
+export function remedyFor(
+  node: string,
+  { hidesQuorum, tlsFailures, stale, next }: Trust,
+): readonly string[] | undefined {
+  const affected = [...tlsFailures, ...stale.filter(({ installed }) => installed)];
+  return hidesQuorum || affected.some((each) => each.node === node) ? next : undefined;
+}

@@ -1,0 +1,174 @@
+/** Certificate problems are reported with their cause, and the printed advice ends them. */
+import { X509Certificate } from 'node:crypto';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { issue, readCertificate, renewAuthority } from '@etcd-agent/pki';
+import { expect, type TestContext, test } from 'vitest';
+import { pasteNext } from '../support/advice.js';
+import {
+  clusterOf,
+  expectEnd,
+  type Outcome,
+  runProgram,
+  type TestCluster,
+  type TestNode,
+  waitFor,
+} from '../support/index.js';
+import { root } from '../support/programs.js';
+
+async function started(context: TestContext, nodes = 1): Promise<TestCluster> {
+  const cluster = await clusterOf(context, { nodes, version: '3.5.30', healing: '{ watch: 1s }' });
+  await cluster.prepare();
+  expectEnd(await cluster.bootstrap(), 0);
+  return cluster;
+}
+
+const output = ({ stdout, stderr }: Outcome) => stdout + stderr;
+const healthy = (cluster: TestCluster) =>
+  waitFor('a healthy cluster', async () => (await cluster.coordinator(['status'])).code === 0, 90_000, 500);
+
+const twoHoursAgo = new Date(Date.now() - 2 * 3_600_000);
+
+function expiredAuthority({ stateDir }: TestCluster, name: string) {
+  const base = join(stateDir, 'ca', name);
+  return renewAuthority(
+    { certificate: readFileSync(`${base}.pem`, 'utf8'), key: readFileSync(`${base}-key.pem`, 'utf8') },
+    '1h',
+    twoHoursAgo,
+  );
+}
+
+/** Replaces a certificate with one that expired an hour ago. */
+async function expire(cluster: TestCluster, ...copies: string[]): Promise<void> {
+  const pem = readFileSync(copies[0]!, 'utf8');
+  const expired = await issue({
+    authority: await expiredAuthority(cluster, 'etcd-root-ca'),
+    publicKey: String(new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'pem' })),
+    subject: readCertificate(pem).subject,
+    hosts: ['127.0.0.1'],
+    uris: [],
+    usages: ['signing', 'server auth', 'client auth'],
+    expiry: '1h',
+    now: twoHoursAgo,
+  });
+  for (const file of copies) writeFileSync(file, expired);
+}
+
+async function followEnrolment(cluster: TestCluster, node: TestNode, { stderr }: Outcome): Promise<void> {
+  const steps = / (token [^>\n]*) > (\S+)\n.*etcd-agent (enrol --token-file) \2\n.* (bootstrap)\b/;
+  expect(stderr).toMatch(steps);
+  const [, token, name, enrol, last] = steps.exec(stderr)!;
+  const file = join(cluster.dir, name!);
+  writeFileSync(file, (await cluster.must(token!.split(' '))).stdout);
+  expectEnd(await node.agentCommand([...enrol!.split(' '), file]), 0);
+  await cluster.must([last!, '--yes']);
+  await healthy(cluster);
+}
+
+test('a TLS failure is not reported as lost quorum', async (context) => {
+  const cluster = await started(context);
+  const node = cluster.nodes[0]!;
+  // etcd rejects the coordinator, which TLS 1.3 reports only after the handshake.
+  await expire(cluster, join(cluster.stateDir, 'admin', 'etcd-client.pem'));
+  const commands = [
+    'status',
+    'health',
+    'recover --dry-run',
+    'member list',
+    'alarm list',
+    'token etcd0 --replace',
+  ];
+  for (const command of [...commands, 'data list', `snapshot save ${cluster.dir}`]) {
+    const outcome = await cluster.coordinator(command.split(' '));
+    expectEnd(outcome, 7);
+    expect(output(outcome)).not.toMatch(/NO QUORUM| recover/);
+  }
+
+  await expire(cluster, join(node.stateDir, 'certificates', 'etcd.pem'), join(node.confDir, 'etcd.pem'));
+  await node.endAgent();
+  await node.startAgent();
+  const isBlind = async () => (await cluster.coordinator(['heal', 'status'])).stdout.includes('quorumLost');
+  await waitFor('the agent to fail its reads', isBlind, 60_000, 500);
+  for (const command of ['explain etcd0', 'check', 'events'])
+    expect(output(await cluster.coordinator(command.split(' ')))).not.toContain(' recover');
+  const status = await cluster.coordinator(['status']);
+  expectEnd(status, 7);
+  expect(status.stdout).toContain('etcd0: TLS failure: certificate has expired');
+  expect(status.stderr.match(/next:/g)).toHaveLength(1);
+  expectEnd(await pasteNext(status), 0);
+  await healthy(cluster);
+});
+
+test('an expired agent CA is renewed, and the agent is enrolled again', async (context) => {
+  const cluster = await started(context);
+  const node = cluster.nodes[0]!;
+  const { certificate: agentCa } = await expiredAuthority(cluster, 'agent-ca');
+  writeFileSync(join(cluster.stateDir, 'ca', 'agent-ca.pem'), agentCa);
+  await node.endAgent();
+  const identity = JSON.parse(node.read('agent', 'identity.json')!) as object;
+  writeFileSync(join(node.stateDir, 'identity.json'), JSON.stringify({ ...identity, agentCa }));
+  await node.startAgent();
+  await followEnrolment(cluster, node, await pasteNext(await cluster.coordinator(['status'])));
+});
+
+test('a host that missed a rotation, or only its last step, is brought up to date', async (context) => {
+  const cluster = await started(context, 3);
+  const [missedFinish, missedAll] = [cluster.node('etcd1'), cluster.node('etcd2')];
+  const passphrase = join(cluster.dir, 'passphrase');
+  const sealed = [join(cluster.dir, 'export'), '--passphrase-file', passphrase];
+  writeFileSync(passphrase, 'correct horse battery staple\n');
+  await cluster.must(['state', 'export', ...sealed]);
+  await missedAll.endAgent();
+  await missedAll.killEtcd();
+  await cluster.must(['member', 'remove', missedAll.name, '--yes']);
+  await cluster.must(['certs', 'rotate-ca', '--yes']);
+  await cluster.must(['member', 'remove', missedFinish.name, '--yes']);
+  await missedFinish.endAgent();
+  expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
+
+  const stateDir = join(cluster.dir, 'imported');
+  for (const command of [['state', 'import', ...sealed], ['status']]) {
+    const outcome = await cluster.coordinator(command, { stateDir });
+    expect(/next: .*/.exec(outcome.stderr)?.[0]).toContain('after the CA change');
+    expect(output(outcome)).not.toMatch(/NO QUORUM| recover| token |state refresh/);
+  }
+
+  await cluster.startAgents();
+  await cluster.must(['member', 'replace', missedFinish.name, '--yes']);
+  const stale = await cluster.coordinator(['status']);
+  expect(stale.code).toBe(3);
+  expect(stale.stdout).toMatch(/etcd1: stale trust: .*etcd CA/);
+  expectEnd(await pasteNext(stale), 0);
+  expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
+  expect(output(await cluster.must(['status']))).not.toMatch(/stale trust|next:/);
+
+  const refused = await cluster.coordinator(['member', 'replace', missedAll.name, '--yes']);
+  await followEnrolment(cluster, missedAll, refused);
+  expect((await cluster.must(['status'])).stdout).toContain('3 of 3 voters healthy');
+}, 400_000);
+
+test('the documented procedure saves the data if the state is lost and authentication is on', async (context) => {
+  const cluster = await started(context);
+  const node = cluster.nodes[0]!;
+  expectEnd(await cluster.etcdctl(['put', 'key', 'kept']), 0);
+  await cluster.must(['auth', 'enable', '--yes']);
+  renameSync(cluster.stateDir, `${cluster.stateDir}.lost`);
+  expect((await cluster.coordinator(['status'])).stderr).toContain(
+    'docs/recovery.md#the-coordinator-is-lost',
+  );
+
+  const snapshot = join(cluster.dir, 'rescue.db');
+  const script = /ETCDCTL_API=3 etcdctl [^`]*?rescue\.db/
+    .exec(readFileSync(join(root, 'docs', 'recovery.md'), 'utf8'))![0]
+    .replace('etcdctl', cluster.binaries.etcdctl)
+    .replace('https://ADDRESS:2379', node.clientURL)
+    .replaceAll('/var/lib/etcd-agent', node.stateDir)
+    .replace('rescue.db', snapshot);
+  expectEnd(await runProgram('sh', ['-c', script]), 0);
+  await cluster.killEverything();
+  for (const dir of [node.stateDir, node.dataDir]) renameSync(dir, `${dir}.old`);
+  await cluster.prepare();
+  expectEnd(await cluster.bootstrap(), 0);
+  await cluster.must(['restore', snapshot, '--yes', '--confirm', cluster.name]);
+  expect((await cluster.etcdctl(['get', 'key'])).stdout).toContain('kept');
+});
