@@ -140,7 +140,7 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
   expect(stale.stdout).toMatch(/etcd1: stale trust: .*etcd CA/);
   expectEnd(await pasteNext(stale), 0);
   expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
-  expect(output(await cluster.must(['status']))).not.toMatch(/stale trust|next:/);
+  expect(output(await cluster.must(['status']))).not.toMatch(/stale trust|certs renew|--pending| recover/);
 
   const refused = await cluster.coordinator(['member', 'replace', missedAll.name, '--yes']);
   await followEnrolment(cluster, missedAll, refused);

@@ -61,7 +61,9 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     (each) => observed?.members !== undefined && !isVoter(each, observed.members),
   );
   const wantedAgents = agents.rows.filter(({ name }) => isWanted(name));
-  const healing = agents.healing.filter(({ node }) => isWanted(node));
+  const healing = agents.healing
+    .filter(({ node }) => isWanted(node))
+    .map((each) => withoutRefutedLoss(each, members));
   const certificates = certificateRows([...agents.certificates, ...facts.certificates], facts.at);
   const failedWrites = (observed?.endpoints ?? []).flatMap(({ name, writeError }) =>
     writeError === undefined ? [] : [{ node: name, kind: writeError.kind, reason: writeError.reason }],
@@ -122,6 +124,12 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     unfinished,
     failedWrites,
   };
+}
+
+/** An agent's report lags behind a restart or a renewal. A linearizable read through its member proves that there is a quorum. */
+function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
+  const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');
+  return serves ? { ...status, waiting: status.waiting.filter(({ rule }) => rule !== 'quorumLost') } : status;
 }
 
 function isVoter(nodeAddress: NodeAddress, members: readonly Member[]): boolean {
