@@ -134,7 +134,10 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
   }
 
   await cluster.startAgents();
-  await cluster.must(['member', 'replace', missedFinish.name, '--yes']);
+  // An agent that has just started declines the request, and rejoins by itself a moment later.
+  await cluster.coordinator(['member', 'replace', missedFinish.name, '--yes']);
+  const hasJoined = async () => (await cluster.coordinator(['status'])).stdout.includes('2 of 2 voters');
+  await waitFor('the member to rejoin', hasJoined, 90_000, 500);
   const stale = await cluster.coordinator(['status']);
   expect(stale.code).toBe(3);
   expect(stale.stdout).toMatch(/etcd1: stale trust: .*etcd CA/);
