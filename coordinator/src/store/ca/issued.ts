@@ -18,7 +18,7 @@ export function keepIssued(state: StateDir, certificates: readonly Issued[]): Pr
 }
 
 /** The last one of each name, where it was not taken back. */
-export function inUse(all: readonly Issued[]): Issued[] {
+function inUse(all: readonly Issued[]): Issued[] {
   return all.filter(
     ({ name, revokedAt }, at) =>
       revokedAt === undefined && !all.slice(at + 1).some((each) => each.name === name),
