@@ -17,7 +17,11 @@ import {
 import { root } from '../support/programs.js';
 
 async function started(context: TestContext, nodes = 1): Promise<TestCluster> {
-  const cluster = await clusterOf(context, { nodes, version: '3.5.30', healing: '{ watch: 1s }' });
+  const cluster = await clusterOf(context, {
+    nodes,
+    version: '3.5.30',
+    healing: '{ watch: 1s, removed: 2s }',
+  });
   await cluster.prepare();
   expectEnd(await cluster.bootstrap(), 0);
   return cluster;
