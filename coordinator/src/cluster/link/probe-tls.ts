@@ -41,7 +41,9 @@ export function probeTls(
     );
     socket.on('data', () => finish());
     // etcd checks its revocation list after the handshake, and disconnects without an alert.
-    socket.on('end', () => finish(certificate && 'closed after the handshake; the client certificate may be revoked'));
+    socket.on('end', () =>
+      finish(certificate && 'closed after the handshake; the client certificate may be revoked'),
+    );
     socket.on('close', () => finish());
   });
 }

@@ -85,7 +85,10 @@ function staleTrust({ reported, known }: TrustFacts): Trust['stale'] {
 function remedy({ rotation, operatorRevoked, known, at }: TrustFacts): string[] {
   if (rotation !== undefined && rotation.exchanged !== true)
     return [refusals.rotationEndsFirst({ exchanged: false }).next];
-  if (operatorRevoked) return [`${coordinator()} certs revoke --operator   # replaces the revoked operator certificate and its key`];
+  if (operatorRevoked)
+    return [
+      `${coordinator()} certs revoke --operator   # replaces the revoked operator certificate and its key`,
+    ];
   const ownCaExpired = known.some((row) => row.isOwn && isExpired(row, at));
   return [...(ownCaExpired ? [refusals.ownCaExpired().next] : []), `${coordinator()} certs renew`];
 }
