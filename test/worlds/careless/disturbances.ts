@@ -18,6 +18,10 @@ interface Attempt {
   readonly site: Site;
   readonly chance: SimChance;
   readonly args: readonly string[];
+  /** The arguments with the flag that answers the prompt. */
+  readonly confirmed: readonly string[];
+  /** A kill or a fault happens within this many lines of progress. */
+  readonly progressLines: number;
   readonly members: readonly TestNode[];
   readonly states: StateCopies;
 }
@@ -47,7 +51,7 @@ interface Disturbance {
 export const disturbances: Readonly<Record<string, Disturbance>> = {
   undisturbed: {
     weight: 6,
-    run: async ({ site, args }) => ({ outcome: await site.run([...args, '--yes']) }),
+    run: async ({ site, confirmed }) => ({ outcome: await site.run(confirmed) }),
   },
   'without --yes': {
     weight: 1,
@@ -59,15 +63,15 @@ export const disturbances: Readonly<Record<string, Disturbance>> = {
   'member fault': { weight: 3, needsProgress: true, run: breakMember },
   'stale state': {
     weight: 2,
-    async run({ site, chance, args, states }) {
+    async run({ site, chance, confirmed, states }) {
       const isStale = states.useOlder(chance);
-      return { outcome: await site.run([...args, '--yes']), ...(isStale && { effect: 'stale' }) };
+      return { outcome: await site.run(confirmed), ...(isStale && { effect: 'stale' }) };
     },
   },
 };
 
-async function withReaders({ site, chance, args }: Attempt): Promise<Disturbed> {
-  const running = site.start([...args, '--yes']);
+async function withReaders({ site, chance, confirmed }: Attempt): Promise<Disturbed> {
+  const running = site.start(confirmed);
   do {
     const command = chance.pick(readOnlyCommands);
     site.log(`meanwhile ${command}: exit ${(await site.run(command.split(' '))).code}`);
@@ -89,21 +93,29 @@ async function decline({ site: { cluster }, args }: Attempt): Promise<Disturbed>
   return { outcome, ...(/\[y\/N\]|Type the name/.test(outcome.stderr) && { effect: 'declined' }) };
 }
 
-async function killCoordinator({ site, chance, args }: Attempt): Promise<Disturbed> {
-  const running = site.start([...args, '--yes']);
-  if (!(await randomMoment(running, chance))) return { outcome: await running.ended };
+async function killCoordinator({ site, chance, confirmed, progressLines }: Attempt): Promise<Disturbed> {
+  const running = site.start(confirmed);
+  if (!(await randomMoment(running, chance, progressLines))) return { outcome: await running.ended };
   const signal = chance.happens(0.75) ? 'SIGKILL' : 'SIGINT';
   running.kill(signal);
   return { outcome: await running.ended, effect: signal === 'SIGKILL' ? 'killed' : 'interrupted' };
 }
 
-async function breakMember({ site, chance, args, members }: Attempt): Promise<Disturbed> {
+async function breakMember({
+  site,
+  chance,
+  args,
+  confirmed,
+  progressLines,
+  members,
+}: Attempt): Promise<Disturbed> {
   const victim = chance.pick(members);
   // No cluster of fewer than three members can survive the loss of a disk.
   const remaining = members.length - args.filter((word) => /^(--remove|remove|replace)$/.test(word)).length;
   const effect = chance.happens(0.3) && remaining >= 3 ? 'wipe' : 'crash';
-  const running = site.start([...args, '--yes']);
-  if (chance.happens(0.8) && !(await randomMoment(running, chance))) return { outcome: await running.ended };
+  const running = site.start(confirmed);
+  if (chance.happens(0.8) && !(await randomMoment(running, chance, progressLines)))
+    return { outcome: await running.ended };
   site.log(`meanwhile: ${effect} of ${victim.name}`);
   if (effect === 'wipe') await wipe(victim, 'running');
   for (const pid of victim.etcdPids()) kill(pid, 'SIGKILL');
@@ -111,7 +123,7 @@ async function breakMember({ site, chance, args, members }: Attempt): Promise<Di
 }
 
 /** Counts progress lines, so that a replay hits the same step on a faster machine. False if the command has its result first. */
-function randomMoment(running: Running, chance: SimChance, linesMax = 8): Promise<boolean> {
+function randomMoment(running: Running, chance: SimChance, linesMax: number): Promise<boolean> {
   let lines = chance.int(1, linesMax);
   const delayMs = chance.pick([0, 20, 100, 400]);
   const reached = new Promise<void>((resolve) =>

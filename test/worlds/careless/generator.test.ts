@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
+import { SimChance } from '../simulated/chance.js';
 import { adviceIn } from './advice.js';
+import { drawShape, unusualTraitOf } from './certificates/hierarchy.js';
+import { unusualTraits } from './certificates/traits.js';
 import { optionsOf } from './values.js';
 
 test('options that can reach a host or a path are never generated', () => {
@@ -14,6 +17,14 @@ test('options that can reach a host or a path are never generated', () => {
   ];
   const options = optionsOf(help.map((line) => `  ${line}`).join('\n'));
   expect(options.map(({ path }) => path.at(-1))).toEqual(['ETCD_MAX_TXN_OPS']);
+});
+
+test('100 hierarchies cover every unusual trait, and a third of them are ordinary', () => {
+  const drawn = Array.from({ length: 100 }, (_, at) =>
+    unusualTraitOf(drawShape(at + 1, new SimChance(`${at}`))),
+  );
+  expect(new Set(drawn)).toEqual(new Set([undefined, ...Object.keys(unusualTraits)]));
+  expect(drawn.filter((name) => name === undefined)).toHaveLength(33);
 });
 
 const cli = 'coordinator --state /s';

@@ -3,11 +3,13 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { closeWorkspaces, workspace } from '../../support/workspace.js';
 import { copyBuild, safeguards } from './build-copy.js';
+import type { HierarchyResult } from './certificates/run-hierarchies.js';
 import type { SeedResult } from './run-seed.js';
 import type { CommandResult } from './session.js';
 
 const { values } = parseArgs({
   options: {
+    mode: { type: 'string', default: 'topology' },
     seeds: { type: 'string', default: '4' },
     from: { type: 'string', default: '1' },
     commands: { type: 'string', default: '20' },
@@ -17,6 +19,8 @@ const { values } = parseArgs({
   },
 });
 const [seeds, from, commands] = [positive('seeds'), positive('from'), positive('commands')];
+const modes = ['topology', 'certificates', 'hierarchies'] as const;
+const mode = modes.find((name) => name === values.mode) ?? usage(`--mode takes one of ${modes.join(', ')}`);
 const without = values.without?.split(',') ?? [];
 if (!without.every((name) => name in safeguards))
   usage(`--without takes one or more of ${Object.keys(safeguards)}`);
@@ -32,30 +36,60 @@ if (values.etcd !== undefined && chosen === undefined)
   usage(`--etcd takes one of ${etcdVersions.join(', ')}`);
 copyBuild(resolve(import.meta.dirname, '../../../..'), copy, without);
 
-const runs: SeedResult[] = [];
-for (let seed = from; seed < from + seeds; seed++) {
-  const version = chosen ?? versionOfSeed(seed);
-  const flags = without.length > 0 ? ['--without', without.join()] : [];
-  const run = await runSeed({
-    seed,
-    commands,
-    version,
-    flags,
-    ...(values.verbose && { onLine: console.log }),
-  });
-  console.log(run.failure ?? `seed ${seed} passed: ${commands} commands, starting on etcd ${version}`);
-  runs.push(run);
-}
+const flags = without.length > 0 ? ['--without', without.join()] : [];
+const failures = await (mode === 'hierarchies' ? runHierarchies() : runCommands(mode));
 await closeWorkspaces();
+process.exitCode = failures === 0 ? 0 : 1;
 
-const results = runs.flatMap((run) => run.results);
-const failed = runs.filter(({ failure }) => failure !== undefined).length;
-const total = (key: 'writes' | 'crashes') => runs.reduce((sum, run) => sum + run[key], 0);
-for (const key of ['command', 'effect', 'version'] as const) console.table(outcomesBy(key, results));
-console.log(
-  `${seeds} seeds, ${failed} failed; ${results.length} commands passed, ${total('writes')} acknowledged writes, ${total('crashes')} crash checks, ${Math.round(process.uptime())} s`,
-);
-process.exitCode = failed === 0 ? 0 : 1;
+async function runHierarchies(): Promise<number> {
+  const { HierarchyRunner } = await import('./certificates/run-hierarchies.js');
+  const runner = new HierarchyRunner(flags, values.verbose ? console.log : undefined);
+  const results: HierarchyResult[] = [];
+  for (let seed = from; seed < from + seeds; seed++) {
+    // Ten seeds share a version, so that they can share a cluster.
+    const result = await runner.run(seed, chosen ?? versionOfSeed(Math.floor(seed / 10)));
+    console.log(result.failure ?? `seed ${seed} ${result.verdict}: ${result.description}`);
+    results.push(result);
+  }
+  for (const key of ['kind', 'route'] as const) {
+    const rows: Record<string, Record<string, number>> = {};
+    for (const { [key]: name, verdict } of results)
+      rows[name] = { ...rows[name], [verdict]: (rows[name]?.[verdict] ?? 0) + 1 };
+    console.table(rows);
+  }
+  const failed = results.filter(({ failure }) => failure !== undefined).length;
+  const connections = results.reduce((sum, result) => sum + result.connections, 0);
+  console.log(
+    `${seeds} hierarchies, ${failed} failed; ${connections} connections, ${Math.round(process.uptime())} s`,
+  );
+  return failed;
+}
+
+async function runCommands(kind: 'topology' | 'certificates'): Promise<number> {
+  const runs: SeedResult[] = [];
+  for (let seed = from; seed < from + seeds; seed++) {
+    const version = chosen ?? versionOfSeed(seed);
+    const run = await runSeed({
+      seed,
+      commands,
+      version,
+      flags,
+      mode: kind,
+      ...(values.verbose && { onLine: console.log }),
+    });
+    console.log(run.failure ?? `seed ${seed} passed: ${commands} commands, starting on etcd ${version}`);
+    runs.push(run);
+  }
+
+  const results = runs.flatMap((run) => run.results);
+  const failed = runs.filter(({ failure }) => failure !== undefined).length;
+  const total = (key: 'writes' | 'crashes') => runs.reduce((sum, run) => sum + run[key], 0);
+  for (const key of ['command', 'effect', 'version'] as const) console.table(outcomesBy(key, results));
+  console.log(
+    `${seeds} seeds, ${failed} failed; ${results.length} commands passed, ${total('writes')} acknowledged writes, ${total('crashes')} crash checks, ${Math.round(process.uptime())} s`,
+  );
+  return failed;
+}
 
 function outcomesBy(key: keyof CommandResult, all: readonly CommandResult[]): object {
   const rows = new Map<string, Record<CommandResult['outcome'], number>>();

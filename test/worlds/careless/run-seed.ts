@@ -2,6 +2,7 @@
 import { type EtcdVersion, etcdVersions } from '../../support/index.js';
 import { eventLines } from '../loopback/agent-record.js';
 import { SimChance } from '../simulated/chance.js';
+import { CertificateSession } from './certificates/session.js';
 import { type CommandResult, Session } from './session.js';
 import { Site } from './site.js';
 
@@ -9,6 +10,7 @@ export interface SeedOptions {
   readonly seed: number;
   readonly commands: number;
   readonly version: EtcdVersion;
+  readonly mode?: 'topology' | 'certificates';
   /** Further flags for the replay command. */
   readonly flags?: readonly string[];
   readonly onLine?: (line: string) => void;
@@ -26,6 +28,7 @@ export async function runSeed({
   seed,
   commands,
   version,
+  mode = 'topology',
   flags = [],
   onLine,
 }: SeedOptions): Promise<SeedResult> {
@@ -36,12 +39,11 @@ export async function runSeed({
     transcript.push(line);
     onLine?.(line);
   });
-  const session = new Session(site);
+  const session = mode === 'certificates' ? new CertificateSession(site) : new Session(site);
   const { inspector } = session;
   let failure: string | undefined;
   try {
-    await site.bootstrap(version, chance.pick([1, 3, 3, 3, 3, 3, 3, 5]));
-    await inspector.settle();
+    await session.start(version, chance);
     for (let number = 1; number <= commands; number++) {
       // Only the last command keeps its output.
       transcript = transcript.filter((line) => !line.startsWith('  | '));
@@ -56,7 +58,7 @@ export async function runSeed({
       ...site.hosts.flatMap((node) => [`--- events of ${node.name}`, ...eventLines(node).slice(-8)]),
       `seed ${seed} FAILED in ${site.cluster.dir}: ${(error as Error).message}`,
       [
-        `replay: npm run test:careless -- --seeds 1 --from ${seed} --commands ${results.length + 1} --etcd ${version}`,
+        `replay: npm run test:careless -- --mode ${mode} --seeds 1 --from ${seed} --commands ${results.length + 1} --etcd ${version}`,
         ...flags,
       ].join(' '),
     ].join('\n');

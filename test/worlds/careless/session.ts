@@ -1,10 +1,11 @@
 /** One careless operator on one cluster: draws a command, runs it under a disturbance, and checks the four invariants. */
-import { etcdVersions, type Outcome, sleep } from '../../support/index.js';
+import { type EtcdVersion, etcdVersions, sleep } from '../../support/index.js';
 import type { SimChance } from '../simulated/chance.js';
 import { type Advice, adviceIn } from './advice.js';
 import { commands } from './commands.js';
 import { type Disturbed, disturbances } from './disturbances.js';
 import { Inspector } from './inspector.js';
+import { claimsNoChange, differences, expectOrderlyExit, expectUnchanged } from './outcome-checks.js';
 import { installOf, type Site } from './site.js';
 import { StateCopies } from './state-copies.js';
 import { drawRow } from './values.js';
@@ -26,6 +27,11 @@ export class Session {
   constructor(private readonly site: Site) {
     this.inspector = new Inspector(site);
     this.states = new StateCopies(site.cluster);
+  }
+
+  async start(version: EtcdVersion, chance: SimChance): Promise<void> {
+    await this.site.bootstrap(version, chance.pick([1, 3, 3, 3, 3, 3, 3, 5]));
+    await this.inspector.settle();
   }
 
   /** Throws if an invariant is violated. */
@@ -51,7 +57,15 @@ export class Session {
 
     site.log(`$ coordinator ${args.join(' ')}   # ${name}`);
     const { outcome, effect, hasChanged } = await this.checked(args, () =>
-      disturbance.run({ site, chance: chance.stream('disturbance'), args, members, states }),
+      disturbance.run({
+        site,
+        chance: chance.stream('disturbance'),
+        args,
+        confirmed: [...args, '--yes'],
+        progressLines: 8,
+        members,
+        states,
+      }),
     );
     // A crash also activates pending settings, so half of the time the advice gets to do that.
     if (chance.happens(0.5) || outcome.code !== 0)
@@ -82,34 +96,18 @@ export class Session {
     const before = inspector.configuration();
     const runAndSettle = async () => {
       const result = await run();
-      this.logOutcome(result.outcome);
+      this.site.logOutcome(result.outcome);
       await inspector.settle();
       return result;
     };
     const disturbed = await inspector.whileWriting(() =>
       inspector.expectQuorumDuring(runAndSettle, ({ effect }) => effect === 'crash' || effect === 'wipe'),
     );
-    const { outcome, effect, wiped } = disturbed;
-    if (outcome.code === null && effect !== 'killed' && effect !== 'interrupted')
-      throw new Error('the command did not finish');
-    if (outcome.stderr.includes('COORDINATOR_DEBUG'))
-      throw new Error('the command failed with an unhandled error');
-
-    const after = inspector.configuration();
+    expectOrderlyExit(disturbed);
     // The test itself has replaced the state directory or caused a repair.
-    const exempt = effect === 'stale' ? 'coordinator' : wiped?.name;
-    const only = (lines: string[], others: string[]) =>
-      lines.filter((line) => !others.includes(line) && line.split(' ')[0] !== exempt);
-    const changes = [
-      ...only(before, after).map((line) => `- ${line}`),
-      ...only(after, before).map((line) => `+ ${line}`),
-    ];
-    const claimsNoChange =
-      args.includes('--dry-run') ||
-      effect === 'declined' ||
-      /nothing was changed/i.test(outcome.stdout + outcome.stderr);
-    if (claimsNoChange && changes.length > 0)
-      throw new Error(`invariant 2: nothing should have changed, but:\n${changes.join('\n')}`);
+    const exempt = disturbed.effect === 'stale' ? 'coordinator' : disturbed.wiped?.name;
+    const changes = differences(before, inspector.configuration(), exempt);
+    if (claimsNoChange(args, disturbed)) expectUnchanged(changes);
     return { ...disturbed, hasChanged: changes.length > 0 };
   }
 
@@ -168,16 +166,11 @@ export class Session {
       if (advice === undefined && status.code === 0) return undefined;
       if (advice !== undefined || attempts === 0) {
         this.site.log('$ coordinator status');
-        this.logOutcome(status);
+        this.site.logOutcome(status);
         if (advice !== undefined) return advice;
         throw new Error('invariant 4: the cluster is unhealthy, and status names no command that repairs it');
       }
       await sleep(1_000);
     }
-  }
-
-  private logOutcome({ code, signal, stdout, stderr, tookMs }: Outcome): void {
-    this.site.log(`${stdout}${stderr}`.trimEnd().replace(/^/gm, '  | '));
-    this.site.log(`exit ${signal ?? code} after ${(tookMs / 1000).toFixed(1)} s`);
   }
 }

@@ -53,7 +53,7 @@ export class Site {
     readonly options: readonly Setting[],
     readonly log: (line: string) => void,
   ) {
-    this.spares = readTopology(cluster.topologyFile).nodes;
+    this.spares = this.inFile().nodes;
   }
 
   static async create(version: EtcdVersion, log: (line: string) => void): Promise<Site> {
@@ -65,7 +65,7 @@ export class Site {
 
   async bootstrap(version: EtcdVersion, size: number): Promise<void> {
     const { cluster } = this;
-    const topology = readTopology(cluster.topologyFile);
+    const topology = this.inFile();
     for (const node of cluster.nodes) node.configure({ etcdBinary: 'auto' });
     this.write({
       ...topology,
@@ -85,6 +85,10 @@ export class Site {
     return readTopology(join(this.cluster.stateDir, 'cluster.yaml'));
   }
 
+  inFile(): Topology {
+    return readTopology(this.cluster.topologyFile);
+  }
+
   /** Saves the operator's file and returns the command that applies it. */
   write(topology: Topology): string[] {
     this.cluster.writeTopology(stringify(topology, { aliasDuplicateObjects: false }));
@@ -97,6 +101,11 @@ export class Site {
 
   run(args: readonly string[]): Promise<Outcome> {
     return this.start(args).ended;
+  }
+
+  logOutcome({ code, signal, stdout, stderr, tookMs }: Outcome): void {
+    this.log(`${stdout}${stderr}`.trimEnd().replace(/^/gm, '  | '));
+    this.log(`exit ${signal ?? code} after ${(tookMs / 1000).toFixed(1)} s`);
   }
 
   takeSpares(count: number): NodeEntry[] {

@@ -1,0 +1,125 @@
+/** Runs certificate commands on one cluster, and checks who can connect during and after each of them. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { sleep } from '../../../support/index.js';
+import type { Disturbed } from '../disturbances.js';
+import { Inspector } from '../inspector.js';
+import { claimsNoChange, differences, expectOrderlyExit, expectUnchanged } from '../outcome-checks.js';
+import type { Site } from '../site.js';
+import { Clients } from './clients.js';
+import { gatewayUser } from './connect.js';
+
+export type Checked = Disturbed & { readonly changes: readonly string[] };
+
+/** ECDSA keys, because they are quick to generate. */
+const pkiWith = (cas: object) => ({ key: { algo: 'ecdsa', size: 256 }, ...cas });
+
+export class Operator {
+  readonly inspector: Inspector;
+  readonly clients: Clients;
+
+  constructor(readonly site: Site) {
+    this.inspector = new Inspector(site);
+    this.clients = new Clients(site, this.inspector);
+  }
+
+  /** Undefined unless a rotation is in progress. */
+  get stage(): string | undefined {
+    const file = join(this.site.cluster.stateDir, 'ca', 'rotation.json');
+    return existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as { stage: string }).stage : undefined;
+  }
+
+  /** Returns the command that refused the CAs, if any. */
+  async bootstrap(size: number, cas: object = {}): Promise<'init' | 'bootstrap' | undefined> {
+    const { site } = this;
+    const { cluster } = site;
+    const nodes = cluster.nodes.slice(0, size);
+    site.write({ ...site.inFile(), nodes: site.takeSpares(size), pki: pkiWith(cas) });
+    if ((await this.logged(['init', '-f', 'cluster.yaml'])).outcome.code !== 0) {
+      if (existsSync(join(cluster.stateDir, 'cluster.yaml')))
+        throw new Error('init failed, but stored the topology');
+      return 'init';
+    }
+    await cluster.giveTokens(nodes.map(({ name }) => name));
+    await cluster.startAgents(nodes);
+    if ((await this.logged(['bootstrap', '--yes'])).outcome.code !== 0) {
+      if (nodes.some(({ dataDir }) => existsSync(join(dataDir, 'member'))))
+        throw new Error('bootstrap failed after starting etcd');
+      return 'bootstrap';
+    }
+    await this.inspector.settle();
+    await this.issue('app');
+    return undefined;
+  }
+
+  async mustBootstrap(size: number, cas: object = {}): Promise<void> {
+    const refusal = await this.bootstrap(size, cas);
+    if (refusal !== undefined) throw new Error(`${refusal} failed`);
+  }
+
+  /** Runs a command while the clients connect. `start` replaces the undisturbed run. */
+  async run(args: readonly string[], start?: () => Promise<Disturbed>): Promise<Checked> {
+    const { inspector, clients } = this;
+    const before = inspector.configuration();
+    const runAndSettle = async () => {
+      const result = await this.logged(args, start);
+      // Members and the operator may distrust each other until an interrupted `--stolen` is resumed.
+      if (!args.includes('--stolen') || this.stage === undefined) await inspector.settle();
+      return result;
+    };
+    const result = await clients.whileConnecting(() =>
+      inspector.expectQuorumDuring(runAndSettle, ({ effect }) => effect === 'crash' || effect === 'wipe'),
+    );
+    const changes = differences(before, inspector.configuration(), result.wiped?.name);
+    if (claimsNoChange(args, result)) expectUnchanged(changes);
+    if (changes.length > 0) await clients.expectAccepted();
+    return { ...result, changes };
+  }
+
+  /** Returns false if the command is refused, which must change nothing. */
+  async attempt(args: readonly string[]): Promise<boolean> {
+    const { outcome, changes } = await this.run(args);
+    if (outcome.code !== 0) expectUnchanged(changes);
+    return outcome.code === 0;
+  }
+
+  async must(args: readonly string[]): Promise<void> {
+    if (!(await this.attempt(args))) throw new Error(`${args.join(' ')} was refused`);
+  }
+
+  /** Edits the topology file and returns the command that applies it. */
+  nameCas(cas: object): string[] {
+    return [...this.site.write({ ...this.site.inForce(), pki: pkiWith(cas) }), '--yes'];
+  }
+
+  /** With `rootFile`, a second copy trusts only that file. */
+  async issue(name: string, rootFile?: string): Promise<void> {
+    const { clients } = this;
+    const program = name === gatewayUser ? ['--for', name] : [];
+    const { outcome } = await this.logged(['certs', 'client', name, '--out', name, ...program]);
+    if (outcome.code !== 0) throw new Error(`no certificate was issued to ${name}`);
+    const deployed = [
+      clients.deploy(name),
+      ...(rootFile === undefined ? [] : [clients.deploy(name, rootFile)]),
+    ];
+    await clients.expectAccepted(deployed);
+  }
+
+  /** Agents may need a few rounds to notice that the cluster is healthy. */
+  async expectHealthy(): Promise<void> {
+    for (let attempts = 10; attempts > 0; attempts--) {
+      const { outcome } = await this.logged(['status']);
+      if (outcome.code === 0) return;
+      await sleep(1_000);
+    }
+    throw new Error('status reports a problem');
+  }
+
+  private async logged(args: readonly string[], start?: () => Promise<Disturbed>): Promise<Disturbed> {
+    this.site.log(`$ coordinator ${args.join(' ')}`);
+    const result = (await start?.()) ?? { outcome: await this.site.run(args) };
+    this.site.logOutcome(result.outcome);
+    expectOrderlyExit(result);
+    return result;
+  }
+}

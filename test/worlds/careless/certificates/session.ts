@@ -1,0 +1,118 @@
+/** One careless operator on three nodes: draws a certificate command, disturbs it, and then resumes or aborts it. */
+import type { SimChance } from '../../simulated/chance.js';
+import { disturbances } from '../disturbances.js';
+import type { Inspector } from '../inspector.js';
+import type { CommandResult } from '../session.js';
+import type { Site } from '../site.js';
+import { StateCopies } from '../state-copies.js';
+import { drawRow } from '../values.js';
+import { abort, type Command, commands, type Model } from './commands.js';
+import { gatewayUser } from './connect.js';
+import { type Checked, Operator } from './operator.js';
+
+const disturbanceWeights = {
+  undisturbed: { weight: 2 },
+  'read-only commands': { weight: 1 },
+  'killed coordinator': { weight: 5 },
+  'member fault': { weight: 1 },
+};
+
+export class CertificateSession {
+  readonly inspector: Inspector;
+  private readonly operator: Operator;
+  private readonly model: Model = { cas: {}, auth: 'no users' };
+
+  constructor(private readonly site: Site) {
+    this.operator = new Operator(site);
+    this.inspector = this.operator.inspector;
+  }
+
+  async start(): Promise<void> {
+    await this.operator.mustBootstrap(3);
+    await this.operator.issue(gatewayUser);
+  }
+
+  /** Throws if an invariant is violated. */
+  async next(chance: SimChance): Promise<CommandResult> {
+    const { operator, model } = this;
+    const { version } = this.inspector.members[0]!;
+    const rows = Object.entries(commands).map(
+      ([name, { weights, draw }]) =>
+        [name, { draw, weight: weights[model.previous === undefined ? 0 : 1] }] as const,
+    );
+    const [name, { draw }] = drawRow(chance, Object.fromEntries(rows));
+    const draft = { operator, model, chance: chance.stream('command') };
+    let command = await draw(draft);
+    const { args } = command;
+    if (command.mustBeRefused) {
+      if (await operator.attempt(confirmed(args))) throw new Error('the command should have been refused');
+      return { version, command: name, outcome: 'refused', effect: undefined };
+    }
+
+    if (chance.happens(0.2)) await operator.must([...args, '--dry-run']);
+    if (chance.happens(0.15) && hasPrompt(args)) await this.disturb('declined prompt', args, chance);
+    operator.clients.release(command.bars ?? []);
+    const stage = operator.stage;
+    const { outcome, effect, changes } = await this.disturb(
+      drawRow(chance, disturbanceWeights)[0],
+      args,
+      chance,
+    );
+    if (outcome.code !== 0) {
+      if (effect === undefined || effect === 'read') throw new Error('the command failed without a fault');
+      const endStage = name === 'rotate' ? 'overlapping' : undefined;
+      const isComplete = args.includes('rotate-ca') && changes.length > 0 && operator.stage === endStage;
+      // The daily timer may run at any stage. It may fail, but must do no harm.
+      if (chance.happens(0.4) && name !== 'stolen') await operator.run(['certs', 'renew', '--due']);
+      const aborts = chance.happens(0.4) && name === 'rotate' && operator.stage !== stage;
+      this.site.log(`${aborts ? 'aborting' : 'resuming'} at stage ${operator.stage ?? 'none'}`);
+      if (aborts) command = abort(draft);
+      if (aborts || !isComplete) await operator.must(confirmed(command.args));
+    }
+    await this.conclude(command, chance);
+    const ending = outcome.code === 0 ? 'done' : changes.length > 0 ? 'stopped' : 'refused';
+    return { version, command: name, effect, outcome: effect === 'killed' ? effect : ending };
+  }
+
+  private async conclude({ bars = [], complete }: Command, chance: SimChance): Promise<void> {
+    const { operator, inspector, model } = this;
+    const { clients } = operator;
+    await complete?.();
+    if (operator.stage !== (model.previous && 'overlapping'))
+      throw new Error(`the rotation is at stage ${operator.stage}`);
+    clients.barred.push(...bars);
+    await clients.expectBarred();
+    // A crash also loads pending trust, so most commands leave that to the next one.
+    if (chance.stream('crash').happens(0.2))
+      await clients.whileConnecting(() => inspector.expectCrashTolerance());
+    await clients.expectAccepted();
+    await clients.expectAuthentication(model.auth === 'on');
+    await inspector.expectNoLostWrite();
+    await operator.expectHealthy();
+  }
+
+  private disturb(name: string, args: readonly string[], chance: SimChance): Promise<Checked> {
+    const { site, inspector } = this;
+    const restarts = args.includes('rotate-ca') && !args.includes('--finish') && !args.includes('--abort');
+    site.log(`next command: ${name}`);
+    return this.operator.run(args, () =>
+      disturbances[name]!.run({
+        site,
+        args,
+        confirmed: confirmed(args),
+        progressLines: restarts ? 16 : 6,
+        chance: chance.stream(name),
+        members: inspector.members.map(({ node }) => node),
+        states: new StateCopies(site.cluster),
+      }),
+    );
+  }
+}
+
+function hasPrompt(args: readonly string[]): boolean {
+  return !args.includes('renew');
+}
+
+function confirmed(args: readonly string[]): readonly string[] {
+  return hasPrompt(args) ? [...args, '--yes'] : args;
+}
