@@ -26,7 +26,7 @@ import { memoizeByText } from '../host/memoize-by-text.js';
 import { installPems, keepForeignPems, type NodePems } from '../member/etcd-files.js';
 import { installClient, requestClient } from './client-certificate.js';
 import { keepRunningAuthorities, runningAuthorities } from './running-authorities.js';
-import { keyOf, readCertificateFile, readKey } from './stored-pems.js';
+import { completePems, keyOf, readCertificateFile, readKey } from './stored-pems.js';
 
 const purposes = ['etcd', 'peer'] as const;
 type Purpose = (typeof purposes)[number];
@@ -59,8 +59,8 @@ export interface IssuedCertificates {
   readonly client?: string | undefined;
 }
 
-/** Checks the certificates against keys and CAs, keeps copies, and puts everything in place for etcd. */
-export async function installCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
+/** Throws a Fault if a member certificate does not match its key or CA. */
+export async function checkCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
   const now = host.clock.now();
   for (const purpose of purposes) {
     const key = await readKey(host, purpose);
@@ -80,6 +80,18 @@ export async function installCertificates(host: AgentHost, issued: IssuedCertifi
       throw new Fault('refused', `the ${purpose} certificate is for another key than this node's`);
     }
   }
+}
+
+export async function installedCertificates(host: AgentHost): Promise<IssuedCertificates | undefined> {
+  const pems = await completePems(host);
+  if (pems === undefined) return undefined;
+  const { etcdCa, etcd, peerCa, peer } = pems;
+  return { etcdCa, etcd, peerCa, peer, client: await readCertificateFile(host, 'etcd-client.pem') };
+}
+
+/** Checks the certificates, stores the agent's copies, and installs them for etcd. */
+export async function installCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
+  await checkCertificates(host, issued);
   const { files } = host;
   await installClient(host, issued);
   await keepRunningAuthorities(host);

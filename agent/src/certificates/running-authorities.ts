@@ -12,7 +12,7 @@ import { optionalText } from '../host/optional-text.js';
 const kept = (host: AgentHost) => join(host.paths.certificatesDir, 'running-authorities.json');
 
 /** CAs that are trusted: those of clients and of members. PEM, the one that signs first. */
-interface Trusted {
+export interface Trusted {
   readonly etcd: string;
   readonly peer: string;
 }

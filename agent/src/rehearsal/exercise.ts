@@ -16,12 +16,15 @@ const rejectionsMax = 3;
 
 type Host = Pick<AgentHost, 'clock' | 'connectEtcd'>;
 
-/** Returns the problem, or undefined if etcd serves. */
+/** Each request may be repeated, and fails with an EtcdError. */
+export type Requests = (admin: EtcdAdmin) => [action: string, send: () => Promise<unknown>][];
+
+/** Returns the problem, or undefined if etcd serves every request. */
 export async function exercise(
   host: Host,
   etcd: ThrowawayEtcd,
-  version: EtcdVersion,
-  cancelled: Promise<void>,
+  requests: Requests,
+  cancelled = new Promise<void>(() => {}),
 ): Promise<string | undefined> {
   const { clock } = host;
   const endpoint = `https://127.0.0.1:${etcd.clientPort}`;
@@ -33,7 +36,7 @@ export async function exercise(
   async function sendRequests(): Promise<string | undefined> {
     // gRPC would back off for 100 ms after a refused connection.
     while (!(await acceptsConnections('127.0.0.1', etcd.clientPort, callMsMax))) await sleep(pollMs);
-    for (const [action, send] of requests(admin, version)) {
+    for (const [action, send] of requests(admin)) {
       current = action;
       const rejection = await retry(send, sleep);
       if (rejection !== undefined) return `cannot ${action}: ${rejection}`;
@@ -55,8 +58,7 @@ export async function exercise(
   }
 }
 
-/** Each request may be repeated. */
-function requests(admin: EtcdAdmin, version: EtcdVersion): [action: string, send: () => Promise<unknown>][] {
+export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnType<Requests> {
   const addLearner = async () => {
     if (!featuresOf(version).learners || (await admin.memberList({ linearizable: false })).length > 1) return;
     // etcd dials its learner, so the URL is a port that the throwaway itself holds.

@@ -5,13 +5,9 @@ import { type RehearsalResult, type RehearsedSettings, sizeText } from '@etcd-ag
 import type { AgentHost } from '../host/agent-host.js';
 import { versionAt } from '../member/etcd-program.js';
 import { optionProblems } from '../member/option-problems.js';
-import { exercise } from './exercise.js';
-import { type Candidate, scratchDirectory, type ThrowawayEtcd, withThrowawayEtcd } from './throwaway-etcd.js';
-
-/** etcd preallocates two WAL segments of 64 MB, and a member on the same disk may need its next one. */
-const freeBytesMin = 256 * 1024 ** 2;
-/** Another program can take a free port before etcd binds it. */
-const startsMax = 3;
+import { exercise, usualRequests } from './exercise.js';
+import type { ThrowawayEtcd } from './throwaway-etcd.js';
+import { diskSpaceProblem, findProblem } from './throwaway-etcd.js';
 
 export async function rehearse(
   host: AgentHost,
@@ -24,34 +20,22 @@ export async function rehearse(
   // etcd ignores an unknown variable, but rejects the equivalent flag.
   const rejected = await optionProblems(binary, settings.options ?? {});
   if (rejected.length > 0) return { kind: 'failed', problems: rejected };
-  const scratch = scratchDirectory(host);
-  if ((await host.files.freeBytes(scratch)) < freeBytesMin)
-    return { kind: 'skipped', why: `${scratch} has less than ${sizeText(freeBytesMin)} of free disk space` };
+  const why = await diskSpaceProblem(host);
+  if (why !== undefined) return { kind: 'skipped', why };
   try {
-    const problem = await tryCandidate(host, { binary, version, settings }, cancelled);
+    const problem = await findProblem(
+      host,
+      { binary, version, settings },
+      async (etcd) =>
+        (await exercise(host, etcd, (admin) => usualRequests(admin, version), cancelled)) ??
+        memoryLockProblem(etcd, settings),
+    );
     return problem === undefined
       ? { kind: 'served' }
       : { kind: 'failed', problems: [`etcd ${version.text} ${problem}`] };
   } catch (error) {
     if (error instanceof EtcdConfError) return { kind: 'failed', problems: [...error.problems] };
     throw error;
-  }
-}
-
-async function tryCandidate(
-  host: AgentHost,
-  candidate: Candidate,
-  cancelled: Promise<void>,
-): Promise<string | undefined> {
-  for (let starts = 1; ; starts++) {
-    const problem = await withThrowawayEtcd(
-      host,
-      candidate,
-      async (etcd) =>
-        (await exercise(host, etcd, candidate.version, cancelled)) ??
-        memoryLockProblem(etcd, candidate.settings),
-    );
-    if (starts === startsMax || !problem?.includes('address already in use')) return problem;
   }
 }
 

@@ -11,6 +11,7 @@ import {
   type ThrowawayUnit,
 } from '@etcd-agent/platform';
 import type { RehearsedSettings } from '@etcd-agent/protocol';
+import { sizeText } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
 import { accessOf } from '../member/etcd-access.js';
 import { createCredentials, type TemporaryCredentials } from '../snapshots/temporary-etcd.js';
@@ -18,11 +19,18 @@ import { throwawayConf } from './plan/throwaway-settings.js';
 
 const prefix = 'etcd-rehearsal-';
 const logBytesMax = 256 * 1024;
+/** etcd preallocates two WAL segments of 64 MB, and a member on the same disk may need its next one. */
+const freeBytesMin = 256 * 1024 ** 2;
 
-export interface Candidate {
+/** Another program can take a free port before etcd binds it. */
+const startsMax = 3;
+
+interface Candidate {
   readonly binary: string;
   readonly version: EtcdVersion;
   readonly settings: RehearsedSettings;
+  /** CAs that etcd trusts in addition to its temporary one. */
+  readonly trusted?: string;
 }
 
 export interface ThrowawayEtcd extends Omit<Throwaway, 'stop'> {
@@ -30,17 +38,36 @@ export interface ThrowawayEtcd extends Omit<Throwaway, 'stop'> {
   readonly credentials: TemporaryCredentials;
   /** The reason that etcd logged for its exit. */
   exitMessage(): Promise<string | undefined>;
+  log(): Promise<string>;
+}
+
+/** Runs `check` against a throwaway etcd, and returns its finding. Throws EtcdConfError for invalid settings. */
+export async function findProblem(
+  host: AgentHost,
+  candidate: Candidate,
+  check: (etcd: ThrowawayEtcd) => Promise<string | undefined>,
+): Promise<string | undefined> {
+  for (let starts = 1; ; starts++) {
+    const problem = await withThrowawayEtcd(host, candidate, check);
+    if (starts === startsMax || !problem?.includes('address already in use')) return problem;
+  }
+}
+
+export async function diskSpaceProblem(host: AgentHost): Promise<string | undefined> {
+  const scratch = scratchDirectory(host);
+  if ((await host.files.freeBytes(scratch)) >= freeBytesMin) return undefined;
+  return `${scratch} has less than ${sizeText(freeBytesMin)} of free disk space`;
 }
 
 /** The parent of the data directory. Under systemd, /run is a small tmpfs, and the unit's /var/tmp is private. */
-export function scratchDirectory({ services, paths }: AgentHost): string {
+function scratchDirectory({ services, paths }: AgentHost): string {
   return services.kind === 'systemd' ? '/var/tmp' : paths.runDir;
 }
 
 /** Calls `use` as soon as etcd is starting, and removes everything afterwards. Throws EtcdConfError for invalid settings. */
-export async function withThrowawayEtcd<T>(
+async function withThrowawayEtcd<T>(
   host: AgentHost,
-  { binary, version, settings }: Candidate,
+  { binary, version, settings, trusted }: Candidate,
   use: (etcd: ThrowawayEtcd) => Promise<T>,
 ): Promise<T> {
   const { files } = host;
@@ -70,6 +97,11 @@ export async function withThrowawayEtcd<T>(
   try {
     await files.makeDirectory(directory, access.directory);
     const credentials = await createCredentials(files, host.clock, directory, access.secret);
+    if (trusted !== undefined)
+      await files.writeAtomic(tls.trustedCaFile, credentials.ca + trusted, {
+        ...access.secret,
+        volatile: true,
+      });
     await files.writeAtomic(unit.environmentFile, conf, { ...access.secret, volatile: true });
     // Kept open, because the directory is removed when etcd exits.
     log = await open(unit.logFile, 'w+', 0o600);
@@ -78,6 +110,7 @@ export async function withThrowawayEtcd<T>(
       ...etcd,
       clientPort,
       credentials,
+      log: () => tailOf(log!),
       exitMessage: async () => exitMessage(await tailOf(log!)),
     });
   } finally {

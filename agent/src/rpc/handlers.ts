@@ -4,9 +4,8 @@
  */
 import { shareableText, unitLog } from '@etcd-agent/platform';
 import { type AgentMethods, Fault, type Handlers, type MemberSpec, type Waiting } from '@etcd-agent/protocol';
-import { fingerprints, installCertificates, requestCertificates } from '../certificates/node-keys.js';
+import { requestCertificates } from '../certificates/node-keys.js';
 import { renewIdentity } from '../certificates/renew-identity.js';
-import { trustHasEnded } from '../certificates/running-authorities.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { convertHostErrors } from '../host/host-faults.js';
 import type { StoredIdentity } from '../host/store.js';
@@ -19,9 +18,9 @@ import { refuseDuringOperation } from '../operation/operation-spec.js';
 import { probeAll } from '../preflight/probe.js';
 import { observeNode } from '../reconciler/observe.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
-import { restartEtcd } from '../reconciler/restart-etcd.js';
 import { beginSettingsTrial } from '../rollback/begin-trial.js';
 import type { CallContext } from './call-context.js';
+import { certificateHandlers } from './certificate-handlers.js';
 import { healHandlers } from './heal-handlers.js';
 import { maintenanceHandlers } from './maintenance-handlers.js';
 import { operationHandlers } from './operation-handlers.js';
@@ -83,22 +82,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
   'pki.request': (asked, { host, reconciler: { mutex } }) =>
     mutex.run(() => requestCertificates(host, asked)),
 
-  'pki.install': (issued, { host, reconciler }) =>
-    reconciler.mutex.run(async () => {
-      await installCertificates(host, issued);
-      host.log.info(fingerprints(issued), 'certificates installed');
-      const spec = await effectiveSpec(host);
-      // It takes no new connection, of a member or a client, before it has read the renewed CA.
-      if (
-        (await trustHasEnded(host)) &&
-        spec !== undefined &&
-        (await host.services.observe()).kind === 'active'
-      ) {
-        await reconciler.healer.events.record('done', 'certificateEnds', 'etcd restarts: its CA had expired');
-        await restartEtcd(host, reconciler, spec);
-      }
-      return fingerprints(issued);
-    }),
+  ...certificateHandlers,
 
   'link.renew': (renewed, { host, identity, reconciler: { mutex }, onRenewed }) =>
     mutex.run(async () => {

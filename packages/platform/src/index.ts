@@ -80,3 +80,5 @@ export {
 export { renderBaseUnit, renderDropIn, unitFileHead } from './systemd/unit-file.js';
 export { unitLog } from './systemd/unit-log.js';
 export type { UnitReading } from './systemd/unit-reading.js';
+export { opensslRejection, requestRejection, type TlsIdentity, type TlsRole } from './tls/handshake.js';
+export { presentChains } from './tls/present-chains.js';

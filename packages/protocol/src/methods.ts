@@ -45,6 +45,14 @@ const etcdChoiceSchema = z.union([sha256Schema, z.literal('package')]);
 const forLaterSchema = z.literal(true).optional();
 
 const namePart = z.string().max(128).optional();
+const nodeCertificatesSchema = z.strictObject({
+  etcdCa: pemSchema,
+  etcd: pemSchema,
+  peerCa: pemSchema,
+  peer: pemSchema,
+  client: pemSchema.optional(),
+});
+
 const namedSchema = z.strictObject({
   subject: z.strictObject({
     CN: z.string().max(256),
@@ -227,11 +235,32 @@ export const agentMethods = defineMethods({
    */
   'pki.install': {
     roles: ['coordinator'],
-    params: z.strictObject({
-      ...{ etcdCa: pemSchema, etcd: pemSchema, peerCa: pemSchema, peer: pemSchema },
-      client: pemSchema.optional(),
-    }),
+    params: nodeCertificatesSchema,
     result: z.strictObject({ etcdSha256: sha256Schema, peerSha256: sha256Schema }),
+  },
+  /** Like `pki.install`, and then connects to the running member. `problem` is set if that worked before and fails now. */
+  'pki.replace': {
+    roles: ['coordinator'],
+    params: z.strictObject({ certificates: nodeCertificatesSchema, rollBack: z.boolean() }),
+    result: z.strictObject({ problem: z.string().nullable() }),
+  },
+  /** Presents certificates to OpenSSL and to a throwaway etcd, under each trust alone. Installs nothing. */
+  'pki.rehearse': {
+    roles: ['coordinator'],
+    params: z.strictObject({
+      certificates: nodeCertificatesSchema,
+      trusts: z.array(z.strictObject({ etcd: pemSchema, peer: pemSchema })).max(2),
+      /** Also under the CAs that the member has loaded. */
+      running: z.boolean(),
+      /** An address of this host that both member certificates name. */
+      address: z.string().max(64),
+    }),
+    result: rehearsalResultSchema,
+  },
+  'pki.installed': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ certificates: nodeCertificatesSchema.nullable() }),
   },
   /** Another certificate for the key that the agent shows on links, and its CA, which the former one vouches for. Refused where they do not fit. */
   'link.renew': {

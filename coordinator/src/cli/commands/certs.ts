@@ -7,9 +7,10 @@ import { silentNotes } from '../../cluster/core/ask-agents.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { certificateExit, certificateRows, renewals } from '../../cluster/status/certificates.js';
 import { gatherCertificates } from '../../cluster/status/gather-certificates.js';
+import type { RenewalRequest } from '../../operations/certificates/plan/plan-renew.js';
 import type { Renewed } from '../../operations/certificates/renew.js';
-import type { RenewalRequest } from '../../operations/certificates/request-renewal.js';
-import { requestRenewal } from '../../operations/certificates/request-renewal.js';
+import { RenewChange } from '../../operations/certificates/renew.js';
+import { numbered, resultOfChange, runChange } from '../../operations/runner/run-change.js';
 import { certificateTable } from '../output/certificates.js';
 
 export async function certsCheck({ stateDir }: CommandContext): Promise<View> {
@@ -27,8 +28,16 @@ export async function certsCheck({ stateDir }: CommandContext): Promise<View> {
   };
 }
 
-export async function certsRenew(context: CommandContext, request: RenewalRequest): Promise<View> {
-  const renewed = await requestRenewal(context, request);
+export async function certsRenew(
+  context: CommandContext,
+  request: RenewalRequest,
+  dryRun: boolean,
+): Promise<View> {
+  const outcome = await runChange(context, new RenewChange(context, request), { dryRun });
+  const { steps, notes } = outcome;
+  if (dryRun)
+    return { document: { kind: 'CertsRenew', outcome: 'planned', steps }, table: numbered(steps), notes };
+  const renewed = resultOfChange(outcome);
   const { certificates, missed, agentsWait } = renewed;
   const rows = certificateRows(certificates, new Date());
   return {

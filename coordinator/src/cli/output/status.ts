@@ -14,6 +14,7 @@ import { reachabilityProblems } from '../../cluster/status/reachability.js';
 import { scheduledLine } from '../../cluster/status/scheduled-snapshots.js';
 import { verdictText } from '../../cluster/status/verdict.js';
 import { isUndoing } from '../../operations/restore/run-operation.js';
+import { rotationAdvice } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { alarmTable } from './alarms.js';
 import { memberTable } from './members.js';
@@ -147,8 +148,7 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
     next.add(refusals.requestLimitTooLow().next);
   if (resume.length === 0 && restartLines(agents).length > 0)
     next.add((upgradeWaits(status) ? refusals.upgradeInstead() : refusals.restartPending()).next);
-  if (rotation !== undefined)
-    next.add(refusals.rotationEndsFirst({ exchanged: rotation.exchanged === true }).next);
+  if (rotation !== undefined) next.add(rotationAdvice(rotation).next);
   for (const command of renewals(certificates)) next.add(`${coordinator()} ${command}`);
   const commands = withoutCommand([...next], 'status').map((line) => `next: ${line}`);
   return verdict === 'ok'

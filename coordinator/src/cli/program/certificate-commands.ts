@@ -11,12 +11,17 @@ export function certificateCommands(): void {
   );
   command(certs, 'renew [nodes...]', 'make certificates anew for the same keys; nothing restarts')
     .option('--due', 'only those past two thirds of their life')
-    .action((nodes: string[], options: { due?: boolean }) =>
+    .option('--dry-run', 'rehearse, print the steps and change nothing')
+    .action((nodes: string[], options: { due?: boolean; dryRun?: boolean }) =>
       runCommand(async () =>
-        (await import('../commands/certs.js')).certsRenew(await context(), {
-          nodes,
-          due: options.due === true,
-        }),
+        (await import('../commands/certs.js')).certsRenew(
+          await context(),
+          {
+            nodes,
+            due: options.due === true,
+          },
+          options.dryRun === true,
+        ),
       ),
     );
   command(certs, 'client <name>', 'make a certificate for an application, or renew it')
@@ -46,25 +51,27 @@ export function certificateCommands(): void {
         (await import('../commands/revoke.js')).certsRevoke(await context(), which, options),
       ),
     );
-  command(certs, 'rotate-ca', 'exchange the CAs for others with new keys, by one restart of each member')
-    .addArgument(new Argument('[cas...]', 'which; left out: all').choices(['etcd', 'peer', 'agent']))
-    .option('--stolen', 'somebody else has a key: nobody trusts the former CAs from now on')
-    .addOption(
-      new Option(
-        '--finish',
-        'end the trust in the former CAs, when no application needs them any more',
-      ).conflicts(['stolen', 'dryRun']),
+  command(certs, 'rotate-ca', 'rotate the CAs with a rolling restart')
+    .addArgument(
+      new Argument('[cas...]', 'the CAs to rotate (default: all)').choices(['etcd', 'peer', 'agent']),
     )
-    .option('--dry-run', 'print the steps and change nothing')
+    .option('--stolen', 'a CA key is compromised: drop the previous CAs at once')
+    .addOption(
+      new Option('--finish', 'drop the previous CAs, once no application needs them').conflicts('stolen'),
+    )
+    .addOption(new Option('--abort', 'return to the previous CAs').conflicts(['stolen', 'finish']))
+    .option('--dry-run', 'rehearse, print the steps and change nothing')
     .option('-y, --yes', 'do not ask')
-    .action((authorities: AuthorityName[], { stolen, finish, dryRun, yes }: RotateOptions) =>
-      runCommand(async () => {
-        const { finishRotation, rotateCa } = await import('../commands/rotate-ca.js');
-        if (finish === true) return finishRotation(await context(), yes === true);
-        return rotateCa(await context(), {
-          ...{ authorities, stolen: stolen === true, dryRun: dryRun === true, yes: yes === true },
-        });
-      }),
+    .action(
+      (
+        authorities: AuthorityName[],
+        { stolen = false, finish, abort, dryRun = false, yes = false }: RotateOptions,
+      ) =>
+        runCommand(async () => {
+          const { rotateCa } = await import('../commands/rotate-ca.js');
+          const action = finish ? 'finish' : abort ? 'abort' : 'rotate';
+          return rotateCa(await context(), { action, authorities, stolen }, { dryRun, yes });
+        }),
     );
 }
 
@@ -87,7 +94,7 @@ export function accessCommands(): void {
       );
 }
 
-type RotateOptions = Partial<Record<'stolen' | 'finish' | 'dryRun' | 'yes', boolean>>;
+type RotateOptions = Partial<Record<'stolen' | 'finish' | 'abort' | 'dryRun' | 'yes', boolean>>;
 
 interface ClientOptions {
   readonly out?: string;

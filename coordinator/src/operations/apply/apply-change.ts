@@ -14,13 +14,14 @@ import { isInstall, needsRestart } from '../../store/topology/may-apply.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { TopologyReading } from '../../store/topology/read.js';
+import type { IssuedNode } from '../certificates/certify-nodes.js';
 import { checkEtcdFile, keepEtcdFile } from '../etcd-install/etcd-file.js';
 import { clientNotes, clientsOf } from '../members/clients.js';
 import { rehearse } from '../rehearsal/rehearse.js';
 import { observeRestarts } from '../rolling/observe-restarts.js';
 import { outageText } from '../rolling/plan/check-restarts.js';
 import type { Change, Confirmation, Scope } from '../runner/change.js';
-import { executeApply } from './execute-apply.js';
+import { certifyMoves, executeApply } from './execute-apply.js';
 import type { ApplyFacts, ApplyPlan, ApplyRequest, LivePlan } from './plan/apply-facts.js';
 import { applySteps, planApply } from './plan/plan-apply.js';
 import { refuseTinyQuota } from './plan/quota-minimum.js';
@@ -44,6 +45,7 @@ export function applyChange(
   read: (cluster: Cluster) => Promise<TopologyReading>,
   resume: string,
 ): ApplyChange {
+  let issued: readonly IssuedNode[] = [];
   return {
     action: 'apply',
     async observe(scope) {
@@ -64,19 +66,33 @@ export function applyChange(
           : {}),
       };
     },
-    rehearse(plan, { reached, target, live }) {
-      if (plan.kind !== 'live' || (plan.restarts.length === 0 && !plan.changes.some(needsRestart)))
-        return undefined;
-      const nodes = plan.waiting.filter((node) => live?.agents.has(node));
-      return nodes.length === 0
-        ? undefined
-        : rehearse(context, { reached: { links: reached.links, failures: [] }, topology: target, nodes });
+    rehearse(plan, { cluster, reached, target, live }) {
+      if (plan.kind !== 'live') return undefined;
+      const changesEtcd = plan.restarts.length > 0 || plan.changes.some(needsRestart);
+      const nodes = plan.waiting.filter((node) => changesEtcd && live?.agents.has(node));
+      if (nodes.length + plan.certify.length === 0) return undefined;
+      return rehearse(context, {
+        reached: { links: reached.links, failures: [] },
+        topology: target,
+        nodes,
+      }).then(async (warnings) => {
+        if (plan.certify.length > 0) issued = await certifyMoves(context, cluster, plan.certify, reached);
+        return warnings;
+      });
     },
     async execute(plan, { cluster: { state }, reading, reached, etcdFile }, operation) {
       if (etcdFile !== undefined)
         await operation.step('store the etcd archive', () => keepEtcdFile(state, etcdFile));
       if (plan.kind === 'live')
-        return executeApply(context, { plan, reading, reached, canary: request.canary, operation, resume });
+        return executeApply(context, {
+          plan,
+          issued,
+          reading,
+          reached,
+          canary: request.canary,
+          operation,
+          resume,
+        });
       await operation.step('store the topology', () => keepTopology(state, reading));
       return undefined;
     },

@@ -17,7 +17,10 @@ import { atBothPlaces, movesEtcd } from '../../store/topology/moves.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { TopologyReading } from '../../store/topology/read.js';
-import { install, issue } from '../certificates/certify-nodes.js';
+import type { IssuedNode } from '../certificates/certify-nodes.js';
+import { issue } from '../certificates/certify-nodes.js';
+import { installInTurn } from '../certificates/install-certificates.js';
+import { requireAccepted } from '../certificates/rehearse-chains.js';
 import { removeMembers } from '../members/remove-change.js';
 import type { Canary } from '../rolling/restart-members.js';
 import { restartMembers } from '../rolling/restart-members.js';
@@ -26,6 +29,8 @@ import type { LivePlan } from './plan/apply-facts.js';
 
 interface Execution {
   readonly plan: LivePlan;
+  /** From `certifyMoves`. */
+  readonly issued: readonly IssuedNode[];
   readonly reading: TopologyReading;
   readonly reached: Reached;
   readonly canary: Canary | undefined;
@@ -35,14 +40,14 @@ interface Execution {
 
 export async function executeApply(
   context: CommandContext,
-  { plan, reading, reached, canary, operation, resume }: Execution,
+  { plan, issued, reading, reached, canary, operation, resume }: Execution,
 ): Promise<Published> {
-  const { restarts, repairs, certify } = plan;
+  const { restarts, repairs } = plan;
   await removeMembers(context, plan.removeFirst, reached, operation);
   const maintenance = await openMaintenance(context.stateDir);
-  if (certify.length > 0)
-    await operation.step('issue certificates', () =>
-      certifyMoves(context, maintenance.cluster, certify, reached),
+  if (issued.length > 0)
+    await operation.step('install certificates', () =>
+      installInTurn(maintenance.cluster.state, issued, reached.links),
     );
   await restartMembers(context, {
     maintenance,
@@ -105,18 +110,20 @@ export async function commitTopology(
   });
 }
 
-/** While a node moves, members and clients may connect to either address. */
-async function certifyMoves(
+/** Issues and rehearses certificates. While a node moves, members and clients may connect to either address. */
+export function certifyMoves(
   { progress }: CommandContext,
   cluster: Cluster,
   moves: readonly Move[],
   { links }: Reached,
-): Promise<void> {
+): Promise<readonly IssuedNode[]> {
   const named = moves.map((move) => ({
     ...links.find(({ nodeAddress }) => nodeAddress.name === move.after.name)!,
     nodeAddress: movesEtcd(move) ? atBothPlaces(move) : move.after,
   }));
-  await progress.phase('Issue certificates for the new names', async (report) =>
-    install(await issue(cluster, named, report)),
-  );
+  return progress.phase('Issue certificates for the new names', async (report) => {
+    const issued = await issue(cluster, named, report);
+    await requireAccepted(cluster, issued, named, { running: true });
+    return issued;
+  });
 }

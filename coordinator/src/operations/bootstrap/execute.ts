@@ -4,6 +4,7 @@
  */
 import type { CommandContext } from '../../base/context.js';
 import type { PhaseReport } from '../../base/progress.js';
+import { install } from '../../cli/commands/install.js';
 import { silentNotes } from '../../cluster/core/ask-agents.js';
 import { keepRecord, newRecord } from '../../cluster/core/cluster-record.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
@@ -12,7 +13,7 @@ import { failureOf } from '../../cluster/link/connect.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { type IssuedNode, install, issue } from '../certificates/certify-nodes.js';
+import { type IssuedNode, issue } from '../certificates/certify-nodes.js';
 import { syncRevocations } from '../certificates/revocation.js';
 import { decideInstalls, installOn, refusalOf } from '../etcd-install/install-on.js';
 import type { BootstrapChecks } from './checks.js';

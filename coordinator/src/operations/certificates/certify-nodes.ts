@@ -2,16 +2,18 @@
  * Keys made on the nodes, all at once; certificates issued here; installed there. The CA keys stay in this process. Issuing
  * and installing are two, because nothing may be put in place for etcd before the checks have passed.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import type { AgentMethods, Params, ResultOf } from '@etcd-agent/protocol';
 import type { PhaseReport } from '../../base/progress.js';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { issueMember, issueOperator, namesOf } from '../../store/ca/issue.js';
 import { keptAddresses } from '../../store/ca/kept-addresses.js';
 import { UnsignedRequests } from '../../store/ca/sign-elsewhere.js';
-import { readAuthority } from '../../store/ca/signing-authority.js';
+import { readAuthority, rebundled } from '../../store/ca/signing-authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { renewOwn } from './renew-own.js';
 
@@ -20,7 +22,7 @@ const keysMsMax = 180_000;
 
 /** Certificates for the keys of one node, not installed yet. */
 export interface IssuedNode {
-  readonly link: NodeLink;
+  readonly nodeAddress: NodeAddress;
   readonly certificates: Params<AgentMethods, 'pki.install'>;
 }
 
@@ -63,7 +65,7 @@ export async function issue(
       pending.delete(nodeAddress.name);
       if (pending.size > 0) report.note(`${algo} ${size} keys on ${[...pending].join(', ')}`);
       return {
-        link,
+        nodeAddress,
         certificates: {
           ...{ etcdCa: etcdCa.trusted, etcd: forEtcd!, peerCa: peerCa.trusted, peer: forPeer! },
           ...(forAgent === undefined ? {} : { client: forAgent }),
@@ -79,7 +81,7 @@ export async function issue(
 }
 
 /** Waits for all of them. People who sign are told of all requests at once. */
-async function allOf<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
+export async function allOf<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(issuing);
   const failures = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason as unknown] : []));
   const unsigned = failures.filter((error) => error instanceof UnsignedRequests);
@@ -101,15 +103,44 @@ function withKept(
   return { ...nodeAddress, ips: [...new Set([...nodeAddress.ips, ...kept])] };
 }
 
-/** Idempotent. Rejects with the Failure of the first node that refused. */
-export async function install(issued: readonly IssuedNode[]): Promise<void> {
-  await Promise.all(
-    issued.map(async ({ link, certificates }) => {
-      try {
-        await link.call('pki.install', certificates);
-      } catch (error) {
-        throw nodeFailure(link.nodeAddress, error);
-      }
-    }),
-  );
+/** The certificates that these nodes need in order to match the state. Leaves from the current CAs are kept, so no signer is involved for them. */
+export async function issueMissing(
+  cluster: Cluster,
+  links: readonly NodeLink[],
+  report: PhaseReport,
+): Promise<IssuedNode[]> {
+  const now = new Date();
+  const [etcdCa, peerCa] = await Promise.all([
+    readAuthority(cluster.state, 'etcd', now),
+    readAuthority(cluster.state, 'peer', now),
+  ]);
+  const perNode = links.map(async (link): Promise<readonly IssuedNode[]> => {
+    const installed = await installedOn(link);
+    if (installed?.client === undefined) return issue(cluster, [link], report);
+    const [etcd, peer, client] = [
+      rebundled(installed.etcd, etcdCa),
+      rebundled(installed.peer, peerCa),
+      rebundled(installed.client, etcdCa),
+    ];
+    if (etcd === undefined || peer === undefined || client === undefined)
+      return issue(cluster, [link], report);
+    const certificates = { etcdCa: etcdCa.trusted, etcd, peerCa: peerCa.trusted, peer, client };
+    return isDeepStrictEqual(certificates, installed)
+      ? []
+      : [{ nodeAddress: link.nodeAddress, certificates }];
+  });
+  return (await allOf(perNode)).flat();
+}
+
+/** Undefined if the node has none, or its agent is too old to report them. */
+export async function installedOn(link: NodeLink): Promise<IssuedNode['certificates'] | undefined> {
+  try {
+    return (await unlessUnknown(link.call('pki.installed', {})))?.certificates ?? undefined;
+  } catch (error) {
+    throw nodeFailure(link.nodeAddress, error);
+  }
+}
+
+export function linkFor({ nodeAddress: { name } }: IssuedNode, links: readonly NodeLink[]): NodeLink {
+  return links.find(({ nodeAddress }) => nodeAddress.name === name)!;
 }

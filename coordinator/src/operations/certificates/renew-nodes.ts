@@ -1,6 +1,6 @@
 /** Other certificates for the keys on the nodes, beside everything that runs. A node that fails keeps the others waiting for nothing. */
 import type { NodeObservation } from '@etcd-agent/protocol';
-import type { PhaseReport } from '../../base/progress.js';
+import { certificateUse } from '@etcd-agent/protocol';
 import { type Answers, askAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { publishToAll } from '../../cluster/core/publish-specs.js';
@@ -11,7 +11,6 @@ import { issueIdentity } from '../../store/ca/issue.js';
 import type { NodeFacts } from '../../store/ca/plan/renewal.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { install, issue } from './certify-nodes.js';
 import { publicKeyIn } from './renew-own.js';
 
 type Views = NodeObservation['certificates'];
@@ -32,6 +31,9 @@ export function factsOf(node: string, certificates: Views): NodeFacts {
     ...{ node, agent: lifeOf('agent'), etcd: lifeOf('etcd'), peer: lifeOf('peer') },
     client: lifeOf('etcd client'),
     authorities: Object.fromEntries(authorities),
+    previous: certificates
+      .filter(({ name }) => certificateUse(name) === 'previous')
+      .map(({ sha256 }) => sha256),
     inUse: ['etcd CA in use', 'peer CA in use'].flatMap((name) => lifeOf(name) ?? []),
   };
 }
@@ -66,21 +68,6 @@ export async function renewAgents(
   });
 }
 
-export function renewMembers(
-  cluster: Cluster,
-  reached: Reached,
-  nodes: readonly string[],
-  report: PhaseReport,
-): Renewing {
-  return askAgents(only(reached, nodes), async (link) => {
-    const issued = await issue(cluster, [link], report);
-    await install(issued);
-    return issued.flatMap(({ certificates }) =>
-      (['etcd', 'peer'] as const).map((name) => rowOf(link.nodeAddress.name, name, certificates[name])),
-    );
-  });
-}
-
-function only({ links }: Reached, nodes: readonly string[]): Reached {
+export function only({ links }: Reached, nodes: readonly string[]): Reached {
   return { links: links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name)), failures: [] };
 }

@@ -2,15 +2,17 @@
 import { X509Certificate } from 'node:crypto';
 import {
   certificateSha256,
+  generateKey,
   parseExpiry,
   readCertificate,
   renewAuthority,
   splitCertificates,
 } from '@etcd-agent/pki';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
-import { operatorRequest } from '../../store/ca/authority.js';
+import { linkKey, operatorRequest, publicKeyOf } from '../../store/ca/authority.js';
 import { type CertificateRow, rowOf } from '../../store/ca/certificate-row.js';
 import { agentCaExpiry, issueCoordinator, issueOperator, linkExpiry } from '../../store/ca/issue.js';
+import { recordCertificates } from '../../store/ca/ledger.js';
 import { isOwnCa } from '../../store/ca/own-ca.js';
 import type {
   AuthorityFacts,
@@ -19,7 +21,8 @@ import type {
   RenewalFacts,
   Shown,
 } from '../../store/ca/plan/renewal.js';
-import { keepKnown, readAuthority } from '../../store/ca/signing-authority.js';
+import { keepKnown, readAuthority, rebundled } from '../../store/ca/signing-authority.js';
+import { StateDir } from '../../store/state/state-dir.js';
 
 type Parts = Pick<Cluster, 'state' | 'topology'>;
 
@@ -74,7 +77,7 @@ export async function renewOwn(
     const authority = await readAuthority(state, 'etcd', now);
     const request = await operatorRequest((await state.text('admin', 'etcd-client-key.pem'))!, pkiSettings);
     const certificate = await issueOperator(authority, pkiSettings, { name: 'operator', request }, now);
-    await state.write(certificate, ...operatorFile);
+    await keepOperator(state, certificate);
     row('operator', certificate);
   }
   if (plan.coordinator) {
@@ -85,6 +88,62 @@ export async function renewOwn(
     row('coordinator', certificate);
   }
   return rows;
+}
+
+export async function keepOperator(state: StateDir, certificate: string): Promise<void> {
+  const both = [(await state.text(...operatorFile))!, certificate];
+  await recordCertificates(
+    state,
+    'operator',
+    both.map((pem) => ({ list: 'etcd', pem })),
+  );
+  await state.write(certificate, ...operatorFile);
+}
+
+/** Makes the operator's and the coordinator's certificates match the current CAs. */
+export async function followAuthorities(cluster: Parts): Promise<void> {
+  const { state } = cluster;
+  const now = new Date();
+  const needsNew = async (name: AuthorityName, file: readonly string[]) => {
+    const kept = rebundled((await state.text(...file))!, await readAuthority(state, name, now));
+    if (kept !== undefined) await state.write(kept, ...file);
+    return kept === undefined;
+  };
+  await renewOwn(
+    cluster,
+    {
+      authorities: [],
+      operator: await needsNew('etcd', operatorFile),
+      coordinator: await needsNew('agent', coordinatorFile),
+    },
+    now,
+  );
+}
+
+/** `cluster.state` must be a draft, so that key and certificate change together. */
+export async function replaceOperatorKey(cluster: Parts): Promise<void> {
+  const { state, topology } = cluster;
+  const pendingFile = ['admin', 'etcd-client-next-key.pem'];
+  const key = (await state.text(...pendingFile)) ?? (await generateKey(topology.pkiSettings.leaf.key));
+  const { signer } = await readAuthority(state, 'etcd', new Date());
+  // A request that is signed by hand outlives this command, and so must its key.
+  if (signer !== undefined && 'requests' in signer)
+    await (await StateDir.open(state.path)).write(key, ...pendingFile);
+  await state.remove(...pendingFile);
+  await state.write(key, 'admin', 'etcd-client-key.pem');
+  await renewOwn(cluster, { authorities: [], operator: true, coordinator: false }, new Date());
+}
+
+/** `state` must be a draft. */
+export async function replaceLinkKey({ state, topology }: Parts): Promise<void> {
+  const now = new Date();
+  const key = await generateKey(linkKey);
+  const authority = await readAuthority(state, 'agent', now);
+  await state.write(key, 'link', 'coordinator-key.pem');
+  await state.write(
+    await issueCoordinator(authority, topology.name, await publicKeyOf(key), now),
+    ...coordinatorFile,
+  );
 }
 
 function shownIn(text: string): Shown {

@@ -1,163 +1,220 @@
-/**
- * Makes certificates anew before they end, beside everything that runs: keys stay, and etcd reads the files at its next connection. Each step
- * begins with a look at what is there, so that a run that was cut short is gone on with by the next one.
- */
-import { standingOf } from '@etcd-agent/pki';
-import { systemClock } from '@etcd-agent/platform';
-import { refusals } from '../../base/advice/refusals.js';
+/** `coordinator certs renew` as a change. Keys stay, and etcd reads the new files at its next connection. A node that is away does not delay the others. */
+import { isDue, readCertificate, standingOf } from '@etcd-agent/pki';
 import type { CommandContext } from '../../base/context.js';
-import { Failure } from '../../base/failure.js';
-import { askAgents, ofWanted, type Silent, withAgents } from '../../cluster/core/ask-agents.js';
+import type { Silent } from '../../cluster/core/ask-agents.js';
+import { askAgents, ofWanted } from '../../cluster/core/ask-agents.js';
 import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
-import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { nodeAddressOf, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
-import { audit, auditFailure } from '../../store/audit/audit.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { CertificateRow } from '../../store/ca/certificate-row.js';
+import { rowOf } from '../../store/ca/certificate-row.js';
 import { followOwnCas } from '../../store/ca/own-ca.js';
-import { type AuthorityName, nodesAhead, planRenewal } from '../../store/ca/plan/renewal.js';
+import type { AuthorityName } from '../../store/ca/plan/renewal.js';
+import { planRenewal } from '../../store/ca/plan/renewal.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { factsOf, knowsKeys, renewAgents, renewMembers } from './renew-nodes.js';
-import { ownFacts, renewOwn } from './renew-own.js';
+import type { StateDraft } from '../../store/state/state-dir.js';
+import { StateDir } from '../../store/state/state-dir.js';
+import type { Change, Outline, Scope, Steps } from '../runner/change.js';
+import { type IssuedNode, issue } from './certify-nodes.js';
+import { installInTurn } from './install-certificates.js';
+import type { RenewalRequest, RenewFacts, RenewPlan } from './plan/plan-renew.js';
+import { planRenew, renewSteps } from './plan/plan-renew.js';
+import { rehearseOnNodes, rehearseOperator } from './rehearse-chains.js';
+import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
+import { factsOf, knowsKeys, only, renewAgents } from './renew-nodes.js';
+import { keepOperator, ownFacts, renewOwn } from './renew-own.js';
 import { syncRevocations } from './revocation.js';
 
 export interface Renewed {
   readonly certificates: readonly CertificateRow[];
-  /** CAs that members know after their next restart. */
+  /** Renewed CAs, which members load at their next restart. */
   readonly authorities: readonly AuthorityName[];
-  /** Nodes that have some of their former certificates. */
+  /** Nodes that keep some of their previous certificates. */
   readonly missed: readonly Silent[];
-  /** Why the agents keep theirs for now. */
   readonly agentsWait: string | undefined;
 }
 
-export interface RenewalOrder {
-  /** Those that have long to go too. */
-  readonly all: boolean;
-  /** Of these only, beside those of the coordinator; empty: of all. */
-  readonly nodes: readonly string[];
+interface Observed extends RenewFacts {
+  readonly cluster: Cluster;
+  /** The state with the `replaced` CAs. */
+  readonly draft: StateDraft;
+  readonly record: ClusterRecord | undefined;
+  readonly reached: Reached;
+  readonly silent: readonly Silent[];
 }
 
-export async function renewCertificates(
-  context: Pick<CommandContext, 'stateDir' | 'progress'>,
-  order: RenewalOrder,
-): Promise<Renewed> {
-  const cluster = await openCluster(context.stateDir);
-  const { state } = cluster;
-  const record = await readClusterRecord(state);
-  refuseWhileUnderWay(record);
-  try {
-    await followOwnCas(state, cluster.topology.pkiSettings.own);
-    const now = systemClock.now();
-    // Without its own certificate no agent is reached.
-    const { coordinator, authorities } = planRenewal(
-      { ...(await ownFacts(cluster, now)), nodes: [] },
-      order.all,
-      now,
+interface Rehearsed {
+  readonly draft: StateDraft;
+  readonly rows: readonly CertificateRow[];
+  readonly issued: readonly IssuedNode[];
+  readonly operator: string;
+  readonly missed: readonly Silent[];
+}
+
+export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
+  readonly action = 'certs renew';
+  /** Fixed, so that no certificate becomes due between the two plans. */
+  private readonly now = new Date();
+  private rehearsed!: Rehearsed;
+
+  constructor(
+    private readonly context: CommandContext,
+    private readonly request: RenewalRequest,
+  ) {}
+
+  async observe(scope: Scope): Promise<Observed> {
+    const cluster = await openCluster(this.context.stateDir);
+    const { state, topology, nodeAddresses } = cluster;
+    for (const node of this.request.nodes) nodeAddressOf(cluster, node, this.action);
+    const record = await readClusterRecord(state);
+    refuseWhileUnderWay(record);
+    const draft = state.draft();
+    const replaced = await followOwnCas(draft, topology.pkiSettings.own);
+    const own = await ownFacts({ state: draft, topology }, this.now);
+
+    // The coordinator's certificate may have expired, so it connects with a temporary one if that is due.
+    const dialing = { ...cluster, state: draft.draft() };
+    await renewOwn(
+      dialing,
+      { ...planRenewal({ ...own, nodes: [] }, false, this.now), operator: false },
+      this.now,
     );
-    const first = {
-      authorities: authorities.filter((name) => name === 'agent'),
-      operator: false,
-      coordinator,
-    };
-    const certificates = await renewOwn(cluster, first, now);
-    const names = cluster.nodeAddresses.map(({ name }) => name);
-    const enrolled = await enrolledNodes(state, names);
-    const others = await withAgents(
-      cluster,
-      cluster.nodeAddresses.filter(({ name }) => enrolled.has(name)),
-      (reached) => renewOnNodes(context, { cluster, record, order, done: first.authorities }, reached),
+    const enrolled = await enrolledNodes(
+      state,
+      nodeAddresses.map(({ name }) => name),
+    );
+    const all = await scope.agents(
+      dialing,
+      nodeAddresses.filter(({ name }) => enrolled.has(name)),
       true,
     );
-    const renewed = { ...others, certificates: [...certificates, ...others.certificates] };
-    if (renewed.certificates.length > 0)
-      await audit(state, {
-        action: 'certs renew',
-        outcome: renewed.missed.length === 0 ? 'ok' : 'failed',
-        detail: { renewed: renewed.certificates.map(({ node, name }) => `${name} of ${node}`) },
-      });
-    return renewed;
-  } catch (error) {
-    await auditFailure(state, { action: 'certs renew' }, error);
-    throw error;
-  }
-}
-
-interface Parts {
-  readonly cluster: Cluster;
-  readonly record: ClusterRecord | undefined;
-  readonly order: RenewalOrder;
-  /** CAs that were renewed a moment ago. */
-  readonly done: readonly AuthorityName[];
-}
-
-async function renewOnNodes(
-  { progress }: Pick<CommandContext, 'progress'>,
-  { cluster, record, order, done }: Parts,
-  all: Reached,
-): Promise<Renewed> {
-  const reached = ofWanted(all, record ?? { unwanted: [] });
-  const { answered, silent } = await askAgents(reached, (link) =>
-    link.call('node.observe', { etcd: 'leave' }),
-  );
-  const now = systemClock.now();
-  const facts = {
-    ...(await ownFacts(cluster, now)),
-    nodes: answered.map(({ nodeAddress, value }) => factsOf(nodeAddress.name, value.certificates)),
-  };
-  refuseOldState(record, reached, nodesAhead(facts));
-  const plan = planRenewal(facts, order.all, now);
-  const authorities = plan.authorities.filter((name) => !done.includes(name));
-  const certificates = await renewOwn(cluster, { authorities, operator: false, coordinator: false }, now);
-  const isAsked = (node: string) => order.nodes.length === 0 || order.nodes.includes(node);
-  // One that has none gets its first by the bootstrap.
-  const members = facts.nodes
-    .filter(({ node, etcd }) => plan.members.includes(node) && isAsked(node) && etcd !== undefined)
-    .map(({ node }) => node);
-  const missed = silent.filter(({ nodeAddress }) => isAsked(nodeAddress.name));
-  if (members.length > 0) {
-    const renewed = await progress.phase('Certificates of etcd', (report) =>
-      renewMembers(cluster, reached, members, report),
+    const reached = ofWanted(all, record ?? { unwanted: [] });
+    const { answered, silent } = await askAgents(reached, (link) =>
+      link.call('node.observe', { etcd: 'leave' }),
     );
-    certificates.push(...renewed.answered.flatMap(({ value }) => value));
-    missed.push(...renewed.silent);
-  }
-  missed.push(...(await syncRevocations(cluster.state, reached.links)));
-  const agents = plan.agents.filter(isAsked);
-  let agentsWait: string | undefined;
-  if (agents.length > 0 && record?.completedAt !== undefined) {
     const older = answered.filter(({ value }) => !knowsKeys(value.certificates));
-    const against = [...silent, ...older].map(({ nodeAddress }) => nodeAddress.name);
-    if (against.length > 0) agentsWait = `${against.join(', ')} must answer, with a current etcd-agent`;
-    else {
-      const renewed = await progress.phase('Certificates of agents', () =>
-        renewAgents(cluster, record, reached, agents),
+    return {
+      ...own,
+      cluster,
+      draft,
+      record,
+      reached,
+      silent,
+      replaced,
+      nodes: answered.map(({ nodeAddress, value }) => factsOf(nodeAddress.name, value.certificates)),
+      isBootstrapped: record?.completedAt !== undefined,
+      unready: [...silent, ...older].map(({ nodeAddress }) => nodeAddress.name),
+    };
+  }
+
+  plan(observed: Observed): RenewPlan {
+    return planRenew(this.request, observed, this.now);
+  }
+
+  outline(plan: RenewPlan, observed: Observed): Outline {
+    return { steps: renewSteps(plan, observed), nodes: plan.members };
+  }
+
+  async rehearse(plan: RenewPlan, { cluster, draft, reached, replaced }: Observed): Promise<string[]> {
+    const next = { ...cluster, state: draft };
+    const rows = await renewOwn(next, { ...plan, operator: false }, new Date());
+    const why = replaced.length > 0 ? await probeRejection(next, await currentTrust(draft)) : undefined;
+    if (why !== undefined) throw chainRejected([why, ...ownCaNotes(cluster.topology)]);
+    const { issued, missed, warnings } = await this.rehearseMembers(next, only(reached, plan.members));
+    const withOperator = { ...cluster, state: draft.draft() };
+    await renewOwn(
+      withOperator,
+      { authorities: [], coordinator: false, operator: plan.operator },
+      new Date(),
+    );
+    await rehearseOperator(cluster, withOperator.state);
+    // A CA replaces the working one only if it suits every node.
+    const refusal = missed.find(
+      ({ failure }) => replaced.length > 0 || (issued.length === 0 && failure.parts.exit === 'refused'),
+    );
+    if (refusal !== undefined) throw refusal.failure;
+    this.rehearsed = {
+      draft,
+      rows,
+      issued,
+      missed,
+      operator: (await readAdminCredentials(withOperator.state)).cert,
+    };
+    return warnings;
+  }
+
+  async execute(plan: RenewPlan, observed: Observed, { step }: Steps): Promise<Renewed> {
+    const {
+      cluster,
+      cluster: { state },
+      record,
+      reached,
+    } = observed;
+    const { draft, issued, operator } = this.rehearsed;
+    const { nodes, due } = this.request;
+    const phase = <T>(title: string, act: () => Promise<T>) =>
+      step(title, () => this.context.progress.phase(title, act));
+    const certificates = [...this.rehearsed.rows, ...issued.flatMap(rowsOf)];
+    const missed = [
+      ...observed.silent.filter(({ nodeAddress }) => nodes.length === 0 || nodes.includes(nodeAddress.name)),
+      ...this.rehearsed.missed,
+    ];
+    await step('update the state', () => draft.commit());
+    if (issued.length > 0)
+      await phase('Install the etcd certificates', () => installInTurn(state, issued, reached.links));
+    const certified = only(
+      reached,
+      observed.nodes.filter(({ etcd }) => etcd !== undefined).map(({ node }) => node),
+    );
+    missed.push(
+      ...(await step('synchronize the revocation lists', () => syncRevocations(state, certified.links))),
+    );
+    if (plan.agents.length > 0) {
+      const renewed = await phase('Install the agent certificates', () =>
+        renewAgents(cluster, record!, reached, plan.agents),
       );
       certificates.push(...renewed.answered.flatMap(({ value }) => value));
       missed.push(...renewed.silent);
     }
+    // Last, and postponed if a node was missed: other commands renew for as long as this certificate is due.
+    if (
+      plan.operator &&
+      (!due || missed.length === 0 || standingOf(observed.operator, this.now) !== 'good')
+    ) {
+      await step("store the operator's certificate", () => keepOperator(state, operator));
+      certificates.push(rowOf('coordinator', 'operator', operator));
+    }
+    return { certificates, authorities: plan.authorities, missed, agentsWait: plan.agentsWait };
   }
-  // Last: while it is due, others are looked at (commands/with-renewal.ts).
-  const operator =
-    plan.operator && (order.all || missed.length === 0 || standingOf(facts.operator, now) !== 'good');
-  certificates.push(...(await renewOwn(cluster, { authorities: [], operator, coordinator: false }, now)));
-  return { certificates, authorities: [...done, ...authorities], missed, agentsWait };
+
+  audit({ certificates, missed }: Renewed) {
+    const renewed = certificates.map(({ node, name }) => `${name} of ${node}`);
+    return { outcome: missed.length === 0 ? 'ok' : 'failed', after: { renewed } } as const;
+  }
+
+  private async rehearseMembers(next: Cluster, reached: Reached) {
+    if (reached.links.length === 0) return { issued: [], missed: [], warnings: [] };
+    return this.context.progress.phase('Issue and rehearse the certificates', async (report) => {
+      const { answered, silent } = await askAgents(reached, (link) => issue(next, [link], report));
+      const all = answered.flatMap(({ value }) => value);
+      const { warnings, rejected } = await rehearseOnNodes(next, all, reached.links, { running: true });
+      const issued = all.filter(
+        (node) => !rejected.some(({ nodeAddress }) => nodeAddress === node.nodeAddress),
+      );
+      return { issued, missed: [...rejected, ...silent], warnings };
+    });
+  }
 }
 
-/** Another copy of this state is in use: certificates by an older topology would take names away. */
-function refuseOldState(
-  record: ClusterRecord | undefined,
-  { links }: Reached,
-  ahead: readonly string[],
-): void {
-  const newer = links
-    .filter(({ hello }) => hello.generation > (record?.generation ?? 0))
-    .map(({ nodeAddress }) => nodeAddress.name);
-  const where = [...new Set([...newer, ...(record?.completedAt === undefined ? [] : ahead)])];
-  if (where.length === 0) return;
-  throw new Failure({
-    exit: 'refused',
-    what: `this state is older than what ${where.join(', ')} got from another copy of it: no certificate was renewed there`,
-    ...refusals.stateOlder(),
-  });
+/** Checks only the operator's certificate, which is as old as those on the nodes. */
+export async function isRenewalDue({ stateDir }: CommandContext): Promise<boolean> {
+  const operator = await (await StateDir.open(stateDir)).text('admin', 'etcd-client.pem');
+  return operator !== undefined && isDue(readCertificate(operator), new Date());
+}
+
+function rowsOf({ nodeAddress, certificates }: IssuedNode): CertificateRow[] {
+  return (['etcd', 'peer'] as const).map((name) => rowOf(nodeAddress.name, name, certificates[name]));
 }

@@ -1,10 +1,14 @@
 /** Creates a state directory: the CAs, the operator and coordinator certificates, and a copy of the topology. */
+import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
 import { keepTopology } from '../../cluster/core/keep-topology.js';
 import { audit } from '../../store/audit/audit.js';
 import { createAuthorities } from '../../store/ca/authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
+import type { Topology } from '../../store/topology/read.js';
 import { readTopology } from '../../store/topology/read.js';
+import { chainRejected, currentTrust, ownCaNotes, probeRejection } from '../certificates/rehearse-locally.js';
 import { checkEtcdFile, keepEtcdFile } from '../etcd-install/etcd-file.js';
 
 export async function initState({ stateDir, progress, cancellation }: CommandContext, file: string) {
@@ -16,7 +20,7 @@ export async function initState({ stateDir, progress, cancellation }: CommandCon
   try {
     const { algo, size } = topology.pkiSettings.ca.key;
     await progress.phase(`Make the CAs and certificates (${algo} ${size})`, () =>
-      createAuthorities(state, topology.name, topology.pkiSettings, new Date()),
+      createUsableAuthorities(state, topology),
     );
     if (named !== undefined) await progress.phase(`Keep ${named.path}`, () => keepEtcdFile(state, named));
     await audit(state, { action: 'init', outcome: 'ok', detail: { cluster: topology.name } });
@@ -25,5 +29,21 @@ export async function initState({ stateDir, progress, cancellation }: CommandCon
   } finally {
     await lock.release();
   }
-  return reading;
+  return { ...reading, warnings: [...reading.warnings, ...ownCaNotes(topology)] };
+}
+
+/** No key is stored unless the topology's CAs pass the checks that need no agent. */
+async function createUsableAuthorities(state: StateDir, topology: Topology): Promise<void> {
+  const { name, pkiSettings } = topology;
+  if (pkiSettings.own === undefined) return createAuthorities(state, name, pkiSettings, new Date());
+  const draft = state.draft();
+  try {
+    await createAuthorities(draft, name, pkiSettings, new Date());
+    const why = await probeRejection({ state: draft, topology }, await currentTrust(draft));
+    if (why !== undefined) throw chainRejected([why, ...ownCaNotes(topology)]);
+  } catch (error) {
+    if (!(error instanceof Failure) || error.parts.exit !== 'refused') throw error;
+    throw new Failure({ ...error.parts, ...refusals.unusableFirstCa() });
+  }
+  await draft.commit();
 }

@@ -13,7 +13,8 @@ import { atBothPlaces, movesOf } from '../../store/topology/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { changesByName } from '../../store/topology/node-changes.js';
 import type { Topology, TopologyReading } from '../../store/topology/read.js';
-import { install, issue } from '../certificates/certify-nodes.js';
+import { issue } from '../certificates/certify-nodes.js';
+import { rehearseAndInstall } from '../certificates/install-certificates.js';
 import { observeForRecovery } from '../recover/observe.js';
 import { rehearse } from '../rehearsal/rehearse.js';
 import { linksOf, observeForRestore } from '../restore/observe.js';
@@ -68,7 +69,9 @@ export function readdressChange(
       );
       const title = 'Issue certificates for the new addresses';
       await audited.step(title, () =>
-        progress.phase(title, async (report) => install(await issue(cluster, moving, report))),
+        progress.phase(title, async (report) =>
+          rehearseAndInstall(cluster, await issue(cluster, moving, report), moving),
+        ),
       );
       return restoreCluster(
         { cluster, reached, progress, audited, timeoutMs },

@@ -32,8 +32,8 @@ export type Steps = Pick<Operation, 'id' | 'step'>;
 
 /** Resources that the runner releases when the command finishes. */
 export interface Scope {
-  /** Connects to the agents of these nodes. */
-  agents(cluster: Cluster, nodeAddresses: readonly NodeAddress[]): Promise<Reached>;
+  /** Connects to the agents of these nodes. `mayBeExpired` accepts expired agent certificates, in order to replace them. */
+  agents(cluster: Cluster, nodeAddresses: readonly NodeAddress[], mayBeExpired?: boolean): Promise<Reached>;
   defer(release: () => void): void;
 }
 

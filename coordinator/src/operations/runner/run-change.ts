@@ -120,8 +120,12 @@ class Run<O, P, R> implements Scope {
     await this.lock?.release();
   }
 
-  async agents(cluster: Cluster, nodeAddresses: readonly NodeAddress[]): Promise<Reached> {
-    const reached = await reachAgents(cluster, nodeAddresses);
+  async agents(
+    cluster: Cluster,
+    nodeAddresses: readonly NodeAddress[],
+    mayBeExpired = false,
+  ): Promise<Reached> {
+    const reached = await reachAgents(cluster, nodeAddresses, mayBeExpired);
     for (const link of reached.links) this.defer(() => link.close());
     const record = this.change.urgent === true ? undefined : await readClusterRecord(this.state);
     if (record !== undefined) refuseOlderState(record, reached);

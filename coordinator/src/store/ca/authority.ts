@@ -17,10 +17,10 @@ import type { OwnCa, PkiSettings } from '../topology/pki-settings.js';
 import { agentCaExpiry, issueCoordinator, issueOperator, operatorSubject } from './issue.js';
 import { readOwnCa } from './own-ca.js';
 import type { AuthorityName } from './plan/renewal.js';
-import { authorityKeyFiles, keepNew, readAuthority } from './signing-authority.js';
+import { authorityKeyFiles, keepAuthority, readAuthority } from './signing-authority.js';
 
 /** Keys of the link: P-256 whatever etcd's own keys are, since nothing of the runbook reads them. */
-const linkKey = { algo: 'ecdsa', size: 256 } as const;
+export const linkKey = { algo: 'ecdsa', size: 256 } as const;
 
 export interface LinkCredentials {
   readonly certificate: string;
@@ -57,7 +57,7 @@ export async function createAuthorities(
     generateKey(linkKey),
   ]);
   for (const [name, each] of Object.entries({ etcd, peer, agent }) as [AuthorityName, Authority][])
-    await keepNew(state, name, each);
+    await keepAuthority(state, name, each);
   const [ofEtcd, ofAgents] = await Promise.all([
     readAuthority(state, 'etcd', now),
     readAuthority(state, 'agent', now),
@@ -144,7 +144,7 @@ export function operatorRequest(key: string, { leaf }: PkiSettings): Promise<str
 
 // A request proves nothing here, where the key was just made; it is the one way from a private key to its public half
 // that the pki package offers.
-async function publicKeyOf(key: string): Promise<string> {
+export async function publicKeyOf(key: string): Promise<string> {
   return (await readRequest(await createRequest({ key, subject: { CN: 'self', names: [] } }))).publicKey;
 }
 

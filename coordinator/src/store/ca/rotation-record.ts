@@ -1,6 +1,9 @@
-/** Which CAs are being exchanged for others: kept from before the first change until nobody has to know the former ones. */
+/** The stored state of a CA rotation: its record, and the CAs that do not sign at the moment. */
+import * as z from 'zod';
+import { refusals } from '../../base/advice/refusals.js';
 import { type RotationRecord, rotationRecordSchema } from '../state/records.js';
 import type { StateDir } from '../state/state-dir.js';
+import { nextAction } from './plan/rotation-stages.js';
 
 const file = ['ca', 'rotation.json'] as const;
 
@@ -13,7 +16,26 @@ export function keepRotation(state: StateDir, record: RotationRecord): Promise<v
   return state.writeJson(record, ...file);
 }
 
-/** Once every node has heard of it. */
-export function endRotation(state: StateDir): Promise<void> {
-  return state.remove(...file);
+export async function endRotation(state: StateDir): Promise<void> {
+  await state.remove(...standbyFile);
+  await state.remove(...file);
+}
+
+export function rotationAdvice(record: RotationRecord): { readonly next: string } {
+  return refusals.advanceRotation({ action: nextAction(record) });
+}
+
+const standbyFile = ['ca', 'standby-keys.json'] as const;
+const authoritySchema = z.strictObject({ certificate: z.string(), key: z.string() });
+const standbySchema = z.partialRecord(z.enum(['etcd', 'peer', 'agent']), authoritySchema);
+
+/** The new CAs during `trusting`, and afterwards the previous ones, for `--abort`. Each certificate is followed by its issuers. */
+export type Standby = z.infer<typeof standbySchema>;
+
+export async function readStandby(state: StateDir): Promise<Standby> {
+  return (await state.json(standbySchema, ...standbyFile)) ?? {};
+}
+
+export function keepStandby(state: StateDir, standby: Standby): Promise<void> {
+  return state.writeJson(standby, ...standbyFile);
 }

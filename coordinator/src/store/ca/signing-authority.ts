@@ -1,10 +1,11 @@
 /**
- * Custody of the CAs: their keys are 0600 in the state dir and never sent anywhere. A CA whose key is exchanged has two more files meanwhile: the
- * next key, and the certificate that the former CA gave the next one.
+ * Custody of the CAs: their keys are 0600 in the state dir and never sent anywhere. During a rotation, a third file
+ * holds the cross-certificate.
  */
 import { X509Certificate } from 'node:crypto';
 import {
   type Authority,
+  isIssuedBy,
   isPrivateKey,
   keyMatches,
   PkiError,
@@ -18,12 +19,14 @@ import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../state/state-dir.js';
 import type { Signer } from '../topology/pki-settings.js';
 import type { AuthorityName } from './plan/renewal.js';
+import { stageOf } from './plan/rotation-stages.js';
 import { readRotation } from './rotation-record.js';
 
 interface AuthorityFiles {
   readonly certificate: string;
   readonly key: string;
   readonly chain: string;
+  /** Left by an interrupted rotation in format 2. */
   readonly nextKey: string;
 }
 
@@ -40,7 +43,7 @@ const files: Readonly<Record<AuthorityName, AuthorityFiles>> = {
   agent: filesOf('agent-ca'),
 };
 
-export const authorityKeyFiles = Object.values(files).map(({ key }) => key);
+export const authorityKeyFiles = [...Object.values(files).map(({ key }) => key), 'standby-keys.json'];
 
 /** A CA that certifies, as those need it who are to accept what it signs. */
 export interface SigningAuthority extends Authority {
@@ -82,7 +85,7 @@ export async function readAuthority(
     const certificates = splitCertificates(known);
     const certificate = certificates[0]!;
     const read = readCertificate(certificate);
-    // The certificate is the first to be exchanged.
+
     const keys = [stored, await state.text('ca', nextKey)].flatMap((text) => text ?? []);
     const key = keys.find((each) => isKeyOf(certificate, each));
     const signer = key === undefined ? keys.reverse().flatMap(signerIn)[0] : undefined;
@@ -104,11 +107,10 @@ export async function readAuthority(
         refusals.caOutOfTime(),
       );
     const path = pathToRoot(known);
-    // No application knows the CA of members, and those have certificates of the next one before any of them restarts.
-    const isAlone = name === 'peer' || (await readRotation(state))?.stolen === true;
-    // One for another key is left of an exchange that was cut short.
-    const cross =
-      chain !== '' && readCertificate(chain).publicKeySha256 === read.publicKeySha256 ? chain : '';
+    const rotation = await readRotation(state);
+    const isAlone = rotation !== undefined && stageOf(rotation) === 'dropping';
+    // Format 2 cross-signed the signing CA instead of its root, and could leave a cross-certificate for an unused key.
+    const cross = chain !== '' && path.map(keyId).includes(keyId(chain)) ? chain : '';
     return {
       ...{ certificate, key: key ?? '', known },
       trusted: isAlone ? path.at(-1)! : certificates.filter((each) => isSignedBy(each, each)).join(''),
@@ -143,43 +145,48 @@ function signerIn(text: string): Signer[] {
   return parsed.success ? [parsed.data] : [];
 }
 
-/** A CA where there is none yet. `certificate`: with those above it. */
-export async function keepNew(state: StateDir, name: AuthorityName, { certificate, key }: Authority) {
-  await state.write(key, 'ca', files[name].key);
-  await state.write(certificate, 'ca', files[name].certificate);
-}
-
 /** Another certificate of that CA's key, and those that are known beside it. */
 export function keepKnown(state: StateDir, name: AuthorityName, known: string): Promise<void> {
-  return state.write(known, 'ca', files[name].certificate);
+  return state.write([...new Set(splitCertificates(known))].join(''), 'ca', files[name].certificate);
 }
 
-/** Another CA from now on. Cut short anywhere, the state has one or the other: `settleKey` ends it. */
-export async function exchange(
+/**
+ * Makes this CA the one that signs. Several files change, so `state` is a draft unless it is new.
+ * @param authority its certificate is followed by its issuers, then by any other CAs that stay trusted
+ * @param cross the cross-certificate and its issuers; undefined keeps the stored ones
+ */
+export async function keepAuthority(
   state: StateDir,
   name: AuthorityName,
-  { key, known, chain }: Pick<SigningAuthority, 'key' | 'known' | 'chain'>,
+  authority: Authority,
+  cross?: string,
 ): Promise<void> {
-  await state.write(key, 'ca', files[name].nextKey);
-  await state.write(chain, 'ca', files[name].chain);
-  await keepKnown(state, name, known);
-  await settleKey(state, name);
-}
-
-/** The key that belongs to the certificate takes its place; that of the former CA is gone then. */
-export async function settleKey(state: StateDir, name: AuthorityName): Promise<void> {
-  const { certificate, key, nextKey } = files[name];
-  const [known, former, next] = await Promise.all(
-    [certificate, key, nextKey].map((file) => state.text('ca', file)),
-  );
-  if (next === undefined) return;
-  const isExchanged =
-    known !== undefined && !isKeyOf(known, former ?? '') && signerIn(former ?? '').length === 0;
-  if (known !== undefined && (isKeyOf(known, next) || (isExchanged && signerIn(next).length > 0)))
-    await state.write(next, 'ca', key);
+  const { key, chain, nextKey } = files[name];
+  await state.write(authority.key, 'ca', key);
+  await keepKnown(state, name, authority.certificate);
   await state.remove('ca', nextKey);
+  if (cross === '') await state.remove('ca', chain);
+  else if (cross !== undefined) await state.write(cross, 'ca', chain);
 }
 
-export function dropChain(state: StateDir, name: AuthorityName): Promise<void> {
-  return state.remove('ca', files[name].chain);
+/** The CA and its issuers alone, in the form that `keepAuthority` takes. */
+export function storedForm({ known, key, signer }: SigningAuthority): Authority {
+  return {
+    certificate: pathToRoot(known).join(''),
+    key: signer === undefined ? key : JSON.stringify(signer),
+  };
+}
+
+/** Identifies a CA across renewals. */
+export function keyId(certificate: string): string {
+  return readCertificate(certificate).publicKeySha256;
+}
+
+export function rootOf(bundle: string): string {
+  return pathToRoot(bundle).at(-1)!;
+}
+
+/** The same leaf with this CA's current chain, or undefined if another CA issued it. */
+export function rebundled(issued: string, { certificate, chain }: SigningAuthority): string | undefined {
+  return isIssuedBy(issued, certificate) ? splitCertificates(issued)[0]! + chain : undefined;
 }

@@ -120,20 +120,23 @@ export const clusterRecordSchema = z.strictObject({
 });
 export type ClusterRecord = z.infer<typeof clusterRecordSchema>;
 
-/** The exchange of CAs for others with other keys, until nobody has to know the former ones any more. */
+/** A CA rotation, from its first write until the previous CAs are deleted. See `store/ca/plan/rotation-stages.ts`. */
 export const rotationRecordSchema = z.strictObject({
   startedAt: instantSchema,
-  /** The CAs that are exchanged, by the SHA-256 of their public keys. */
+  /** The CAs that are being replaced, by the SHA-256 of their public keys. */
   former: z.strictObject({
     etcd: sha256Schema.optional(),
     peer: sha256Schema.optional(),
     agent: sha256Schema.optional(),
   }),
-  /** Somebody else has a key: nobody is to trust the former CAs from now on. */
+  /** Missing in format 2. */
+  stage: z
+    .enum(['trusting', 'issuing', 'restarting', 'overlapping', 'dropping', 'finishing', 'aborting'])
+    .optional(),
+  /** A previous key is compromised. */
   stolen: z.literal(true).optional(),
-  /** Every member trusts the next CAs: only applications may need the former ones. */
+  /** Format 2 had these two flags instead of `stage`, and `status -o json` still shows them. */
   exchanged: z.literal(true).optional(),
-  /** Nodes are being told to forget the former CAs. */
   finishing: z.literal(true).optional(),
 });
 export type RotationRecord = z.infer<typeof rotationRecordSchema>;

@@ -5,7 +5,7 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { acquireLock, FileError, type FileLock, LockedError, linuxFiles } from '@etcd-agent/platform';
-import type { z } from 'zod';
+import { z } from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 
@@ -13,10 +13,10 @@ const secret = { mode: 0o600 } as const;
 
 /** What an init that was cut short may leave. */
 const unfinishedName =
-  /^(ca|admin|link|cfssl|etcd|nodes|tokens|audit\.jsonl|snapshots\.json|bootstrap.*\.json)$/;
+  /^(ca|admin|link|cfssl|etcd|nodes|tokens|audit\.jsonl|commit\.json|snapshots\.json|bootstrap.*\.json)$/;
 /** What our lock and our writes leave beside that; no other hidden file is ours. */
 const besideName =
-  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|bootstrap.*\.json)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;
+  /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|commit\.json|bootstrap.*\.json)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;
 
 /** `--state` > `COORDINATOR_STATE` > /var/lib for root > the XDG state directory. */
 export function stateDirPath(flag: string | undefined, environment: NodeJS.ProcessEnv = process.env): string {
@@ -38,7 +38,7 @@ export interface StateLock extends FileLock {
 }
 
 export class StateDir {
-  private constructor(readonly path: string) {}
+  protected constructor(readonly path: string) {}
 
   /** An existing state directory. Throws Failure where there is none. */
   static async open(path: string): Promise<StateDir> {
@@ -58,6 +58,13 @@ export class StateDir {
         ...refusals.stateMissing(),
       });
     }
+    // Taking the lock completes an interrupted commit. If it is taken, its holder is doing that.
+    if (await linuxFiles.exists(state.file(commitFile)))
+      await state
+        .whileLocked('coordinator', async () => {})
+        .catch((error: unknown) => {
+          if (!(error instanceof Error && error.cause instanceof LockedError)) throw error;
+        });
     return state;
   }
 
@@ -84,6 +91,11 @@ export class StateDir {
       await lock.release();
       throw error;
     }
+  }
+
+  /** A view of this state whose writes stay in memory until `commit`. */
+  draft(): StateDraft {
+    return new StateDraft(this);
   }
 
   file(...parts: string[]): string {
@@ -134,7 +146,9 @@ export class StateDir {
 
   private async acquire(purpose: string): Promise<FileLock> {
     try {
-      return await acquireLock(this.file('lock'), purpose);
+      const lock = await acquireLock(this.file('lock'), purpose);
+      await completeCommit(this);
+      return lock;
     } catch (error) {
       if (!(error instanceof LockedError)) throw error;
       throw new Failure(
@@ -201,6 +215,64 @@ export class StateDir {
   async writeJson(value: unknown, ...parts: string[]): Promise<void> {
     await this.write(`${JSON.stringify(value, null, 2)}\n`, ...parts);
   }
+}
+
+/** Only `text`, `json`, `write`, `writeJson` and `remove` see the draft. */
+export class StateDraft extends StateDir {
+  private readonly edits = new Map<string, { before: string | undefined; after: string | undefined }>();
+
+  constructor(private readonly base: StateDir) {
+    super(base.path);
+  }
+
+  override async text(...parts: string[]): Promise<string | undefined> {
+    const edit = this.edits.get(join(...parts));
+    return edit === undefined ? this.base.text(...parts) : edit.after;
+  }
+
+  override write(text: string, ...parts: string[]): Promise<void> {
+    return this.edit(join(...parts), text);
+  }
+
+  override remove(...parts: string[]): Promise<void> {
+    return this.edit(join(...parts), undefined);
+  }
+
+  /** Stores all edits or, after a power cut, none. The caller holds the lock. Throws Failure if one of the files has changed meanwhile. */
+  async commit(): Promise<void> {
+    const edits = [...this.edits].filter(([, { before, after }]) => before !== after);
+    for (const [path, { before }] of edits)
+      if ((await this.base.text(path)) !== before)
+        throw new Failure({
+          exit: 'refused',
+          what: `another command has changed ${this.file(path)}`,
+          ...refusals.changedMeanwhile(),
+        });
+    if (edits.length > 0) {
+      await this.base.writeJson(
+        edits.map(([path, { after }]) => ({ path, text: after })),
+        commitFile,
+      );
+      await completeCommit(this.base);
+    }
+    this.edits.clear();
+  }
+
+  private async edit(path: string, after: string | undefined): Promise<void> {
+    const { before } = this.edits.get(path) ?? { before: await this.base.text(path) };
+    this.edits.set(path, { before, after });
+  }
+}
+
+const commitFile = 'commit.json';
+const commitSchema = z.array(z.strictObject({ path: z.string(), text: z.string().optional() }));
+
+async function completeCommit(state: StateDir): Promise<void> {
+  const edits = await state.json(commitSchema, commitFile);
+  if (edits === undefined) return;
+  for (const { path, text } of edits)
+    await (text === undefined ? state.remove(path) : state.write(text, path));
+  await state.remove(commitFile);
 }
 
 /** What an init that was cut short left in the directory. Throws Failure where there is anything that is not ours. */

@@ -3,12 +3,17 @@ import { runAgainToResume } from '../again.js';
 import { coordinator, sameCommand } from '../coordinator.js';
 
 export const certificateRefusals = {
-  rotationEndsFirst: ({ exchanged }: { readonly exchanged: boolean }) => ({
-    cause: 'one exchange of CAs at a time',
-    next: exchanged
-      ? `${coordinator()} certs rotate-ca --finish   # when all applications have new certificates`
-      : `${coordinator()} certs rotate-ca   # goes on where it stopped`,
+  advanceRotation: ({ action }: { readonly action: 'rotate' | 'finish' | 'abort' }) => ({
+    next:
+      action === 'finish'
+        ? `${coordinator()} certs rotate-ca --finish   # when all applications have new certificates`
+        : `${coordinator()} certs rotate-ca${action === 'abort' ? ' --abort' : ''}   # resumes where it stopped`,
   }),
+  abortRotation: () => ({ next: `${coordinator()} certs rotate-ca --abort   # returns to the previous CAs` }),
+  unusableCa: () => ({
+    next: `name a usable CA under pki in the topology, or restore the previous file, then: ${coordinator()} apply -f FILE`,
+  }),
+  unusableFirstCa: () => ({ next: `name a usable CA under pki in the topology, then: ${sameCommand()}` }),
   needsRequest: () => ({
     next: `${coordinator()} certs client NAME --csr FILE   # or --out DIR, for a new key`,
   }),
@@ -25,7 +30,7 @@ export const certificateRefusals = {
   noSuchClient: () => ({ next: `${coordinator()} certs list` }),
   agentsNameless: () => ({ next: `${coordinator()} certs renew, with a current etcd-agent on every host` }),
   nameAnotherCa: () => ({
-    next: `change pki in the topology; ${coordinator()} apply -f FILE; ${coordinator()} certs rotate-ca`,
+    next: `name the new CA under pki in the topology, then: ${coordinator()} apply -f FILE; ${sameCommand()}`,
   }),
   requestsWait: () => ({
     next: `have each NAME.csr there signed, put the certificate beside it as NAME.pem, then ${runAgainToResume}`,
@@ -35,8 +40,8 @@ export const certificateRefusals = {
   }),
   signerFailed: () => ({ next: `mend what signs, then ${runAgainToResume}` }),
   cannotCertify: () => ({
-    cause: 'the former CA has to certify the next one',
-    next: 'name the key of that CA in the topology (pki), or make a new cluster and restore a snapshot into it',
+    cause: 'applications keep working during a rotation only if the current CA can cross-sign the new root',
+    next: 'restore the previous topology file and apply it, or rotate with --stolen, which disconnects applications until they have new files',
   }),
   agentsTooOld: () => ({ next: `update the package etcd-agent there, then: ${sameCommand()}` }),
 };

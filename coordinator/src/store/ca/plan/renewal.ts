@@ -32,6 +32,8 @@ export interface NodeFacts {
   readonly client?: Life | undefined;
   /** The CAs that it has; left out: an older agent does not tell. */
   readonly authorities: Readonly<Partial<Record<AuthorityName, Life & { readonly sha256: string }>>>;
+  /** SHA-256 of the CAs that it trusts as the previous ones of a rotation. */
+  readonly previous?: readonly string[];
   /** The CAs that its etcd was started with, where it has others by now. */
   readonly inUse: readonly Life[];
 }
@@ -111,7 +113,9 @@ export function nodesAhead({
       names.some((name) => {
         const life = node.authorities[name];
         const { known, life: own } = authorities[name];
-        return life !== undefined && !known.includes(life.sha256) && isNewer(life, own);
+        if (life === undefined || known.includes(life.sha256)) return false;
+        // A company root is often older than the CA that it replaces.
+        return isNewer(life, own) || node.previous?.includes(known[0]) === true;
       }),
     )
     .map(({ node }) => node);

@@ -1,0 +1,163 @@
+/**
+ * Tries a node's new certificates on OpenSSL and on etcd's Go verifier, which build chains differently. The agent presents every chain itself,
+ * so the node's keys never reach the throwaway etcd.
+ */
+import { isIPv6 } from 'node:net';
+import { EtcdError, parseEtcdVersion } from '@etcd-agent/etcd';
+import { readCertificate } from '@etcd-agent/pki';
+import type { TlsIdentity, TlsRole } from '@etcd-agent/platform';
+import { opensslRejection, presentChains, requestRejection } from '@etcd-agent/platform';
+import type { AgentMethods, Params, RehearsalResult, RehearsedSettings } from '@etcd-agent/protocol';
+import type { IssuedCertificates } from '../certificates/node-keys.js';
+import { checkCertificates } from '../certificates/node-keys.js';
+import type { Trusted } from '../certificates/running-authorities.js';
+import { runningAuthorities, trustHasEnded } from '../certificates/running-authorities.js';
+import type { KeyName } from '../certificates/stored-pems.js';
+import { readKey } from '../certificates/stored-pems.js';
+import type { AgentHost } from '../host/agent-host.js';
+import { versionAt } from '../member/etcd-program.js';
+import type { Requests } from './exercise.js';
+import { exercise } from './exercise.js';
+import type { ThrowawayEtcd } from './throwaway-etcd.js';
+import { diskSpaceProblem, findProblem } from './throwaway-etcd.js';
+
+interface Chain extends TlsIdentity {
+  readonly name: string;
+  readonly authority: keyof Trusted;
+  readonly roles: readonly TlsRole[];
+}
+
+/** The URLs and the data directory are replaced for the throwaway. */
+const defaultSettings: RehearsedSettings = {
+  dataDir: '/var/lib/etcd',
+  listenPeerURLs: [],
+  listenClientURLs: [],
+  initialAdvertisePeerURLs: [],
+  advertiseClientURLs: [],
+  heartbeatInterval: 100,
+  electionTimeout: 1_000,
+};
+
+export async function rehearseChains(
+  host: AgentHost,
+  binary: string,
+  request: Params<AgentMethods, 'pki.rehearse'>,
+): Promise<RehearsalResult> {
+  await checkCertificates(host, request.certificates);
+  const chains = await chainsOf(host, request.certificates);
+  const trusts = await trustsOf(host, request);
+  for (const trust of trusts)
+    for (const chain of chains)
+      for (const role of chain.roles) {
+        const why = await opensslRejection(chain, role, trust[chain.authority]);
+        if (why !== undefined)
+          return { kind: 'failed', problems: [`OpenSSL cannot ${accept(chain, role, trust)}: ${why}`] };
+      }
+
+  const version = parseEtcdVersion((await versionAt(binary)) ?? '');
+  if (version === undefined) return { kind: 'skipped', why: `${binary} is missing or does not run` };
+  const why = await diskSpaceProblem(host);
+  if (why !== undefined) return { kind: 'skipped', why };
+  for (const trust of trusts) {
+    const candidate = { binary, version, settings: defaultSettings, trusted: trust.etcd + trust.peer };
+    const problem = await findProblem(host, candidate, (etcd) =>
+      presentToEtcd(host, etcd, chains, trust, request.address),
+    );
+    if (problem !== undefined) return { kind: 'failed', problems: [`etcd ${version.text} ${problem}`] };
+  }
+  return { kind: 'served' };
+}
+
+/** etcd verifies a client chain when the agent connects, and a server chain when it dials a new member at the agent's temporary listener. */
+async function presentToEtcd(
+  host: AgentHost,
+  etcd: ThrowawayEtcd,
+  chains: readonly Chain[],
+  trust: Trusted,
+  address: string,
+): Promise<string | undefined> {
+  const servers = chains.filter(({ roles }) => roles.includes('server'));
+  const listener = await presentChains(address, servers);
+  const peerURL = `https://${isIPv6(address) ? `[${address}]` : address}:${listener.port}`;
+  const requests: Requests = (admin) => {
+    const check = (
+      chain: Chain,
+      role: TlsRole,
+      rejection: () => Promise<string | undefined>,
+    ): ReturnType<Requests>[number] => [
+      accept(chain, role, trust),
+      async () => {
+        const why = await rejection();
+        if (why !== undefined)
+          throw new EtcdError('other', admin.endpoint, verifierMessage(await etcd.log()) ?? why);
+      },
+    ];
+    const addMember = async () => {
+      if ((await admin.memberList({ linearizable: false })).length === 1)
+        await admin.memberAdd([peerURL], 'voter');
+    };
+    return [
+      ['serve a read', () => admin.linearizableRead()],
+      ...chains.map((chain) =>
+        check(chain, 'client', () =>
+          requestRejection(`${admin.endpoint}/version`, chain, etcd.credentials.ca),
+        ),
+      ),
+      ['add a member', addMember],
+      ...servers.map((chain, at) =>
+        check(chain, 'server', async () => ((await listener.accepted)[at] ? undefined : 'bad certificate')),
+      ),
+    ];
+  };
+  try {
+    return await exercise(host, etcd, requests);
+  } finally {
+    listener.close();
+  }
+}
+
+async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertificates): Promise<Chain[]> {
+  const both = ['server', 'client'] as const;
+  const key = async (name: KeyName) => (await readKey(host, name)) ?? '';
+  const chains: Chain[] = [
+    { name: 'server', cert: etcd, key: await key('etcd'), authority: 'etcd', roles: both },
+    { name: 'peer', cert: peer, key: await key('peer'), authority: 'peer', roles: both },
+  ];
+  if (client !== undefined)
+    chains.push({
+      name: "agent's",
+      cert: client,
+      key: await key('etcd-client'),
+      authority: 'etcd',
+      roles: ['client'],
+    });
+  return chains;
+}
+
+/** Adds the CAs of the running member, unless they include one of the given trusts or have expired. */
+async function trustsOf(
+  host: AgentHost,
+  { trusts, running }: Params<AgentMethods, 'pki.rehearse'>,
+): Promise<Trusted[]> {
+  const applies =
+    running && (await host.services.observeCached()).kind === 'active' && !(await trustHasEnded(host));
+  const loaded = applies ? await runningAuthorities(host) : undefined;
+  if (
+    loaded === undefined ||
+    trusts.some(({ etcd, peer }) => loaded.etcd.includes(etcd) && loaded.peer.includes(peer))
+  )
+    return trusts;
+  return [...trusts, loaded];
+}
+
+function accept({ name, cert, authority }: Chain, role: TlsRole, trust: Trusted): string {
+  const [issuer, root] = [readCertificate(cert).issuerCN, readCertificate(trust[authority]).subject.CN].map(
+    (text) => JSON.stringify(text),
+  );
+  return `accept the ${name} certificate issued by ${issuer} from a TLS ${role} under the root ${root}`;
+}
+
+/** The peer learns only "bad certificate"; the reason is in etcd's log. */
+function verifierMessage(log: string): string | undefined {
+  return /x509: (?:[^"\\\n]|\\.)*/.exec(log)?.[0].replaceAll('\\', '');
+}

@@ -1,0 +1,99 @@
+/** Rehearses, installs and verifies the certificates of this node's member. */
+import { observeUntil, requestRejection } from '@etcd-agent/platform';
+import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
+import { clientCredentials } from '../certificates/client-certificate.js';
+import type { IssuedCertificates } from '../certificates/node-keys.js';
+import { fingerprints, installCertificates, installedCertificates } from '../certificates/node-keys.js';
+import { trustHasEnded } from '../certificates/running-authorities.js';
+import { completePems } from '../certificates/stored-pems.js';
+import type { AgentHost } from '../host/agent-host.js';
+import { effectiveSpec } from '../member/effective-spec.js';
+import { etcdProgram } from '../member/etcd-program.js';
+import { ownEndpoint } from '../member/own-endpoint.js';
+import { restartEtcd } from '../reconciler/restart-etcd.js';
+import { rehearseChains } from '../rehearsal/rehearse-chains.js';
+import type { CallContext } from './call-context.js';
+
+type Methods = Pick<AgentMethods, 'pki.installed' | 'pki.rehearse' | 'pki.install' | 'pki.replace'>;
+
+const connectMsMax = 5_000;
+/** A failure must repeat before it counts, because etcd may have crashed and be starting. */
+const verifyMsMax = 6_000;
+
+export const certificateHandlers: Handlers<Methods, CallContext> = {
+  'pki.installed': async (_params, { host }) => ({
+    certificates: (await installedCertificates(host)) ?? null,
+  }),
+
+  'pki.rehearse': async (request, { host }) => rehearseChains(host, await etcdProgram(host), request),
+
+  'pki.install': (issued, context) =>
+    context.reconciler.mutex.run(async () => {
+      await install(context, issued);
+      return fingerprints(issued);
+    }),
+
+  'pki.replace': ({ certificates, rollBack }, context) =>
+    context.reconciler.mutex.run(async () => {
+      const {
+        host,
+        host: { clock },
+      } = context;
+      const previous = await installedCertificates(host);
+      const worked = previous !== undefined && (await connectionProblem(host)) === undefined;
+      await install(context, certificates);
+      if (!worked) return { problem: null };
+      const limits = { clock, everyMs: 500, untilMs: clock.monotonicMs() + verifyMsMax };
+      const problem = await observeUntil(
+        () => connectionProblem(host),
+        (found) => found === undefined,
+        limits,
+      );
+      if (problem !== undefined && rollBack) {
+        await install(context, previous);
+        await context.reconciler.healer.events.record(
+          'done',
+          'rolledBack',
+          `restored the previous certificates: ${problem}`,
+        );
+      }
+      return { problem: problem ?? null };
+    }),
+};
+
+async function install({ host, reconciler }: CallContext, issued: IssuedCertificates): Promise<void> {
+  await installCertificates(host, issued);
+  host.log.info(fingerprints(issued), 'certificates installed');
+  const spec = await effectiveSpec(host);
+  // etcd reads its CAs only at startup, and rejects every new connection once they have expired.
+  if (
+    (await trustHasEnded(host)) &&
+    spec !== undefined &&
+    (await host.services.observe()).kind === 'active'
+  ) {
+    await reconciler.healer.events.record('done', 'certificateEnds', 'etcd restarts: its CA had expired');
+    await restartEtcd(host, reconciler, spec);
+  }
+}
+
+/** Connects to the member as the agent, as etcd's JSON gateway and as a peer, with the installed certificates. */
+async function connectionProblem(host: AgentHost): Promise<string | undefined> {
+  const [spec, pems, client] = await Promise.all([
+    effectiveSpec(host),
+    completePems(host),
+    clientCredentials(host),
+  ]);
+  if (spec === undefined || pems === undefined || client === undefined) return 'the member is not configured';
+  const endpoint = await ownEndpoint(host, spec);
+  const attempts = [
+    ["agent's client", endpoint, client, pems.etcdCa],
+    ['server', endpoint, { cert: pems.etcd, key: pems.etcdKey }, pems.etcdCa],
+    ['peer', spec.etcd.initialAdvertisePeerURLs[0]!, { cert: pems.peer, key: pems.peerKey }, pems.peerCa],
+  ] as const;
+  for (const [name, url, identity, ca] of attempts) {
+    const why = await requestRejection(`${url}/version`, identity, ca, connectMsMax);
+    if (why !== undefined)
+      return `cannot connect to ${url} with the ${name} certificate: ${why}`.slice(0, 400);
+  }
+  return undefined;
+}

@@ -1,0 +1,135 @@
+/** Decides which stages of a CA rotation a command runs. */
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { AuthorityName } from '../../../store/ca/plan/renewal.js';
+import type { RotationStage } from '../../../store/ca/plan/rotation-stages.js';
+import { authoritiesOf, nextAction, stageOf, stagesFrom } from '../../../store/ca/plan/rotation-stages.js';
+import type { RotationRecord } from '../../../store/state/records.js';
+
+export interface RotationRequest {
+  readonly action: 'rotate' | 'finish' | 'abort';
+  /** Empty means all that can be rotated. */
+  readonly authorities: readonly AuthorityName[];
+  readonly stolen: boolean;
+}
+
+export interface CurrentAuthority {
+  readonly keyId: string;
+  /** The user supplied it. */
+  readonly isOwn: boolean;
+  readonly isRoot: boolean;
+  readonly hasKey: boolean;
+  /** Why it cannot cross-sign its successor. */
+  readonly obstacle: string | undefined;
+  /** How the topology's CA relates to it; `generated` if the topology names none. */
+  readonly target: 'generated' | 'same' | 'sameRoot' | 'otherRoot';
+}
+
+export interface RotationFacts {
+  readonly startedAt: string;
+  readonly stored: RotationRecord | undefined;
+  /** The CAs whose previous keys are stored. */
+  readonly restorable: readonly string[];
+  readonly authorities: Readonly<Record<AuthorityName, CurrentAuthority>>;
+}
+
+export interface RotationPlan {
+  readonly record: RotationRecord;
+  readonly stages: readonly RotationStage[];
+}
+
+export function planRotation(request: RotationRequest, facts: RotationFacts): RotationPlan {
+  const { stored: record } = facts;
+  if (record === undefined) return begin(request, facts);
+  const stage = stageOf(record);
+  const names = authoritiesOf(record);
+  const advice = refusals.advanceRotation({ action: nextAction(record) });
+  const isAnother =
+    request.authorities.some((name) => !names.includes(name)) || (request.stolen && !record.stolen);
+  if (request.action === 'abort' && !isAnother) {
+    const why = whyIrreversible(record, facts);
+    if (why !== undefined) throw refused(`the rotation cannot be aborted: ${why}`, advice);
+    return { record, stages: ['aborting'] };
+  }
+  if (isAnother || request.action !== nextAction(record))
+    throw refused(`the rotation of the CAs ${names.join(', ')} is unfinished (stage: ${stage})`, advice);
+  return { record, stages: stagesFrom(record, stage === 'overlapping' ? 'finishing' : stage) };
+}
+
+export function whyIrreversible(
+  record: RotationRecord,
+  { restorable }: Pick<RotationFacts, 'restorable'>,
+): string | undefined {
+  if (record.stolen) return 'the previous CAs are compromised';
+  if (['dropping', 'finishing'].includes(stageOf(record)))
+    return 'nodes may no longer trust the previous CAs';
+  return authoritiesOf(record).every((name) => restorable.includes(name))
+    ? undefined
+    : 'an earlier release started it and deleted the previous keys';
+}
+
+export function restartsMembers(record: RotationRecord, stage: RotationStage): boolean {
+  return (
+    ['trusting', 'restarting', 'dropping'].includes(stage) &&
+    authoritiesOf(record).some((name) => name !== 'agent')
+  );
+}
+
+/** One sentence per stage. */
+export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly string[]): string[] {
+  const [names, all] = [authoritiesOf(record).join(', '), nodes.join(', ')];
+  const restart = `restart ${all}, one at a time, to trust`;
+  const keys = record.stolen
+    ? "; replace the coordinator's and the operator's keys, and revoke the operator's previous certificates"
+    : '';
+  const sentences: Record<RotationStage, string> = {
+    trusting: `${restart} the new CAs too`,
+    issuing: `switch to new CAs (${names}), and install their certificates on ${all}, one at a time${keys}`,
+    restarting: `${restart} the new CAs too`,
+    overlapping: 'keep the previous CAs trusted until certs rotate-ca --finish',
+    dropping: `${restartsMembers(record, 'dropping') ? restart : 'make the agents trust'} only the new CAs (irreversible)`,
+    finishing: `remove the previous CAs (${names}) from ${all}, and delete their keys (irreversible)`,
+    aborting: `return to the previous CAs (${names}) on ${all}, one at a time, and delete the new ones`,
+  };
+  return stages.map((stage) => sentences[stage]);
+}
+
+function begin(request: RotationRequest, { authorities, startedAt }: RotationFacts): RotationPlan {
+  if (request.action !== 'rotate') throw refused('no CA rotation is in progress', refusals.noRotation());
+  const requested =
+    request.authorities.length > 0 ? request.authorities : (['etcd', 'peer', 'agent'] as const);
+  const names = requested.filter((name) => isRotated(name, authorities[name], request));
+  const record: RotationRecord = {
+    startedAt,
+    former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
+    stolen: request.stolen || undefined,
+  };
+  // The compromised trust is not rehearsed, so a cross-certificate is relied on only between generated CAs.
+  const involvesOwn = names.some(
+    (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
+  );
+  return { record, stages: stagesFrom(record, request.stolen && involvesOwn ? 'trusting' : 'issuing') };
+}
+
+function isRotated(
+  name: AuthorityName,
+  { target, isRoot, hasKey, obstacle }: CurrentAuthority,
+  { stolen, authorities }: RotationRequest,
+): boolean {
+  // A stolen intermediate can be revoked, so its root may stay.
+  const hasSuccessor = target === 'sameRoot' ? stolen && !isRoot : target !== 'same';
+  if (!hasSuccessor) {
+    if (authorities.length === 0 && !(stolen && hasKey)) return false;
+    throw refused(
+      `the ${name} CA is your own, and the topology names no other ${stolen && !isRoot ? 'one' : 'root'}`,
+      refusals.nameAnotherCa(),
+    );
+  }
+  if (!stolen && obstacle !== undefined)
+    throw refused(`the ${name} CA cannot cross-sign its successor: ${obstacle}`, refusals.cannotCertify());
+  return true;
+}
+
+function refused(what: string, advice: { readonly next: string }): Failure {
+  return new Failure({ exit: 'refused', what, ...advice });
+}

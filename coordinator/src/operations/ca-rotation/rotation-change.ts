@@ -1,0 +1,156 @@
+/** `coordinator certs rotate-ca`, with `--finish` and `--abort`, as a change. */
+import { isIssuedBy } from '@etcd-agent/pki';
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import { Failure } from '../../base/failure.js';
+import { withAgents } from '../../cluster/core/ask-agents.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { Maintenance } from '../../cluster/core/open-maintenance.js';
+import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import { requireAgents } from '../../cluster/core/plan/require-agents.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { failureOf } from '../../cluster/link/connect.js';
+import type { Issued } from '../../store/ca/issued.js';
+import { needFormer, readIssued, stillValid } from '../../store/ca/issued.js';
+import { authoritiesOf, stageOf } from '../../store/ca/plan/rotation-stages.js';
+import { rotationAdvice } from '../../store/ca/rotation-record.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import { clientsOf } from '../members/clients.js';
+import type { RestartFacts } from '../rolling/plan/check-restarts.js';
+import { outageText } from '../rolling/plan/check-restarts.js';
+import type { Change, Outline, Scope, Steps } from '../runner/change.js';
+import { observeAuthorities } from './observe-authorities.js';
+import type { RotationFacts, RotationPlan, RotationRequest } from './plan/plan-rotation.js';
+import { planRotation, restartsMembers, rotationSteps, whyIrreversible } from './plan/plan-rotation.js';
+import type { PreparedStage } from './run-stage.js';
+import { executeStage, observeForRotation, prepareStage, requireRestartable } from './run-stage.js';
+
+interface Observed extends RotationFacts {
+  readonly maintenance: Maintenance;
+  readonly reached: Reached;
+  readonly restarts: RestartFacts;
+  /** Applications whose certificates come from the previous etcd CA. */
+  readonly behind: readonly string[];
+  /** The addresses of the connected clients. */
+  readonly connected: readonly string[];
+}
+
+/** The result lists the applications that need new files. */
+export class RotationChange implements Change<Observed, RotationPlan, readonly Issued[]> {
+  readonly action: string;
+  private rehearsed!: PreparedStage;
+
+  constructor(
+    private readonly context: CommandContext,
+    private readonly request: RotationRequest,
+  ) {
+    this.action = `certs rotate-ca${request.action === 'rotate' ? '' : ` --${request.action}`}`;
+  }
+
+  async observe(scope: Scope): Promise<Observed> {
+    const maintenance = await openMaintenance(this.context.stateDir);
+    const { cluster, nodeAddresses } = maintenance;
+    const reached = await scope.agents(cluster, nodeAddresses, true);
+    if (reached.failures.length > 0) throw failureOf(reached.failures);
+    const clients = await clientsOf(reached.links, nodeAddresses);
+    return {
+      ...(await observeAuthorities(cluster)),
+      maintenance,
+      reached,
+      restarts: await observeForRotation(maintenance, reached),
+      behind: await needFormer(cluster.state),
+      connected: [...new Set(clients.map(({ address }) => address))],
+    };
+  }
+
+  plan(observed: Observed): RotationPlan {
+    const plan = planRotation(this.request, observed);
+    const {
+      restarts,
+      stored,
+      maintenance: { cluster, nodeAddresses },
+    } = observed;
+    requireAgents(restarts.levels, 2, 'a CA rotation');
+    // After an interruption, a member may be unhealthy until the remaining certificates are installed.
+    if (stored === undefined && plan.stages.some((stage) => restartsMembers(plan.record, stage)))
+      requireRestartable(
+        restarts,
+        cluster.topology,
+        nodeAddresses.map(({ name }) => name),
+      );
+    return plan;
+  }
+
+  outline(plan: RotationPlan, { maintenance: { cluster, nodeAddresses }, behind }: Observed): Outline {
+    const nodes = nodeAddresses.map(({ name }) => name);
+    const { name } = cluster.topology;
+    const outage = plan.stages.some((stage) => restartsMembers(plan.record, stage)) ? outageText(nodes) : '';
+    const cutOff =
+      plan.record.stolen && plan.record.former.etcd
+        ? 'Applications are rejected until they have new files. '
+        : '';
+    const questions = {
+      rotate: `${outage}${cutOff}Rotate the CAs ${authoritiesOf(plan.record).join(', ')} of ${name}?`,
+      finish: `${behind.length > 0 ? `${behind.join(', ')} will be rejected. ` : ''}Clients that trust only the previous CA will fail. Finish the rotation of ${name}?`,
+      abort: `Clients that trust only the new CA will fail. Abort the rotation of ${name}?`,
+    };
+    return {
+      nodes,
+      steps: rotationSteps(plan, nodes),
+      resume: `${coordinator()} ${this.action}`,
+      confirmation: { question: questions[this.request.action] },
+    };
+  }
+
+  async rehearse(
+    { record, stages }: RotationPlan,
+    { maintenance: { cluster }, reached, connected }: Observed,
+  ): Promise<string[]> {
+    this.rehearsed = await prepareStage({ context: this.context, cluster, reached, record }, stages[0]!);
+    const showsClients = this.request.action !== 'rotate' && connected.length > 0;
+    return [
+      ...this.rehearsed.warnings,
+      ...(showsClients ? [`connected clients: ${connected.join(', ')}`] : []),
+    ];
+  }
+
+  async execute(
+    { record, stages }: RotationPlan,
+    { maintenance: { cluster, nodeAddresses } }: Observed,
+    operation: Steps,
+  ): Promise<readonly Issued[]> {
+    for (const stage of stages) {
+      const run = async (reached: Reached) => {
+        if (reached.failures.length > 0) throw failureOf(reached.failures);
+        const parts = { context: this.context, cluster, reached, record };
+        await executeStage(
+          parts,
+          stage,
+          stage === stages[0] ? this.rehearsed : await prepareStage(parts, stage),
+          operation,
+        );
+      };
+      // New connections, because the previous stage may have replaced the certificates of both sides.
+      await withAgents(cluster, nodeAddresses, run, true).catch(async (error: unknown) => {
+        throw await withWayBack(error, cluster);
+      });
+    }
+    if (record.former.etcd === undefined) return [];
+    const now = new Date();
+    const { certificate: signing, known } = await readAuthority(cluster.state, 'etcd', now);
+    // A certificate from an abandoned CA works through its cross-certificate, and should be replaced all the same.
+    const isCurrent = ({ certificate }: Issued) =>
+      isIssuedBy(certificate, this.request.action === 'abort' ? known : signing);
+    return stillValid(await readIssued(cluster.state), now).filter((each) => !isCurrent(each));
+  }
+}
+
+async function withWayBack(error: unknown, cluster: Cluster): Promise<unknown> {
+  if (!(error instanceof Failure)) return error;
+  const { stored, restorable } = await observeAuthorities(cluster);
+  if (stored === undefined || stageOf(stored) === 'aborting' || whyIrreversible(stored, { restorable }))
+    return error;
+  const next = `${error.parts.next ?? rotationAdvice(stored).next}\nor: ${refusals.abortRotation().next}`;
+  return new Failure({ ...error.parts, next }, { cause: error });
+}

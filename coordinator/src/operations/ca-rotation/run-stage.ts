@@ -1,0 +1,183 @@
+/** Prepares and rehearses one stage of a rotation in memory, then stores it and brings the nodes in line with it. */
+import { effectiveQuota } from '@etcd-agent/etcd';
+import { coordinator } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
+import type { CommandContext } from '../../base/context.js';
+import type { PhaseReport } from '../../base/progress.js';
+import type { Silent } from '../../cluster/core/ask-agents.js';
+import { finishedRecord } from '../../cluster/core/finished-record.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { Maintenance } from '../../cluster/core/open-maintenance.js';
+import { openMaintenance } from '../../cluster/core/open-maintenance.js';
+import { publishToAll } from '../../cluster/core/publish-specs.js';
+import type { Reached } from '../../cluster/link/connect.js';
+import { failureOf } from '../../cluster/link/connect.js';
+import type { RotationStage } from '../../store/ca/plan/rotation-stages.js';
+import { authoritiesOf } from '../../store/ca/plan/rotation-stages.js';
+import { endRotation, readRotation } from '../../store/ca/rotation-record.js';
+import type { RotationRecord } from '../../store/state/records.js';
+import type { StateDraft } from '../../store/state/state-dir.js';
+import type { Topology } from '../../store/topology/read.js';
+import { allOf, type IssuedNode, issueMissing } from '../certificates/certify-nodes.js';
+import { installInTurn } from '../certificates/install-certificates.js';
+import { rehearseOperator, requireAccepted } from '../certificates/rehearse-chains.js';
+import type { Trust } from '../certificates/rehearse-locally.js';
+import { chainRejected, currentTrust, ownCaNotes, probeRejection } from '../certificates/rehearse-locally.js';
+import { renewAgents } from '../certificates/renew-nodes.js';
+import { syncRevocations } from '../certificates/revocation.js';
+import { observeRestarts } from '../rolling/observe-restarts.js';
+import type { RestartFacts } from '../rolling/plan/check-restarts.js';
+import { checkRestarts } from '../rolling/plan/check-restarts.js';
+import { restartMembers } from '../rolling/restart-members.js';
+import type { Steps } from '../runner/change.js';
+import { dropOthers, enterStage, reissueOwn } from './enter-stage.js';
+import { restartsMembers } from './plan/plan-rotation.js';
+
+export interface StageContext {
+  readonly context: CommandContext;
+  readonly cluster: Cluster;
+  readonly reached: Reached;
+  readonly record: RotationRecord;
+}
+
+export interface PreparedStage {
+  readonly draft: StateDraft;
+  readonly issued: readonly IssuedNode[];
+  readonly warnings: readonly string[];
+}
+
+/** Changes nothing. Throws Failure if a chain would be rejected. */
+export function prepareStage(parts: StageContext, stage: RotationStage): Promise<PreparedStage> {
+  const { context, cluster, reached, record } = parts;
+  if (stage === 'restarting' || stage === 'overlapping') return draftStage(parts, stage, { note() {} });
+  return context.progress.phase('Issue and rehearse the certificates', async (report) => {
+    const prepared = await draftStage(parts, stage, report);
+    // `trusting` keeps the installed chains; those of the next stage decide whether it should begin.
+    const { draft, issued } =
+      stage === 'trusting'
+        ? await draftStage({ ...parts, cluster: { ...cluster, state: prepared.draft } }, 'issuing', report)
+        : prepared;
+    const next = { ...cluster, state: draft };
+    const isNew = (await readRotation(cluster.state)) === undefined;
+    const previous = isNew && !record.stolen ? await currentTrust(cluster.state) : undefined;
+    if (isNew) await requireProbesAccepted(next, previous);
+    const warnings = await requireAccepted(next, issued, reached.links, {
+      previous,
+      running: !record.stolen,
+    });
+    if (stage !== 'trusting') await rehearseOperator(cluster, draft);
+    const notes = isNew ? ownCaNotes(cluster.topology).map((note) => `warning: ${note}`) : [];
+    return { ...prepared, warnings: [...warnings, ...notes] };
+  });
+}
+
+export async function executeStage(
+  parts: StageContext,
+  stage: RotationStage,
+  prepared: PreparedStage,
+  operation: Steps,
+): Promise<void> {
+  const { cluster, record } = parts;
+  await operation.step(stage, async () => {
+    await prepared.draft.commit();
+    if (stage === 'overlapping') return;
+    await distribute(parts, prepared.issued, stage !== 'trusting' && stage !== 'restarting');
+    if (stage === 'aborting') await dropAbandoned(parts);
+    if (stage === 'aborting' || stage === 'finishing') {
+      const draft = cluster.state.draft();
+      await endRotation(draft);
+      await draft.commit();
+    }
+  });
+  if (restartsMembers(record, stage)) await restartForTrust(parts, operation);
+}
+
+export async function observeForRotation(maintenance: Maintenance, reached: Reached): Promise<RestartFacts> {
+  return observeRestarts(maintenance, reached, effectiveQuota(maintenance.cluster.topology.etcd));
+}
+
+export function requireRestartable(facts: RestartFacts, { etcd }: Topology, nodes: readonly string[]): void {
+  checkRestarts(facts, {
+    nodes,
+    quotaBytes: effectiveQuota(etcd),
+    what: 'the members cannot be restarted now',
+  });
+}
+
+async function draftStage(
+  parts: StageContext,
+  stage: RotationStage,
+  report: PhaseReport,
+): Promise<PreparedStage> {
+  const { cluster, record } = parts;
+  const isResumed = (await readRotation(cluster.state))?.stage === stage;
+  const next = { ...cluster, state: cluster.state.draft() };
+  await enterStage(next, record, stage);
+  // Together, so that all requests that are signed by hand are written at once.
+  const members = stage === 'overlapping' ? [] : issueForMembers({ ...parts, cluster: next }, report);
+  await allOf<unknown>([
+    reissueOwn(next, record.stolen === true && stage === 'issuing' && !isResumed),
+    members,
+  ]);
+  return { draft: next.state, issued: await members, warnings: [] };
+}
+
+async function issueForMembers(
+  { cluster, reached, record: { former } }: StageContext,
+  report: PhaseReport,
+): Promise<IssuedNode[]> {
+  return (former.etcd ?? former.peer) === undefined ? [] : issueMissing(cluster, reached.links, report);
+}
+
+async function requireProbesAccepted(next: Cluster, previous: Trust | undefined): Promise<void> {
+  const underNew = await probeRejection(next, await currentTrust(next.state));
+  if (underNew !== undefined) throw chainRejected([underNew, ...ownCaNotes(next.topology)]);
+  const underPrevious = previous && (await probeRejection(next, previous));
+  if (underPrevious !== undefined) throw chainRejected([underPrevious], refusals.cannotCertify());
+}
+
+async function distribute(
+  { context: { progress }, cluster, reached, record }: StageContext,
+  issued: readonly IssuedNode[],
+  toAgents: boolean,
+): Promise<void> {
+  const requireAll = (silent: readonly Silent[]) => {
+    if (silent.length > 0) throw failureOf(silent);
+  };
+  if (toAgents && record.former.agent !== undefined)
+    await progress.phase('Install the agent certificates', async () => {
+      const nodes = reached.links.map(({ nodeAddress }) => nodeAddress.name);
+      requireAll((await renewAgents(cluster, await finishedRecord(cluster), reached, nodes)).silent);
+    });
+  if (issued.length > 0)
+    await progress.phase('Install the etcd certificates', () =>
+      installInTurn(cluster.state, issued, reached.links, !record.stolen),
+    );
+  requireAll(await syncRevocations(cluster.state, reached.links));
+}
+
+/** Only after every node has returned to the previous CAs may the others stop trusting the new ones. */
+async function dropAbandoned(parts: StageContext): Promise<void> {
+  const draft = parts.cluster.state.draft();
+  for (const name of authoritiesOf(parts.record)) await dropOthers(draft, name, parts.record);
+  await draft.commit();
+  await distribute(parts, await issueForMembers(parts, { note() {} }), true);
+}
+
+async function restartForTrust({ context, cluster, reached }: StageContext, operation: Steps): Promise<void> {
+  const maintenance = await openMaintenance(context.stateDir);
+  const facts = await observeForRotation(maintenance, reached);
+  const nodes = maintenance.nodeAddresses
+    .map(({ name }) => name)
+    .filter((node) => facts.agents.get(node)?.pending?.trust !== false);
+  requireRestartable(facts, cluster.topology, nodes);
+  await publishToAll(cluster, maintenance.record, reached);
+  await restartMembers(context, {
+    maintenance,
+    reached,
+    nodes,
+    repairs: [],
+    operation,
+    resume: () => `${coordinator()} certs rotate-ca --yes`,
+  });
+}

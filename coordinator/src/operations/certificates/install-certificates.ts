@@ -1,0 +1,74 @@
+/** Installs rehearsed certificates on the nodes. */
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { recordCertificates } from '../../store/ca/ledger.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { type IssuedNode, installedOn, linkFor } from './certify-nodes.js';
+import { requireAccepted } from './rehearse-chains.js';
+
+/** The agent may have to restart an etcd whose CA has expired. */
+const installMsMax = 120_000;
+
+/** Rehearses and installs in one step, for commands that change nodes rather than CAs. */
+export async function rehearseAndInstall(
+  cluster: Cluster,
+  issued: readonly IssuedNode[],
+  links: readonly NodeLink[],
+): Promise<void> {
+  await requireAccepted(cluster, issued, links);
+  await installInTurn(cluster.state, issued, links);
+}
+
+/** Each running member is verified before the next. Throws Failure at the first one that fails, which keeps its previous files if `rollBack` is set. */
+export async function installInTurn(
+  state: StateDir,
+  issued: readonly IssuedNode[],
+  links: readonly NodeLink[],
+  rollBack = true,
+): Promise<void> {
+  for (const node of issued) {
+    const { certificates, nodeAddress } = node;
+    const link = linkFor(node, links);
+    await recordCertificates(
+      state,
+      { node: nodeAddress.name },
+      [await installedOn(link), certificates].flatMap(ledgerEntries),
+    );
+    const problem = await replace(link, certificates, rollBack).catch((error: unknown) => {
+      throw nodeFailure(nodeAddress, error);
+    });
+    if (problem !== null)
+      throw new Failure({
+        exit: 'degraded',
+        what: `${nodeAddress.name} failed with its new certificates${rollBack ? ' and was rolled back' : ''}; no further node gets new ones`,
+        where: [problem],
+        ...refusals.onlyWhenHealthy(),
+      });
+  }
+}
+
+async function replace(
+  link: NodeLink,
+  certificates: IssuedNode['certificates'],
+  rollBack: boolean,
+): Promise<string | null> {
+  const result = await unlessUnknown(link.call('pki.replace', { certificates, rollBack }, installMsMax));
+  if (result === undefined) await link.call('pki.install', certificates, installMsMax);
+  return result?.problem ?? null;
+}
+
+function ledgerEntries(
+  certificates: IssuedNode['certificates'] | undefined,
+): { list: 'etcd' | 'peer'; pem: string }[] {
+  if (certificates === undefined) return [];
+  const { etcd, peer, client } = certificates;
+  return [
+    { list: 'etcd', pem: etcd },
+    { list: 'peer', pem: peer },
+    ...(client === undefined ? [] : [{ list: 'etcd' as const, pem: client }]),
+  ];
+}

@@ -1,0 +1,64 @@
+/** The plan of `certs renew`. */
+import type { Life } from '@etcd-agent/pki';
+import { refusals } from '../../../base/advice/refusals.js';
+import { Failure } from '../../../base/failure.js';
+import type { AuthorityName, Renewal, RenewalFacts } from '../../../store/ca/plan/renewal.js';
+import { nodesAhead, planRenewal } from '../../../store/ca/plan/renewal.js';
+
+export interface RenewalRequest {
+  /** Empty means all nodes. */
+  readonly nodes: readonly string[];
+  /** Only certificates past two thirds of their lifetime. */
+  readonly due: boolean;
+}
+
+export interface RenewFacts extends RenewalFacts {
+  readonly isBootstrapped: boolean;
+  /** The CAs that the topology replaces under the same root. */
+  readonly replaced: readonly AuthorityName[];
+  /** Nodes whose agent does not answer or is too old to accept the renewed certificates of the others. */
+  readonly unready: readonly string[];
+}
+
+export interface RenewPlan extends Renewal {
+  /** Why the agents keep their certificates for now. */
+  readonly agentsWait: string | undefined;
+}
+
+export function planRenew(request: RenewalRequest, facts: RenewFacts, now: Life['notAfter']): RenewPlan {
+  const ahead = facts.isBootstrapped ? nodesAhead(facts) : [];
+  if (ahead.length > 0)
+    throw new Failure({
+      exit: 'refused',
+      what: `this state is older than the CAs that ${ahead.join(', ')} got from another copy of it`,
+      ...refusals.stateOlder(),
+    });
+  const plan = planRenewal(facts, !request.due, now);
+  const isRequested = (node: string) => request.nodes.length === 0 || request.nodes.includes(node);
+  // A node gets its first certificates from bootstrap.
+  const isCertified = (name: string) =>
+    facts.nodes.some(({ node, etcd }) => node === name && etcd !== undefined);
+  const agents = facts.isBootstrapped ? plan.agents.filter(isRequested) : [];
+  const mustWait = agents.length > 0 && facts.unready.length > 0;
+  return {
+    ...plan,
+    members: plan.members.filter(isRequested).filter(isCertified),
+    agents: mustWait ? [] : agents,
+    agentsWait: mustWait ? `${facts.unready.join(', ')} must answer, with a current etcd-agent` : undefined,
+  };
+}
+
+export function renewSteps(
+  { authorities, coordinator, members, agents, operator }: RenewPlan,
+  { replaced }: RenewFacts,
+): string[] {
+  return [
+    ...replaced.map((name) => `switch to the ${name} CA that the topology names`),
+    ...authorities.map((name) => `renew the ${name} CA`),
+    ...(coordinator ? ["renew the coordinator's certificate"] : []),
+    ...members.map((node) => `renew and verify the etcd certificates of ${node}`),
+    'synchronize the revocation lists',
+    ...(agents.length > 0 ? [`renew the agent certificates of ${agents.join(', ')}`] : []),
+    ...(operator ? ["renew the operator's certificate"] : []),
+  ];
+}

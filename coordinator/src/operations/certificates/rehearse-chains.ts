@@ -1,0 +1,83 @@
+/** Has the agents try new certificates in real handshakes before any of them is installed. */
+import { requestRejection } from '@etcd-agent/platform';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import type { Silent } from '../../cluster/core/ask-agents.js';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import type { AdminCredentials } from '../../cluster/core/probe-members.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { type IssuedNode, linkFor } from './certify-nodes.js';
+import type { Trust } from './rehearse-locally.js';
+import { chainRejected, currentTrust, ownCaNotes, rehearseClientChain } from './rehearse-locally.js';
+
+/** Up to three throwaway etcds, each with a deadline of its own. */
+const answerMsMax = 240_000;
+
+interface ExtraTrust {
+  /** The roots before a rotation, which applications may have alone. */
+  readonly previous?: Trust | undefined;
+  /** The CAs that each running member has loaded. */
+  readonly running?: boolean;
+}
+
+/** Always tries the current roots of `cluster.state` alone. Never rejects for a node. */
+export async function rehearseOnNodes(
+  { state, topology }: Cluster,
+  issued: readonly IssuedNode[],
+  links: readonly NodeLink[],
+  { previous, running = false }: ExtraTrust = {},
+): Promise<{ readonly warnings: string[]; readonly rejected: readonly Silent[] }> {
+  const trusts = [await currentTrust(state), ...(previous === undefined ? [] : [previous])];
+  const nodes = new Map(issued.map((node) => [linkFor(node, links), node]));
+  const { answered, silent } = await askAgents({ links: [...nodes.keys()], failures: [] }, async (link) => {
+    const {
+      certificates,
+      nodeAddress: { name, address },
+    } = nodes.get(link)!;
+    const result = await unlessUnknown(
+      link.call('pki.rehearse', { certificates, trusts, running, address }, answerMsMax),
+    );
+    if (result?.kind === 'failed')
+      throw chainRejected([
+        ...result.problems.map((problem) => `${name}: ${problem}`),
+        ...ownCaNotes(topology),
+      ]);
+    if (result?.kind === 'served') return [];
+    return [
+      `warning: the certificates are not rehearsed with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
+    ];
+  });
+  return { warnings: answered.flatMap(({ value }) => value), rejected: silent };
+}
+
+/** Returns warnings. Throws the Failure of the first node that rejects its certificates. */
+export async function requireAccepted(...request: Parameters<typeof rehearseOnNodes>): Promise<string[]> {
+  const { warnings, rejected } = await rehearseOnNodes(...request);
+  if (rejected[0] !== undefined) throw rejected[0].failure;
+  return warnings;
+}
+
+/** Throws Failure if OpenSSL rejects the operator certificate of `draft`, or if the members accept only the stored one. */
+export async function rehearseOperator(
+  { state, topology, nodeAddresses }: Cluster,
+  draft: StateDir,
+): Promise<void> {
+  const [stored, next] = await Promise.all([readAdminCredentials(state), readAdminCredentials(draft)]);
+  if (stored.cert === next.cert) return;
+  await rehearseClientChain(await readAuthority(draft, 'etcd', new Date()), next);
+  const rejections = (credentials: AdminCredentials) =>
+    Promise.all(
+      nodeAddresses.map(({ clientURL }) =>
+        requestRejection(`${clientURL}/version`, credentials, stored.ca, 5_000),
+      ),
+    );
+  const found = await rejections(next);
+  if (found.includes(undefined) || !(await rejections(stored)).includes(undefined)) return;
+  throw chainRejected([
+    `every member rejects the new operator certificate: ${found[0]}`,
+    ...ownCaNotes(topology),
+  ]);
+}

@@ -1,0 +1,59 @@
+/**
+ * The state machine of a CA rotation. A stage is stored before its work begins, and that work can be repeated.
+ *
+ *     [trusting →] issuing → restarting → overlapping → finishing     applications depend on the previous etcd CA
+ *                          → dropping → finishing                     they do not, or its key is stolen
+ *     issuing, restarting, overlapping → aborting                     unless a key is stolen
+ *
+ * - trusting: members restart to trust the new CAs too. Needed only if the previous CAs do not cross-sign them.
+ * - issuing: the new CAs sign, and every node gets certificates from them.
+ * - restarting: members restart to trust both CAs.
+ * - overlapping: waits for `--finish` while applications get new certificates.
+ * - dropping: members restart to trust only the new CAs.
+ * - finishing: the previous CAs and the cross-certificates are deleted.
+ * - aborting: the previous CAs sign again, and the new ones are deleted.
+ */
+import type { RotationRecord } from '../../state/records.js';
+import type { AuthorityName } from './renewal.js';
+
+export type RotationStage = NonNullable<RotationRecord['stage']>;
+
+export function stageOf({ stage, stolen, exchanged, finishing }: RotationRecord): RotationStage {
+  if (stage !== undefined) return stage;
+  if (finishing) return 'finishing';
+  if (exchanged) return 'overlapping';
+  return stolen ? 'dropping' : 'issuing';
+}
+
+export function atStage({ startedAt, former, stolen }: RotationRecord, stage: RotationStage): RotationRecord {
+  const isFinishing = stage === 'finishing' && hasOverlap({ former, stolen });
+  const exchanged = stage === 'overlapping' || isFinishing || undefined;
+  return { startedAt, former, stolen, stage, exchanged, finishing: isFinishing || undefined };
+}
+
+/** This stage and those that follow it without another command. */
+export function stagesFrom(record: RotationRecord, stage: RotationStage): RotationStage[] {
+  const successors: Partial<Record<RotationStage, RotationStage>> = {
+    trusting: 'issuing',
+    issuing: hasOverlap(record) ? 'restarting' : 'dropping',
+    restarting: 'overlapping',
+    dropping: 'finishing',
+  };
+  const next = successors[stage];
+  return [stage, ...(next === undefined ? [] : stagesFrom(record, next))];
+}
+
+export function hasOverlap({ former, stolen }: Pick<RotationRecord, 'former' | 'stolen'>): boolean {
+  return former.etcd !== undefined && stolen !== true;
+}
+
+export function authoritiesOf({ former }: RotationRecord): AuthorityName[] {
+  return (['etcd', 'peer', 'agent'] as const).filter((name) => former[name] !== undefined);
+}
+
+/** The form of `certs rotate-ca` that advances this rotation. */
+export function nextAction(record: RotationRecord): 'rotate' | 'finish' | 'abort' {
+  const stage = stageOf(record);
+  if (stage === 'aborting') return 'abort';
+  return stage === 'overlapping' || (stage === 'finishing' && hasOverlap(record)) ? 'finish' : 'rotate';
+}
