@@ -1,7 +1,7 @@
 /** CRLs as openssl reads them. Real etcds read them in the tests of a bootstrap. */
 import { expect, test } from 'vitest';
 import { readCertificate } from './read-certificate.js';
-import { createRevocationList, isRevocationListOf } from './revocation-list.js';
+import { createRevocationList, isRevocationListOf, revokedSerials } from './revocation-list.js';
 import { p256, rsa2048, sampleAuthority } from './testdata/samples.js';
 import { file, openssl, useScratchDirectory } from './testdata/tools.js';
 
@@ -31,4 +31,12 @@ test('what is cut short, changed, or of another CA is none', async () => {
   for (const bytes of [der.subarray(0, -1), changed, Buffer.alloc(0), Buffer.from('no CRL')])
     expect(isRevocationListOf(authority.certificate, bytes)).toBe(false);
   expect(isRevocationListOf(other.certificate, der)).toBe(false);
+});
+
+test.each([[[]], [['00', '01', '80', 'ff'.repeat(20)]]])('the serial numbers %j are read back, unless the list is truncated', async (serials) => {
+  const at = new Date();
+  const entries = serials.map((serial) => ({ serial: Buffer.from(serial, 'hex'), at }));
+  const der = await createRevocationList(await sampleAuthority(), entries, at);
+  expect(revokedSerials(der)).toEqual(serials);
+  expect(revokedSerials(der.subarray(0, -1))).toBeUndefined();
 });

@@ -68,4 +68,4 @@ function viewOf(kind: string, { stateDir }: CommandContext, headline: string, re
 }
 
 const notRefreshed =
-  'warning: CA keys, client certificates, revocations and the topology keys pki, dns, ips and etcd.install are not refreshed; if they have changed, import a newer export';
+  'warning: CA keys, client certificates and the topology keys pki, dns, ips and etcd.install are not refreshed; if they have changed, import a newer export';

@@ -37,6 +37,7 @@ export function applyPreview(plan: ApplyPlan, observed: ApplyObserved, request: 
     changeLines(plan.changes),
     numbered(applySteps(plan, request)),
     ...observed.clientNotes,
+...(observed.revocationNotes ?? []),
     ...impactOf(plan, observed),
   ].join('\n');
 }
@@ -54,11 +55,12 @@ function impactOf(plan: ApplyPlan, { live, record }: ApplyObserved): string[] {
   return [...reasons, ...quorumNotes(plan.voters, plan.restarts)];
 }
 
-function remarksOf(plan: ApplyPlan, { reading, clientNotes }: ApplyObserved): string[] {
+function remarksOf(plan: ApplyPlan, { reading, clientNotes, revocationNotes = [] }: ApplyObserved): string[] {
   const isOtherCa = plan.changes.some(({ path }) => /^pki\.(etcdCa|peerCa|own)\b/.test(path));
   return [
     ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
     ...clientNotes,
+...revocationNotes,
     ...(plan.kind === 'live' && plan.leaving.length > 0
       ? [`${plan.leaving.join(', ')} stays until the new nodes have joined, and leaves then`]
       : []),

@@ -44,6 +44,7 @@ export function certificateCommands(): void {
     runCommand(async () => (await import('../commands/clients.js')).certsList(await context())),
   );
   command(certs, 'revoke [name|serial]', "revoke an application's certificates, or the operator's")
+    .option('--operator', "replace the operator's key and revoke its previous certificates")
     .option('--dry-run', 'print the steps and change nothing')
     .option('-y, --yes', 'do not ask')
     .action((which: string | undefined, options: { operator?: boolean; dryRun?: boolean; yes?: boolean }) =>

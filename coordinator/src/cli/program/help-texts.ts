@@ -60,7 +60,7 @@ export const examples: Readonly<Record<string, readonly [string, string]>> = {
   'certs renew': ['certs renew --due', 'certs renew etcd1'],
   'certs client': ['certs client patroni --for patroni', 'certs client app --csr app.csr --out ./app'],
   'certs list': ['certs list', 'certs list -o json'],
-  'certs revoke': ['certs revoke app', 'certs revoke 661d46a7 --yes'],
+  'certs revoke': ['certs revoke app', 'certs revoke --operator --dry-run'],
   'certs rotate-ca': ['certs rotate-ca --dry-run', 'certs rotate-ca --finish'],
   'auth status': ['auth status', 'auth status -o json'],
   'auth enable': ['auth enable --dry-run', 'auth enable --yes'],

@@ -25,6 +25,7 @@ import { certifyMoves, executeApply } from './execute-apply.js';
 import type { ApplyFacts, ApplyPlan, ApplyRequest, LivePlan } from './plan/apply-facts.js';
 import { applySteps, planApply } from './plan/plan-apply.js';
 import { refuseTinyQuota } from './plan/quota-minimum.js';
+import { unreportedWarnings } from './revoke-dropped.js';
 
 export interface ApplyObserved extends ApplyFacts {
   readonly cluster: Cluster;
@@ -34,6 +35,8 @@ export interface ApplyObserved extends ApplyFacts {
   readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
   /** Who is connected to endpoints that will go away, and the new endpoints. */
   readonly clientNotes: readonly string[];
+  /** Dropped nodes whose certificates cannot all be revoked. */
+  readonly revocationNotes?: readonly string[];
 }
 
 /** Nothing is published before the bootstrap. */
@@ -151,6 +154,11 @@ async function observeApply(
     reached,
     live: { ...facts, absent: names.filter((name) => !enrolled.has(name)) },
     clientNotes: closing.length === 0 ? [] : clientNotes(clients, targets),
+    revocationNotes: await unreportedWarnings(
+      state,
+      names.filter((node) => !targets.some(({ name }) => name === node)),
+      facts.levels,
+    ),
   };
 }
 

@@ -26,6 +26,7 @@ import type { Canary } from '../rolling/restart-members.js';
 import { restartMembers } from '../rolling/restart-members.js';
 import { updateEntry } from '../rolling/update-entry.js';
 import type { LivePlan } from './plan/apply-facts.js';
+import { learnBeforeDropping, revokeDropped } from './revoke-dropped.js';
 
 interface Execution {
   readonly plan: LivePlan;
@@ -43,6 +44,10 @@ export async function executeApply(
   { plan, issued, reading, reached, canary, operation, resume }: Execution,
 ): Promise<Published> {
   const { restarts, repairs } = plan;
+  if (plan.dropped.length > 0)
+    await operation.step('record the installed certificates', async () =>
+      learnBeforeDropping(await openCluster(context.stateDir), plan.dropped, reached),
+    );
   await removeMembers(context, plan.removeFirst, reached, operation);
   const maintenance = await openMaintenance(context.stateDir);
   if (issued.length > 0)
@@ -74,7 +79,7 @@ export async function executeApply(
 
 /** Stores the topology, with the `leaving` nodes still in it, and sends it to the agents. */
 export async function commitTopology(
-  { stateDir }: CommandContext,
+  { stateDir, terminal }: CommandContext,
   given: Pick<TopologyReading, 'topology' | 'sources'>,
   { joining, leaving }: Pick<LivePlan, 'joining' | 'leaving'>,
   reached: Reached,
@@ -104,10 +109,10 @@ export async function commitTopology(
   // The host of a removed node may be gone for good.
   const mayBeAway = [...after.unwanted, ...after.replaces.map(({ node }) => node)];
   const isExpected = (silent: Silent) => stays(silent) && !mayBeAway.includes(silent.nodeAddress.name);
-  return publish(cluster, after, {
-    links: reached.links.filter(stays),
-    failures: reached.failures.filter(isExpected),
-  });
+  const remaining = { links: reached.links.filter(stays), failures: reached.failures.filter(isExpected) };
+  const published = await publish(cluster, after, remaining);
+  for (const warning of await revokeDropped(state, dropped, remaining)) terminal.show(warning);
+  return published;
 }
 
 /** Issues and rehearses certificates. While a node moves, members and clients may connect to either address. */

@@ -8,6 +8,7 @@ import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { clientNotes, clientsOf } from '../members/clients.js';
 import { removeMembers } from '../members/remove-change.js';
 import { commitTopology } from './execute-apply.js';
+import { learnBeforeDropping } from './revoke-dropped.js';
 
 /** Returns the nodes that left, and the notes for their clients. */
 export async function removeLeaving(
@@ -32,6 +33,7 @@ export async function removeLeaving(
       reached.links.filter(({ nodeAddress }) => left.includes(nodeAddress.name)),
       nodeAddresses,
     );
+    await learnBeforeDropping(cluster, left, reached);
     await removeMembers(context, left, reached, operation);
     await operation.step('update the agents', () =>
       commitTopology(context, { topology, sources }, { joining: [], leaving: [] }, reached),

@@ -4,7 +4,6 @@
  */
 import type { CommandContext } from '../../base/context.js';
 import type { PhaseReport } from '../../base/progress.js';
-import { install } from '../../cli/commands/install.js';
 import { silentNotes } from '../../cluster/core/ask-agents.js';
 import { keepRecord, newRecord } from '../../cluster/core/cluster-record.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
@@ -14,6 +13,7 @@ import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { type IssuedNode, issue } from '../certificates/certify-nodes.js';
+import { revokePreviousHosts } from '../certificates/node-ledger.js';
 import { syncRevocations } from '../certificates/revocation.js';
 import { decideInstalls, installOn, refusalOf } from '../etcd-install/install-on.js';
 import type { BootstrapChecks } from './checks.js';
@@ -76,7 +76,8 @@ export class BootstrapExecution {
         return this.preflight(step.nodes);
       case 'certify':
         return progress.phase(`Certify ${list(step.nodes)}`, async (report) => {
-          await install(await (this.issued ?? issue(cluster, links.named(step.nodes), report)));
+          const certified = links.named(step.nodes);
+await rehearseAndInstall(cluster, await (this.issued ?? issue(cluster, certified, report)), certified);
           const missed = await syncRevocations(cluster.state, links.all, step.nodes);
           // A new member must not start without the lists.
           const added = links.named(step.nodes).filter(({ hello }) => hello.generation === 0);
@@ -169,6 +170,11 @@ export class BootstrapExecution {
 
   /** The reinstalled hosts are members of their own now: were one reinstalled again, it must not take that old place. */
   private async endReplacements(record: ClusterRecord): Promise<void> {
+    const { cluster, links, context } = this.parts;
+    const nodes = record.replaces.map(({ node }) => node);
+    await revokePreviousHosts(cluster.state, links.named(nodes));
+    const missed = await syncRevocations(cluster.state, links.all, nodes);
+    for (const note of silentNotes(missed, 'may accept revoked certificates')) context.terminal.show(note);
     this.record = { ...record, replaces: [] };
     await this.keepNextRecord('next');
     await this.configure(this.parts.links.all.map(({ nodeAddress }) => nodeAddress.name));

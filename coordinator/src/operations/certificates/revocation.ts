@@ -5,8 +5,9 @@ import { Failure } from '../../base/failure.js';
 import { unlessUnknown } from '../../cluster/core/agent-level.js';
 import { askAgents, type Silent } from '../../cluster/core/ask-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { addRevocations } from '../../store/ca/ledger.js';
+import { addRevocations, readLedger } from '../../store/ca/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
+import { isRecorded, learnCertificates, revokeDeparted } from './node-ledger.js';
 import { sendSignedLists } from './signed-lists.js';
 
 /**
@@ -21,7 +22,17 @@ export async function syncRevocations(
   const isStarting = ({ nodeAddress }: NodeLink) => starting.includes(nodeAddress.name);
   // A node without a spec gets its lists from the bootstrap.
   const members = links.filter((link) => link.hello.generation > 0 || isStarting(link));
+  await revokeDeparted(state);
   const { revoked, agents, silent } = await learnRevocations(state, members);
+  // A host that fails for good can no longer report the certificates that an earlier release issued.
+  const ledger = await readLedger(state);
+  const unrecorded = agents.filter(
+    ({ link, lists }) => lists !== undefined && !isRecorded(ledger, link.nodeAddress.name),
+  );
+  await learnCertificates(
+    state,
+    unrecorded.map(({ link }) => link),
+  );
   const behind = agents.flatMap(({ link, lists }) =>
     lists !== undefined && (lacksAny(lists, revoked) || (lists === null && isStarting(link))) ? [link] : [],
   );
@@ -33,7 +44,7 @@ export async function syncRevocations(
 }
 
 /** Adds the agents' revocations to the state. `lists` is null if an agent has none, and undefined if it is too old to report them. */
-export async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
+async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
   const { answered, silent } = await askAgents({ links, failures: [] }, async (link) => ({
     link,
     lists: (await unlessUnknown(link.call('pki.revocations', {})))?.lists,

@@ -7,12 +7,15 @@ import { unlessUnknown } from '../../cluster/core/agent-level.js';
 import { askAgents, ofWanted, type Silent } from '../../cluster/core/ask-agents.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
 import { readIssued } from '../../store/ca/issued.js';
-import { addRevocations, clusterSerials } from '../../store/ca/ledger.js';
+import { addRevocations, clusterSerials, readLedger } from '../../store/ca/ledger.js';
+import type { StateDir } from '../../store/state/state-dir.js';
 import { enforceRevocations } from '../certificates/revocation.js';
 import { signedListsObstacle } from '../certificates/signed-lists.js';
 import type { Change, Scope } from '../runner/change.js';
 import { planRevoke, type RevokeFacts, type RevokePlan, type RevokeTarget } from './plan/plan-revoke.js';
+import { revokeOperator } from './revoke-operator.js';
 
 interface Observed extends RevokeFacts {
   readonly cluster: Cluster;
@@ -27,10 +30,11 @@ export function revokeChange(
   const which = target.kind === 'operator' ? '--operator' : shellWord(target.which);
   return {
     action: 'certs revoke',
-    observe: async (scope) => observe(scope, await openCluster(stateDir)),
+    observe: async (scope) => observe(scope, await openCluster(stateDir), target),
     plan: (observed) => planRevoke(target, observed),
     outline: ({ name, serials }, { nodes }) => ({
       steps: [
+        ...(target.kind === 'operator' ? ['issue a new key and certificate for the operator'] : []),
         ...serials.map((serial) => `revoke certificate ${serial} of ${name} (irreversible)`),
         `update the revocation lists on ${nodes.join(', ')}`,
       ],
@@ -41,8 +45,10 @@ export function revokeChange(
         question: `Revoke ${serials.length === 1 ? 'this certificate' : 'these certificates'} of ${name}?`,
       },
     }),
-    async execute({ serials }, { cluster: { state }, reached }, operation) {
-      await operation.step('record the revocation', () => addRevocations(state, { etcd: [...serials] }));
+    async execute({ serials }, { cluster, reached }, operation) {
+      const { state } = cluster;
+      if (target.kind === 'operator') await revokeOperator(cluster, operation);
+      else await operation.step('record the revocation', () => addRevocations(state, { etcd: [...serials] }));
       const missed = await operation.step('update the revocation lists', () =>
         enforceRevocations(state, reached.links),
       );
@@ -52,7 +58,7 @@ export function revokeChange(
   };
 }
 
-async function observe(scope: Scope, cluster: Cluster): Promise<Observed> {
+async function observe(scope: Scope, cluster: Cluster, target: RevokeTarget): Promise<Observed> {
   const { state, nodeAddresses } = cluster;
   const record = (await readClusterRecord(state)) ?? { unwanted: [] as string[] };
   // A node whose member was removed gets the lists too, because `member replace` can bring it back.
@@ -72,7 +78,25 @@ async function observe(scope: Scope, cluster: Cluster): Promise<Observed> {
       const [serial, ...chain] = serialsOf(certificate);
       return { name, serial: serial!, chain, isRevoked: revokedAt !== undefined };
     }),
-    operator: [],
-    needed: (await clusterSerials(state)).etcd,
+    ...(await ownSerials(state, target)),
+  };
+}
+
+async function ownSerials(
+  state: StateDir,
+  { kind }: RevokeTarget,
+): Promise<Pick<RevokeFacts, 'operator' | 'needed'>> {
+  if (kind !== 'operator') return { operator: [], needed: (await clusterSerials(state)).etcd };
+  const { certificates, revoked } = await readLedger(state);
+  const [current, ...chain] = serialsOf((await readAdminCredentials(state)).cert);
+  const valid = certificates.filter(({ list, serial }) => list === 'etcd' && !revoked.etcd.includes(serial));
+  return {
+    operator: [
+      ...new Set([...valid.flatMap(({ node, serial }) => (node === null ? [serial] : [])), current!]),
+    ],
+    needed: [
+      ...chain,
+      ...valid.flatMap((entry) => (entry.node === null ? [] : [entry.serial, ...entry.chain])),
+    ],
   };
 }

@@ -1,6 +1,7 @@
 /** Collects the member specs of all agents, including those that were added, moved or re-enrolled after this state was copied. */
 import { readCertificate } from '@etcd-agent/pki';
-import type { MemberSpec } from '@etcd-agent/protocol';
+import type { MemberSpec, Revocations } from '@etcd-agent/protocol';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
 import { reachAgents, type Silent } from '../../cluster/core/ask-agents.js';
 import { type Cluster, credentialsOf } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
@@ -13,6 +14,7 @@ interface Answer {
   readonly spec: MemberSpec | null;
   readonly certificate: string;
   readonly hasData: boolean;
+  readonly revoked: Revocations | undefined;
 }
 
 export interface AgentSpecs {
@@ -74,11 +76,17 @@ export function isPinned(certificate: string | undefined, agent: Agent): certifi
 
 async function answerOf(link: NodeLink): Promise<Answer> {
   try {
-    const [{ spec }, { dataDir }] = await Promise.all([
+    const [{ spec }, { dataDir }, revocations] = await Promise.all([
       link.call('spec.get', {}),
       link.call('node.observe', {}),
+      unlessUnknown(link.call('pki.revocations', {})),
     ]);
-    return { spec, certificate: link.certificate, hasData: dataDir.kind === 'ours' };
+    return {
+      spec,
+      certificate: link.certificate,
+      hasData: dataDir.kind === 'ours',
+      revoked: revocations?.lists ?? undefined,
+    };
   } finally {
     link.close();
   }

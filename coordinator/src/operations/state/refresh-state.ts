@@ -13,6 +13,8 @@ import {
 import { memberSpecs, specDigests } from '../../cluster/core/specs.js';
 import { burnToken } from '../../cluster/link/join-tokens.js';
 import { enrolledNodes, keepNode, readNode } from '../../cluster/link/node-records.js';
+import type { ListName } from '../../store/ca/ledger.js';
+import { addRevocations, readLedger } from '../../store/ca/ledger.js';
 import type { ClusterRecord, NodeRecord } from '../../store/state/records.js';
 import { changeLine, differences } from '../../store/topology/differences.js';
 import { topologyFromSpecs } from '../../store/topology/from-specs.js';
@@ -57,18 +59,26 @@ export async function refreshState(
           observe(context.stateDir, file),
         ),
       plan: ({ update }) => update && recordFromSpecs(update),
-      outline: (_, { cluster, update }) => ({
-        steps: update === undefined ? [] : changesOf(cluster, update),
+      outline: (_, { cluster, update, revoked }) => ({
+        steps: [
+          ...(update === undefined ? [] : changesOf(cluster, update)),
+          ...[...new Set([...revoked.etcd, ...revoked.peer])].map(
+            (serial) => `certificate ${serial}: revoked`,
+          ),
+        ],
       }),
-      execute: (record, { cluster, update }, { step }) =>
-        step('update the state', () => store(cluster, update!, record!)),
+      execute: (record, { cluster, update, revoked }, { step }) =>
+        step('update the state', async () => {
+          await addRevocations(cluster.state, revoked);
+          if (update !== undefined) await store(cluster, update, record!);
+        }),
     },
     { dryRun },
   );
   const { answers, silent } = observed.agents;
   return {
     generation: (plan ?? observed.stored)?.generation ?? 0,
-    newer: plan !== undefined,
+    newer: steps.length > 0,
     changes: steps,
     answered: answers.size,
     silent,
@@ -81,7 +91,13 @@ async function observe(stateDir: string, file: string | undefined) {
   const stored = await readClusterRecord(cluster.state);
   const start = file === undefined ? cluster.nodeAddresses : nodeAddressesOf(readTopology(file).topology);
   const agents = await readSpecs(cluster, start);
-  return { cluster, stored, agents, update: await updateOf(cluster, stored, agents) };
+  const known = (await readLedger(cluster.state)).revoked;
+  const missing = (list: ListName) =>
+    [...agents.answers.values()]
+      .flatMap(({ revoked }) => revoked?.[list] ?? [])
+      .filter((serial) => !known[list].includes(serial));
+  const revoked = { etcd: missing('etcd'), peer: missing('peer') };
+  return { cluster, stored, agents, revoked, update: await updateOf(cluster, stored, agents) };
 }
 
 /** Undefined if the state is current. */

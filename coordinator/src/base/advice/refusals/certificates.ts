@@ -23,6 +23,10 @@ export const certificateRefusals = {
     cause: 'the CA returned a revoked certificate, or reused its serial number',
     next: 'have the CA issue that certificate with a new serial number, then run the command again',
   }),
+  operatorRejected: () => ({
+    cause: 'the member does not trust the signing CA yet, or the CA issued an unusable certificate',
+    next: `${coordinator()} status`,
+  }),
   serialShared: () => ({
     cause: 'etcd compares serial numbers regardless of the issuer, so it would reject both',
     next: `${coordinator()} auth status   # deny access through the roles of its etcd user instead`,

@@ -60,6 +60,8 @@ export interface LivePlan {
   readonly joining: readonly string[];
   /** Members that stay until then. */
   readonly leaving: readonly string[];
+  /** Nodes that leave the topology now. Their certificates are revoked. */
+  readonly dropped: readonly string[];
   /** The number of members before and after the whole change. */
   readonly voters: { readonly before: number; readonly after: number };
 }

@@ -1,0 +1,86 @@
+/** Keeps the ledger in step with the nodes: records certificates that it lacks, and revokes those of hosts that have left. */
+import { once } from 'node:events';
+import { connect } from 'node:tls';
+import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
+import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import { type LedgerEntry, type ListName, readLedger, recordCertificates, revokeRecorded } from '../../store/ca/ledger.js';
+import { readAuthority } from '../../store/ca/signing-authority.js';
+import type { LedgerRecord } from '../../store/state/records.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+
+type Installed = { readonly list: ListName; readonly pem: string }[];
+
+const handshakeMsMax = 3_000;
+
+/** Whether the ledger has both the server certificate of the node and the client certificate of its agent. */
+export function isRecorded({ certificates }: LedgerRecord, name: string): boolean {
+  const entries = certificates.filter(({ node, list }) => node === name && list === 'etcd');
+  return new Set(entries.map(({ publicKeySha256 }) => publicKeySha256)).size >= 2;
+}
+
+/** Records the installed certificates, which an earlier release or another copy of the state may have issued. Skips silent agents. */
+export async function learnCertificates(state: StateDir, links: readonly NodeLink[]): Promise<void> {
+  const { answered } = await askAgents({ links, failures: [] }, async (link) => {
+    const verified: Installed = [];
+    for (const { list, pem } of (await installedOn(link)) ?? (await visibleOn(state, link))) {
+      const { known } = await readAuthority(state, list, new Date(), true);
+      if (isIssuedBy(pem, known) && !readCertificate(pem).isCA) verified.push({ list, pem });
+    }
+    return verified;
+  });
+  for (const { nodeAddress, value } of answered) await recordCertificates(state, { node: nodeAddress.name }, value);
+}
+
+/**
+ * Revokes the certificates of nodes that are in neither the cluster record nor the topology. This follows from the state alone, so any
+ * later command completes an interrupted removal. Returns the entries that stay valid.
+ */
+export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
+  const [record, { certificates, revoked }] = await Promise.all([readClusterRecord(state), readLedger(state)]);
+  if (record === undefined) return [];
+  const isUnlisted = ({ node }: LedgerEntry) => node !== null && !record.members.some(({ name }) => name === node);
+  if (certificates.filter(isUnlisted).every(({ list, serial }) => revoked[list].includes(serial))) return [];
+  const { nodeAddresses } = await openCluster(state.path);
+  return revokeRecorded(state, (entry) => isUnlisted(entry) && !nodeAddresses.some(({ name }) => name === entry.node));
+}
+
+/** For reinstalled hosts: revokes the node's certificates for keys that its present host does not have. */
+export async function revokePreviousHosts(state: StateDir, links: readonly NodeLink[]): Promise<void> {
+  const { answered } = await askAgents({ links, failures: [] }, installedOn);
+  for (const { nodeAddress, value = [] } of answered) {
+    const keys = value.map(({ pem }) => readCertificate(pem).publicKeySha256);
+    if (keys.length > 0)
+      await revokeRecorded(state, ({ node, publicKeySha256 }) => node === nodeAddress.name && !keys.includes(publicKeySha256));
+  }
+}
+
+/** Undefined if the agent is too old to report them. */
+async function installedOn(link: NodeLink): Promise<Installed | undefined> {
+  const answer = await unlessUnknown(link.call('pki.installed', {}));
+  return answer && byList(answer.certificates ?? {});
+}
+
+/** An older agent reports only its peer certificate, and etcd presents the server certificate. The agent's own stays unknown. */
+async function visibleOn(state: StateDir, link: NodeLink): Promise<Installed> {
+  const { key } = (await openCluster(state.path)).topology.pkiSettings.leaf;
+  const { present } = await link.call('pki.request', { key });
+  const { address: host, clientPort: port } = link.nodeAddress;
+  const socket = connect({ host, port, ...(await readAdminCredentials(state)) }).on('error', () => {});
+  const etcd = await once(socket, 'secureConnect', { signal: AbortSignal.timeout(handshakeMsMax) }).then(
+    () => socket.getPeerX509Certificate()?.toString(),
+    () => undefined,
+  );
+  socket.destroy();
+  return byList({ etcd, peer: present?.peer });
+}
+
+function byList(pems: Partial<Record<'etcd' | 'peer' | 'client', string | undefined>>): Installed {
+  return (['etcd', 'peer', 'client'] as const).flatMap((name) => {
+    const pem = pems[name];
+    return pem === undefined ? [] : [{ list: name === 'peer' ? 'peer' : 'etcd', pem }];
+  });
+}

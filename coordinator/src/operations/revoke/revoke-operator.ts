@@ -1,0 +1,41 @@
+/** Replaces the operator's key and revokes the certificates of all previous keys, in one atomic change of the state. */
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { viewCluster } from '../../cluster/core/probe-members.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
+import {
+  recordCertificates,
+  refuseRevoked,
+  revokeCertificate,
+  revokePreviousOperatorKeys,
+} from '../../store/ca/ledger.js';
+import type { Steps } from '../runner/change.js';
+
+export async function revokeOperator(cluster: Cluster, operation: Steps): Promise<void> {
+  const draft = cluster.state.draft();
+  const previous = await readAdminCredentials(draft);
+  await recordCertificates(draft, 'operator', [{ list: 'etcd', pem: previous.cert }]);
+  await replaceOperatorKey({ ...cluster, state: draft });
+  const next = await readAdminCredentials(draft);
+  await recordCertificates(draft, 'operator', [{ list: 'etcd', pem: next.cert }]);
+  await revokePreviousOperatorKeys(draft);
+  // Unconditionally, so that a CA that repeats the serial number is refused.
+  await revokeCertificate(draft, 'etcd', previous.cert);
+  await refuseRevoked(draft, 'etcd', next.cert, 'the operator');
+
+  const [before, after] = await Promise.all(
+    [previous, next].map(async (credentials) => {
+      const { endpoints } = await viewCluster(cluster.nodeAddresses, credentials);
+      return endpoints.filter(({ status }) => status !== undefined).map(({ name }) => name);
+    }),
+  );
+  const rejecting = before!.filter((node) => !after!.includes(node));
+  if (rejecting.length > 0)
+    throw new Failure({
+      exit: 'refused',
+      what: `etcd on ${rejecting.join(', ')} does not accept the operator's new certificate`,
+      ...refusals.operatorRejected(),
+    });
+  await operation.step('store the new key and the revocation', () => draft.commit());
+}
