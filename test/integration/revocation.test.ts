@@ -3,11 +3,20 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { askedOr, clusterOf, expectEnd, fingerprint, runProgram, type TestCluster, type TestNode, testCluster } from '../support/index.js';
+import {
+  askedOr,
+  clusterOf,
+  expectEnd,
+  fingerprint,
+  runProgram,
+  type TestCluster,
+  type TestNode,
+  testCluster,
+} from '../support/index.js';
 import { hasRelease, releasedPrograms } from '../support/releases.js';
 
 let cluster: TestCluster;
-const options = { version: askedOr('3.6.17'), healing: '{ watch: 1s, hold: 1s }' };
+const options = { version: askedOr('3.6.17'), healing: '{ watch: 1s, hold: 1s, removed: 1s, stopped: 1s }' };
 const path = (name: string) => join(cluster.dir, name);
 const sealed = (file: string) => [path(file), '--passphrase-file', path('passphrase')];
 
@@ -29,7 +38,9 @@ function credentials(certificates: string, name: string, keys = certificates) {
 type Credentials = ReturnType<typeof credentials>;
 
 const ofNode = ({ stateDir }: TestNode) =>
-  ['etcd', 'peer', 'etcd-client'].map((name) => credentials(join(stateDir, 'certificates'), name, join(stateDir, 'keys')));
+  ['etcd', 'peer', 'etcd-client'].map((name) =>
+    credentials(join(stateDir, 'certificates'), name, join(stateDir, 'keys')),
+  );
 
 async function application(of: TestCluster, name: string): Promise<Credentials> {
   await of.must(['certs', 'client', name, '--out', join(of.dir, name)]);
@@ -37,7 +48,10 @@ async function application(of: TestCluster, name: string): Promise<Credentials> 
 }
 
 /** For each certificate, the number of members that answer a request on a new connection. */
-function accepting(all: readonly Credentials[], { nodes }: Pick<TestCluster, 'nodes'> = cluster): Promise<number[]> {
+function accepting(
+  all: readonly Credentials[],
+  { nodes }: Pick<TestCluster, 'nodes'> = cluster,
+): Promise<number[]> {
   const answers = (node: TestNode, { cert, key, isPeer }: Credentials) =>
     new Promise<boolean>((resolve) => {
       const ca = readFileSync(join(node.confDir, isPeer ? 'peer-ca.pem' : 'etcd-root-ca.pem'));
@@ -45,7 +59,11 @@ function accepting(all: readonly Credentials[], { nodes }: Pick<TestCluster, 'no
         resolve(response.resume().statusCode === 200),
       ).on('error', () => resolve(false));
     });
-  return Promise.all(all.map(async (each) => (await Promise.all(nodes.map((node) => answers(node, each)))).filter(Boolean).length));
+  return Promise.all(
+    all.map(
+      async (each) => (await Promise.all(nodes.map((node) => answers(node, each)))).filter(Boolean).length,
+    ),
+  );
 }
 
 function removal(of: TestCluster, { name }: TestNode): string[] {
@@ -54,7 +72,11 @@ function removal(of: TestCluster, { name }: TestNode): string[] {
 }
 
 test('an outdated state does not undo a revocation', async () => {
-  const all = [await application(cluster, 'first'), await application(cluster, 'app'), await application(cluster, 'other')];
+  const all = [
+    await application(cluster, 'first'),
+    await application(cluster, 'app'),
+    await application(cluster, 'other'),
+  ];
   await cluster.must(['certs', 'revoke', 'first', '--yes']);
   await cluster.must(['state', 'export', ...sealed('export')]);
   for (const copy of ['copy', 'older']) cpSync(cluster.stateDir, path(copy), { recursive: true });
@@ -70,7 +92,10 @@ test('an outdated state does not undo a revocation', async () => {
 
 test.runIf(hasRelease('9bfa68d'))('nor does the previous coordinator with an outdated state', async () => {
   const { coordinator } = await releasedPrograms('9bfa68d');
-  expectEnd(await runProgram(coordinator, ['--state', path('older'), 'certs', 'revoke', 'other', '--yes']), 0);
+  expectEnd(
+    await runProgram(coordinator, ['--state', path('older'), 'certs', 'revoke', 'other', '--yes']),
+    0,
+  );
   expect(await accepting(['app', 'other'].map((name) => credentials(path(name), 'client')))).toEqual([0, 0]);
 });
 
@@ -96,8 +121,13 @@ test('the operator gets a new key, also in a copy of the state whose key was rev
   const operator = (state = cluster.stateDir) => credentials(join(state, 'admin'), 'etcd-client');
   const previous = [operator(path('copy')), operator()];
   const before = fingerprint(cluster.stateDir);
-  for (const args of [[], ['app', '--operator']]) expectEnd(await cluster.coordinator(['certs', 'revoke', ...args, '--yes']), 2);
-  expectEnd(await cluster.coordinator(['certs', 'revoke', '--operator', '--dry-run']), 0, 'nothing was changed');
+  for (const args of [[], ['app', '--operator']])
+    expectEnd(await cluster.coordinator(['certs', 'revoke', ...args, '--yes']), 2);
+  expectEnd(
+    await cluster.coordinator(['certs', 'revoke', '--operator', '--dry-run']),
+    0,
+    'nothing was changed',
+  );
   expect(fingerprint(cluster.stateDir)).toEqual(before);
 
   cpSync(cluster.stateDir, path('backup'), { recursive: true });
@@ -108,24 +138,31 @@ test('the operator gets a new key, also in a copy of the state whose key was rev
   }
 });
 
-test.runIf(hasRelease('9bfa68d'))('agents of the previous release keep their revocations', async (context) => {
-  const older = await clusterOf(context, options);
-  const { agent } = await releasedPrograms('9bfa68d');
-  for (const node of older.nodes) node.agentProgram = agent;
-  await older.prepare();
-  expectEnd(await older.bootstrap(), 0);
-  const app = await application(older, 'app');
-  await older.must(['state', 'export', ...sealed('older-export')]);
-  await older.must(['certs', 'revoke', 'app', '--yes']);
-  const imported = { stateDir: join(older.dir, 'imported') };
-  await older.must(['state', 'import', ...sealed('older-export')], imported);
-  await older.must(['restart', 'etcd0', '--yes'], imported);
-  expectEnd(await older.coordinator(['certs', 'revoke', '--operator', '--yes'], imported), 6, 'newer etcd-agent');
-  expect(await accepting([app], older)).toEqual([0]);
+test.runIf(hasRelease('9bfa68d'))(
+  'agents of the previous release keep their revocations',
+  async (context) => {
+    const older = await clusterOf(context, options);
+    const { agent } = await releasedPrograms('9bfa68d');
+    for (const node of older.nodes) node.agentProgram = agent;
+    await older.prepare();
+    expectEnd(await older.bootstrap(), 0);
+    const app = await application(older, 'app');
+    await older.must(['state', 'export', ...sealed('older-export')]);
+    await older.must(['certs', 'revoke', 'app', '--yes']);
+    const imported = { stateDir: join(older.dir, 'imported') };
+    await older.must(['state', 'import', ...sealed('older-export')], imported);
+    await older.must(['restart', 'etcd0', '--yes'], imported);
+    expectEnd(
+      await older.coordinator(['certs', 'revoke', '--operator', '--yes'], imported),
+      6,
+      'newer etcd-agent',
+    );
+    expect(await accepting([app], older)).toEqual([0]);
 
-  // Such an agent does not report its own client certificate.
-  rmSync(join(older.stateDir, 'ca', 'ledger.json'));
-  const node = older.node('etcd2');
-  expectEnd(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
-  expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([0, 0, 0, 2]);
-});
+    // Such an agent does not report its own client certificate.
+    rmSync(join(older.stateDir, 'ca', 'ledger.json'));
+    const node = older.node('etcd2');
+    expectEnd(await older.coordinator([...removal(older, node), '--yes']), 0, 'keeps access to etcd');
+    expect(await accepting([app, ...ofNode(node)], { nodes: older.nodes.slice(0, 2) })).toEqual([0, 0, 0, 2]);
+  },
+);

@@ -48,6 +48,7 @@ export class Observer {
   /** The same host, for what every observation reads and hardly anybody changes. */
   private readonly watched: AgentHost;
   private readonly clients: EtcdClients;
+  private wasUnwanted = false;
   private readonly question: OpenQuestion;
   private readonly rows: MemberRows;
   private readonly keys: KeyComparison;
@@ -105,6 +106,8 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
+    // Open connections outlive a revocation. Through them, a node that is added again would add a member that cannot start yet.
+    if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;
     const observation = await this.askCluster(spec, identity, stored, mode);
     if (mode.anew) {
@@ -113,6 +116,7 @@ export class Observer {
     }
     const nowMs = this.nowMs;
     const observed = await this.join(spec, stored, observation, { nowMs, anew: mode.anew });
+    this.wasUnwanted = observed.state.me.unwantedBy !== undefined;
     const hashes = this.keys.observe(observed.state, observation, observed.credentials);
     const stalledMs = await this.progress.stalledMs(observed.state, spec.etcd.dataDir, nowMs);
     // It has not answered what it was asked when the observation began.

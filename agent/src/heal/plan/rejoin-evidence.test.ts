@@ -160,6 +160,16 @@ describe('removed by other hands', () => {
     expect(stepOf(gone(unwanted))).toEqual({ kind: 'stopEtcd' });
     waits(gone({ ...unwanted, service: stopped().service }), /that is wanted: generation 9/);
   });
+
+  it('stays stopped without access to etcd once its peers have dropped it from the topology', () => {
+    const dropped: Partial<ObservedState> = {
+      me: me({ unwantedBy: 'generation 9 does not want this node' }),
+      cluster: { kind: 'unknown', why: 'the connection was closed', answering: 0 },
+      peers: [peer(0, { unwanted: [me({}).node] })],
+    };
+    expect(stepOf(observed(dropped))).toEqual({ kind: 'stopEtcd' });
+    waits(observed({ ...dropped, service: stopped().service }), /that is wanted/);
+  });
 });
 
 describe('a CORRUPT alarm', () => {

@@ -202,7 +202,7 @@ function rejoinBehind(
 function rejoinRemoved(observed: ObservedState): Found {
   const { durations, policy, me } = observed;
   const removedMs = durations.removed ?? 0;
-  if (removedMs === 0) return nothing;
+  if (removedMs === 0 && !isDropped(observed)) return nothing;
   const id = myId(observed);
   if (me.unwantedBy !== undefined) {
     // etcd ends by itself here, and would be started again and again.
@@ -216,6 +216,17 @@ function rejoinRemoved(observed: ObservedState): Found {
     });
   }
   return found(id, `member ${id} was removed manually`, { removedMs });
+}
+
+/** The node has left the topology of its peers. Its certificates are revoked then, so etcd cannot report the removal to it. */
+function isDropped({ me, cluster, peers }: ObservedState): boolean {
+  if (me.unwantedBy === undefined || cluster.kind !== 'unknown') return false;
+  return peers.some(
+    (peer) =>
+      peer.kind === 'up' &&
+      peer.view.unwanted.includes(me.node) &&
+      !peer.view.sights.some(({ node }) => node === me.node),
+  );
 }
 
 /**

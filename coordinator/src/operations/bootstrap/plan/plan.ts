@@ -74,8 +74,11 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   const toStart = names(nodes.filter((node) => !isRunning(node) && !isToRejoin(node, record)));
   const toRejoin = names(nodes.filter((node) => isToRejoin(node, record)));
   // On a node that runs, etcd reads the new files for its next connection: nothing is restarted for them.
+  // A host that is added again may already run etcd, with the certificates that its removal revoked.
+  const isJoining = ({ nodeAddress }: NodeSituation) =>
+    record.replaces.some(({ node }) => node === nodeAddress.name);
   const toCertify = names(
-    nodes.filter((node) => !isRunning(node) || !hasCertificates(node) || isReturning(node, record)),
+    nodes.filter((node) => !isRunning(node) || !hasCertificates(node) || isJoining(node) || isReturning(node, record)),
   );
   const isBehind = (node: NodeSituation) => specsDiffer || generationOf(node) < record.generation;
   const behind = everybody.filter((node) => generationOf(node) > 0 && isBehind(node));
