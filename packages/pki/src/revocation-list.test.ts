@@ -33,10 +33,13 @@ test('what is cut short, changed, or of another CA is none', async () => {
   expect(isRevocationListOf(other.certificate, der)).toBe(false);
 });
 
-test.each([[[]], [['00', '01', '80', 'ff'.repeat(20)]]])('the serial numbers %j are read back, unless the list is truncated', async (serials) => {
-  const at = new Date();
-  const entries = serials.map((serial) => ({ serial: Buffer.from(serial, 'hex'), at }));
-  const der = await createRevocationList(await sampleAuthority(), entries, at);
-  expect(revokedSerials(der)).toEqual(serials);
-  expect(revokedSerials(der.subarray(0, -1))).toBeUndefined();
-});
+test.each([[[]], [['00', '01', '80', 'ff'.repeat(20)]]])(
+  'the serial numbers %j are read back, unless the list is truncated',
+  async (serials) => {
+    const at = new Date();
+    const entries = serials.map((serial) => ({ serial: Buffer.from(serial, 'hex'), at }));
+    const der = await createRevocationList(await sampleAuthority(), entries, at);
+    expect(revokedSerials(der)).toEqual(serials);
+    expect(revokedSerials(der.subarray(0, -1))).toBeUndefined();
+  },
+);

@@ -37,7 +37,7 @@ export function applyPreview(plan: ApplyPlan, observed: ApplyObserved, request: 
     changeLines(plan.changes),
     numbered(applySteps(plan, request)),
     ...observed.clientNotes,
-...(observed.revocationNotes ?? []),
+    ...(observed.revocationNotes ?? []),
     ...impactOf(plan, observed),
   ].join('\n');
 }
@@ -60,7 +60,7 @@ function remarksOf(plan: ApplyPlan, { reading, clientNotes, revocationNotes = []
   return [
     ...reading.warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
     ...clientNotes,
-...revocationNotes,
+    ...revocationNotes,
     ...(plan.kind === 'live' && plan.leaving.length > 0
       ? [`${plan.leaving.join(', ')} stays until the new nodes have joined, and leaves then`]
       : []),

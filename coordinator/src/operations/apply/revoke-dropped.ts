@@ -10,26 +10,43 @@ import { isRecorded, learnCertificates, revokeDeparted } from '../certificates/n
 import { enforceRevocations, syncRevocations } from '../certificates/revocation.js';
 
 /** For the plan, while the operator can still upgrade these agents. */
-export async function unreportedWarnings(state: StateDir, dropped: readonly string[], levels: ReadonlyMap<string, number>): Promise<string[]> {
+export async function unreportedWarnings(
+  state: StateDir,
+  dropped: readonly string[],
+  levels: ReadonlyMap<string, number>,
+): Promise<string[]> {
   const ledger = await readLedger(state);
   return dropped
     .filter((node) => (levels.get(node) ?? Infinity) < 3 && !isRecorded(ledger, node))
-    .map((node) => `warning: the agent's etcd certificate on ${node} cannot be revoked unless etcd-agent is upgraded there first`);
+    .map(
+      (node) =>
+        `warning: the agent's etcd certificate on ${node} cannot be revoked unless etcd-agent is upgraded there first`,
+    );
 }
 
 /** Call before the members are removed. The other nodes are asked too, so that a certificate they also hold is not revoked. */
-export async function learnBeforeDropping(cluster: Cluster, dropped: readonly string[], { links, failures }: Reached): Promise<void> {
+export async function learnBeforeDropping(
+  cluster: Cluster,
+  dropped: readonly string[],
+  { links, failures }: Reached,
+): Promise<void> {
   const { state, nodeAddresses } = cluster;
   await learnCertificates(state, links);
   // `apply` does not dial a node whose member was removed earlier.
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const ledger = await readLedger(state);
-  const others = nodeAddresses.filter(({ name }) => dropped.includes(name) && !dialled.includes(name) && !isRecorded(ledger, name));
+  const others = nodeAddresses.filter(
+    ({ name }) => dropped.includes(name) && !dialled.includes(name) && !isRecorded(ledger, name),
+  );
   await withAgents(cluster, others, (reached) => learnCertificates(state, reached.links));
 }
 
 /** Call after the topology is stored. `reached` has the remaining nodes. Returns warnings. */
-export async function revokeDropped(state: StateDir, dropped: readonly string[], { links, failures }: Reached): Promise<string[]> {
+export async function revokeDropped(
+  state: StateDir,
+  dropped: readonly string[],
+  { links, failures }: Reached,
+): Promise<string[]> {
   const enrolled = [...(await enrolledNodes(state, dropped)).keys()];
   if (enrolled.length === 0) {
     // The previous run may have been interrupted here.
@@ -45,7 +62,10 @@ export async function revokeDropped(state: StateDir, dropped: readonly string[],
     return entries.map(({ serial }) => `the serial number ${serial} of ${name} is also in use elsewhere`);
   });
   return [
-    ...incomplete.map((why) => `warning: ${why}, so the host keeps access to etcd; erase its keys, or run: ${coordinator()} certs rotate-ca`),
+    ...incomplete.map(
+      (why) =>
+        `warning: ${why}, so the host keeps access to etcd; erase its keys, or run: ${coordinator()} certs rotate-ca`,
+    ),
     ...silentNotes(missed, `still accepts the certificates of ${enrolled.join(', ')}`),
   ];
 }

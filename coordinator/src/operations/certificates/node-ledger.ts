@@ -7,7 +7,13 @@ import { askAgents } from '../../cluster/core/ask-agents.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
-import { type LedgerEntry, type ListName, readLedger, recordCertificates, revokeRecorded } from '../../store/ca/ledger.js';
+import {
+  type LedgerEntry,
+  type ListName,
+  readLedger,
+  recordCertificates,
+  revokeRecorded,
+} from '../../store/ca/ledger.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { LedgerRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
@@ -32,7 +38,8 @@ export async function learnCertificates(state: StateDir, links: readonly NodeLin
     }
     return verified;
   });
-  for (const { nodeAddress, value } of answered) await recordCertificates(state, { node: nodeAddress.name }, value);
+  for (const { nodeAddress, value } of answered)
+    await recordCertificates(state, { node: nodeAddress.name }, value);
 }
 
 /**
@@ -40,12 +47,19 @@ export async function learnCertificates(state: StateDir, links: readonly NodeLin
  * later command completes an interrupted removal. Returns the entries that stay valid.
  */
 export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
-  const [record, { certificates, revoked }] = await Promise.all([readClusterRecord(state), readLedger(state)]);
+  const [record, { certificates, revoked }] = await Promise.all([
+    readClusterRecord(state),
+    readLedger(state),
+  ]);
   if (record === undefined) return [];
-  const isUnlisted = ({ node }: LedgerEntry) => node !== null && !record.members.some(({ name }) => name === node);
+  const isUnlisted = ({ node }: LedgerEntry) =>
+    node !== null && !record.members.some(({ name }) => name === node);
   if (certificates.filter(isUnlisted).every(({ list, serial }) => revoked[list].includes(serial))) return [];
   const { nodeAddresses } = await openCluster(state.path);
-  return revokeRecorded(state, (entry) => isUnlisted(entry) && !nodeAddresses.some(({ name }) => name === entry.node));
+  return revokeRecorded(
+    state,
+    (entry) => isUnlisted(entry) && !nodeAddresses.some(({ name }) => name === entry.node),
+  );
 }
 
 /** For reinstalled hosts: revokes the node's certificates for keys that its present host does not have. */
@@ -54,7 +68,10 @@ export async function revokePreviousHosts(state: StateDir, links: readonly NodeL
   for (const { nodeAddress, value = [] } of answered) {
     const keys = value.map(({ pem }) => readCertificate(pem).publicKeySha256);
     if (keys.length > 0)
-      await revokeRecorded(state, ({ node, publicKeySha256 }) => node === nodeAddress.name && !keys.includes(publicKeySha256));
+      await revokeRecorded(
+        state,
+        ({ node, publicKeySha256 }) => node === nodeAddress.name && !keys.includes(publicKeySha256),
+      );
   }
 }
 

@@ -21,7 +21,12 @@ beforeEach(async () => {
   ({ cluster } = await finishedCluster());
   ({ state } = cluster);
   const settings = cluster.topology.pkiSettings;
-  await createAuthorities(state, 'c1', { ...settings, ca: { ...settings.ca, key }, leaf: { ...settings.leaf, key } }, new Date());
+  await createAuthorities(
+    state,
+    'c1',
+    { ...settings, ca: { ...settings.ca, key }, leaf: { ...settings.leaf, key } },
+    new Date(),
+  );
   sent = [];
 });
 
@@ -31,15 +36,27 @@ function receive(serials: unknown) {
 }
 
 const current = (lists: Revocations | null) =>
-  fakeLink(cluster.nodeAddresses[0]!, { 'pki.revocations': () => ({ lists }), 'pki.revoke': ({ etcd }) => receive(etcd) });
+  fakeLink(cluster.nodeAddresses[0]!, {
+    'pki.revocations': () => ({ lists }),
+    'pki.revoke': ({ etcd }) => receive(etcd),
+  });
 const older = (generation = 3) =>
-  fakeLink(cluster.nodeAddresses[1]!, { 'pki.revoked': ({ etcd }) => receive(revokedSerials(Buffer.from(etcd, 'base64'))) }, generation);
+  fakeLink(
+    cluster.nodeAddresses[1]!,
+    { 'pki.revoked': ({ etcd }) => receive(revokedSerials(Buffer.from(etcd, 'base64'))) },
+    generation,
+  );
 
 async function recordedFor(...nodes: string[]): Promise<string> {
   const { pkiSettings } = cluster.topology;
   const request = await operatorRequest(await generateKey(key), pkiSettings);
   const now = new Date();
-  const pem = await issueOperator(await readAuthority(state, 'etcd', now), pkiSettings, { name: 'agent', request }, now);
+  const pem = await issueOperator(
+    await readAuthority(state, 'etcd', now),
+    pkiSettings,
+    { name: 'agent', request },
+    now,
+  );
   for (const node of nodes) await recordCertificates(state, { node }, [{ list: 'etcd', pem }]);
   return pem;
 }
@@ -47,7 +64,10 @@ async function recordedFor(...nodes: string[]): Promise<string> {
 it('sends the union to current and older agents', async () => {
   await addRevocations(state, { etcd: ['01'] });
   expect(await syncRevocations(state, [current({ etcd: ['02'], peer: [] }), older()])).toEqual([]);
-  expect(sent).toEqual([['01', '02'], ['01', '02']]);
+  expect(sent).toEqual([
+    ['01', '02'],
+    ['01', '02'],
+  ]);
 });
 
 it('creates empty lists only for a member that is about to start without any', async () => {
@@ -59,9 +79,12 @@ it('creates empty lists only for a member that is about to start without any', a
 });
 
 it('needs no CA key for a current agent', async () => {
-  for (const file of ['etcd-root-ca-key.pem', 'peer-ca-key.pem']) await state.writeJson({ program: ['false'] }, 'ca', file);
+  for (const file of ['etcd-root-ca-key.pem', 'peer-ca-key.pem'])
+    await state.writeJson({ program: ['false'] }, 'ca', file);
   await addRevocations(state, { etcd: ['01'] });
-  expect(await syncRevocations(state, [current(null), older()])).toMatchObject([{ nodeAddress: { name: 'n1' } }]);
+  expect(await syncRevocations(state, [current(null), older()])).toMatchObject([
+    { nodeAddress: { name: 'n1' } },
+  ]);
   expect(sent).toEqual([['01']]);
 });
 
@@ -69,7 +92,9 @@ describe('an older agent', () => {
   beforeEach(async () => void (await addRevocations(state, { etcd: ['01'] })));
 
   it('that does not know the signer yet is reported, and later gets the list once', async () => {
-    const refusing = fakeLink(cluster.nodeAddresses[1]!, { 'pki.revoked': () => Promise.reject(new Fault('refused', 'unknown signer')) });
+    const refusing = fakeLink(cluster.nodeAddresses[1]!, {
+      'pki.revoked': () => Promise.reject(new Fault('refused', 'unknown signer')),
+    });
     expect(await syncRevocations(state, [refusing])).toHaveLength(1);
     await syncRevocations(state, [older()]);
     await syncRevocations(state, [older()], ['n1']);
@@ -86,15 +111,22 @@ describe('an older agent', () => {
 it('completes an interrupted removal, and spares certificates that others hold too', async () => {
   const own = await recordedFor('gone');
   await recordedFor('gone', 'n1');
-  await recordCertificates(state, { node: 'gone' }, [{ list: 'etcd', pem: (await state.text('admin', 'etcd-client.pem'))! }]);
+  await recordCertificates(state, { node: 'gone' }, [
+    { list: 'etcd', pem: (await state.text('admin', 'etcd-client.pem'))! },
+  ]);
   await syncRevocations(state, [current(null)]);
   expect(sent).toEqual([serialsOf(own)]);
-  await expect(refuseRevoked(state, 'etcd', own, 'gone')).rejects.toMatchObject({ parts: { exit: 'refused' } });
+  await expect(refuseRevoked(state, 'etcd', own, 'gone')).rejects.toMatchObject({
+    parts: { exit: 'refused' },
+  });
 });
 
 it('revokes only the previous keys of a reinstalled host', async () => {
   const [previous, pem] = [await recordedFor('n0'), await recordedFor('n0'), await recordedFor('n1')];
   const certificates = { etcd: pem, peer: pem, etcdCa: pem, peerCa: pem };
-  await revokePreviousHosts(state, [fakeLink(cluster.nodeAddresses[0]!, { 'pki.installed': () => ({ certificates }) }), older()]);
+  await revokePreviousHosts(state, [
+    fakeLink(cluster.nodeAddresses[0]!, { 'pki.installed': () => ({ certificates }) }),
+    older(),
+  ]);
   expect((await readLedger(state)).revoked.etcd).toEqual(serialsOf(previous));
 });

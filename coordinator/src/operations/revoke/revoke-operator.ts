@@ -10,6 +10,7 @@ import {
   revokeCertificate,
   revokePreviousOperatorKeys,
 } from '../../store/ca/ledger.js';
+import { replaceOperatorKey } from '../certificates/renew-own.js';
 import type { Steps } from '../runner/change.js';
 
 export async function revokeOperator(cluster: Cluster, operation: Steps): Promise<void> {

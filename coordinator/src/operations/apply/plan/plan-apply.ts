@@ -94,7 +94,9 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     repairs,
     rebuilt: moves.rebuilt,
     joining: [...added, ...moves.corrected],
-    dropped: dropped.map(({ name }) => name).filter((name) => !removals.leaving.includes(name) && !live.absent.includes(name)),
+    dropped: dropped
+      .map(({ name }) => name)
+      .filter((name) => !removals.leaving.includes(name) && !live.absent.includes(name)),
     voters: { before: live.state.members.length, after: staying.length + added.length },
   };
 }
@@ -117,7 +119,7 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
     ...rebuilt.map(({ name, peerURL }) => `expect the rebuilt host of ${name} at ${peerURL}`),
     ...leaving.map((node) => `keep ${node} until the new nodes have joined`),
     'store the topology and update the agents',
-...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),
+    ...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),
   ];
 }
 

@@ -2,14 +2,26 @@ import { expect, it } from 'vitest';
 import type { Failure } from '../../../base/failure.js';
 import { planRevoke, type RevokeFacts } from './plan-revoke.js';
 
-const issued = (name: string, serial: string, chain: string[] = []) => ({ name, serial, chain, isRevoked: false });
-const applications = [issued('app', 'abcdef01'), issued('app', 'abcdef02'), issued('operator', '1000'), issued('facade', '07'), issued('db', 'facade01')];
+const issued = (name: string, serial: string, chain: string[] = []) => ({
+  name,
+  serial,
+  chain,
+  isRevoked: false,
+});
+const applications = [
+  issued('app', 'abcdef01'),
+  issued('app', 'abcdef02'),
+  issued('operator', '1000'),
+  issued('facade', '07'),
+  issued('db', 'facade01'),
+];
 
 /** The serial numbers, or the exit code of the refusal. */
 function plan(which: string | undefined, facts: Partial<RevokeFacts> = {}) {
   const all = { applications, operator: ['0a'], needed: [], nodes: ['n0'], outdated: undefined, ...facts };
   try {
-    return planRevoke(which === undefined ? { kind: 'operator' } : { kind: 'application', which }, all).serials;
+    return planRevoke(which === undefined ? { kind: 'operator' } : { kind: 'application', which }, all)
+      .serials;
   } catch (error) {
     return (error as Failure).parts.exit;
   }
