@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import {
   createRequest,
   generateKey,
-  isPrivateKey,
+  isLeafKey,
   type KeyRequest,
   PkiError,
   readCertificate,
@@ -82,7 +82,7 @@ export async function readCertificateFile(host: AgentHost, name: string): Promis
   return text !== undefined && isCertificate(text) ? text : undefined;
 }
 
-const isKey = memoizeByText(isPrivateKey);
+const isKey = memoizeByText(isLeafKey);
 const isCertificate = memoizeByText((text) => {
   try {
     readCertificate(text);

@@ -37,7 +37,7 @@ describe('a situation has a cause, and commands that can be typed', () => {
 
 /** One of everything that a refusal's row may name. */
 const sample: UnionToIntersection<RowFacts> = {
-  exchanged: false,
+  action: 'rotate',
   locked: [
     { user: 'app', lacks: 'user', needsPassword: true },
     { user: 'other', lacks: 'role', needsPassword: false },

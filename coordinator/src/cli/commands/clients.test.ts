@@ -114,6 +114,25 @@ it('warns if a signer ignores --expiry, and writes nothing if it fails', async (
   expect(existsSync(path('other'))).toBe(false);
 });
 
+it('writes no files for a certificate that OpenSSL rejects', async () => {
+  await initWithCompany(`signer: [${path('sign')}]`);
+  writeFileSync(path('extensions'), 'extendedKeyUsage = clientAuth\nnsCertType = server\n');
+  await expect(issue()).rejects.toThrow('failed their rehearsal; nothing was changed');
+  expect([existsSync(path('app')), await readIssued(state)]).toEqual([false, []]);
+});
+
+it('is refused until the new CA of a rotation signs', async () => {
+  await init();
+  await keepRotation(state, {
+    stage: 'trusting',
+    startedAt: new Date().toISOString(),
+    former: { etcd: 'a'.repeat(64) },
+  });
+  await expect(issue()).rejects.toMatchObject({
+    parts: { exit: 'refused', next: expect.stringContaining('certs rotate-ca') },
+  });
+});
+
 it('a certificate that was signed offline does not replace itself', async () => {
   await initWithCompany(`requests: ${path('requests')}`);
   await expect(issue()).rejects.toMatchObject({ parts: { exit: 'refused' } });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ClusterStatus } from '../../cluster/status/cluster-status.js';
-import { statusPage } from './status.js';
+import { statusNotes, statusPage } from './status.js';
 
 const agent = (name: string) => ({
   ...{ name, address: '10.0.0.1:2400', connected: true, state: 'running' },
@@ -24,4 +24,25 @@ test('the etcd of a node that was removed on purpose is no trouble', () => {
   expect(page([])).toContain('etcd of n2: down 60s');
   expect(page(['n2'])).not.toContain('etcd of n2');
   expect(page(['n2'])).toContain('removed on purpose: n2');
+});
+
+test.each([
+  ['trusting', ['certs rotate-ca']],
+  ['issuing', ['certs rotate-ca']],
+  ['restarting', ['certs rotate-ca']],
+  ['overlapping', ['restart --pending', 'certs rotate-ca --finish']],
+  ['dropping', ['certs rotate-ca']],
+  ['finishing', ['certs rotate-ca --finish']],
+  ['aborting', ['certs rotate-ca --abort']],
+] as const)('a rotation in stage %s with a pending restart advises %j', (stage, commands) => {
+  const rotation = atStage({ startedAt: '', former: { etcd: 'key' } }, stage);
+  const status = {
+    ...{ verdict: 'ok', record: {}, rotation, trust: { next: [] } },
+    ...{ members: [], advice: [], certificates: [], failedWrites: [] },
+    agents: [{ ...agent('n1'), pendingRestart: { settings: [], trust: true } }],
+  } as unknown as ClusterStatus;
+  expect(rotationLines(rotation)).toEqual([expect.stringContaining(`(etcd), stage ${stage}:`)]);
+  expect(statusNotes(status, []).map((line) => line.replace(/^next: coordinator | +#.*/g, ''))).toEqual(
+    commands,
+  );
 });

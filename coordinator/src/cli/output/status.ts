@@ -139,7 +139,10 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
     ];
   // Finishing the change comes first: it may be the reason for a lost quorum, and it restarts the pending members.
   const upgrade = versionLines(status).length === 0 ? [] : [refusals.upgradeInstead().next];
-  const resume = status.unfinished === undefined ? upgrade : [status.unfinished.next];
+  const resume = [
+    ...(status.unfinished === undefined ? upgrade : [status.unfinished.next]),
+    ...resumeRotation(rotation),
+  ];
   const lost = verdict === 'noQuorum' ? adviceOn('quorumLost', { node: 'NODE' }).next : [];
   const next = new Set([...resume, ...status.trust.next, ...lost, ...advice.flatMap((each) => each.next)]);
   if (verdict === 'unreachable') next.add(readdressAdvice());
@@ -177,16 +180,6 @@ function trustLines({ stateOutdated, tlsFailures, stale }: ClusterStatus['trust'
       ({ node, ca, installed }) =>
         `${node}: stale trust: it trusts a previous ${ca}${installed ? '' : ' until etcd restarts'}`,
     ),
-  ];
-}
-
-function rotationLines(rotation: ClusterStatus['rotation']): readonly string[] {
-  if (rotation === undefined) return [];
-  const names = Object.keys(rotation.former).join(', ');
-  return [
-    rotation.exchanged === true
-      ? 'the former etcd CA is still trusted, for applications'
-      : `an exchange of CAs has not ended: ${names}`,
   ];
 }
 

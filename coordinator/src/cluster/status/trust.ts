@@ -83,8 +83,8 @@ function staleTrust({ reported, known }: TrustFacts): Trust['stale'] {
 }
 
 function remedy({ rotation, operatorRevoked, known, at }: TrustFacts): string[] {
-  if (rotation !== undefined && rotation.exchanged !== true)
-    return [refusals.rotationEndsFirst({ exchanged: false }).next];
+  const resume = resumeRotation(rotation);
+  if (resume.length > 0) return resume;
   if (operatorRevoked)
     return [
       `${coordinator()} certs revoke --operator   # replaces the revoked operator certificate and its key`,

@@ -137,7 +137,7 @@ async function requireProbesAccepted(next: Cluster, previous: Trust | undefined)
 }
 
 async function distribute(
-  { context: { progress }, cluster, reached, record }: StageContext,
+  { context: { progress, terminal }, cluster, reached, record }: StageContext,
   issued: readonly IssuedNode[],
   toAgents: boolean,
 ): Promise<void> {
@@ -153,7 +153,8 @@ async function distribute(
     await progress.phase('Install the etcd certificates', () =>
       installInTurn(cluster.state, issued, reached.links, !record.stolen),
     );
-  requireAll(await syncRevocations(cluster.state, reached.links));
+  const missed = await syncRevocations(cluster.state, reached.links);
+  for (const note of silentNotes(missed, 'lacks the current revocation lists')) terminal.show(note);
 }
 
 /** Only after every node has returned to the previous CAs may the others stop trusting the new ones. */

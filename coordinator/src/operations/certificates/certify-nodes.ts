@@ -62,6 +62,8 @@ export async function issue(
           ? undefined
           : issueOperator(etcdCa, pkiSettings, { name: `${node.name}-agent`, request: client }, now),
       ]);
+      await refuseRevoked(state, 'etcd', forEtcd! + (forAgent ?? ''), node.name);
+      await refuseRevoked(state, 'peer', forPeer!, node.name);
       pending.delete(nodeAddress.name);
       if (pending.size > 0) report.note(`${algo} ${size} keys on ${[...pending].join(', ')}`);
       return {

@@ -77,6 +77,7 @@ export async function renewOwn(
     const authority = await readAuthority(state, 'etcd', now);
     const request = await operatorRequest((await state.text('admin', 'etcd-client-key.pem'))!, pkiSettings);
     const certificate = await issueOperator(authority, pkiSettings, { name: 'operator', request }, now);
+    await refuseRevoked(state, 'etcd', certificate, 'the operator');
     await keepOperator(state, certificate);
     row('operator', certificate);
   }

@@ -10,7 +10,9 @@ import { tryReadAccess } from '../../cluster/core/with-access.js';
 import { clientSubject, issueClient } from '../../store/ca/issue.js';
 import { type Issued, keepIssued, readClients, readIssued } from '../../store/ca/issued.js';
 import { refuseRevoked } from '../../store/ca/ledger.js';
+import { readRotation, rotationAdvice } from '../../store/ca/rotation-record.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
+import { rehearseClientChain } from '../certificates/rehearse-locally.js';
 import type { Change, Steps } from '../runner/change.js';
 import { readClientDirectory, writeClientFiles } from './client-directory.js';
 import { type ClientPlan, type ClientRequest, planClient } from './plan/plan-client.js';
@@ -41,6 +43,7 @@ async function observe(stateDir: string, { name, out, csr: csrFile }: ClientRequ
   const cluster = await openCluster(stateDir);
   const { state, nodeAddresses } = cluster;
   const record = await readClusterRecord(state);
+  const rotation = await readRotation(state);
   const authority = await readAuthority(state, 'etcd', new Date());
   const issued = await readIssued(state);
   const own = issued.filter((each) => each.name === name);
@@ -61,6 +64,7 @@ async function observe(stateDir: string, { name, out, csr: csrFile }: ClientRequ
     replaced: (await readClients(state, new Date()))
       .filter((each) => each.name === name && each.isAccepted)
       .map(({ certificate }) => readCertificate(certificate).serial),
+    blockingRotation: rotation?.stage === 'trusting' ? rotationAdvice(rotation) : undefined,
     access: await tryReadAccess(cluster, record),
   };
 }
@@ -90,6 +94,7 @@ async function issue(
   const request = csr ?? (await createRequest({ key: key!, subject: clientSubject(leaf, name, hasCN) }));
   const certificate = await issueClient(authority, pkiSettings, { name, request, expiry, hasCN }, now);
   await refuseRevoked(cluster.state, 'etcd', certificate, name);
+  if (key !== undefined) await rehearseClientChain(authority, { cert: certificate, key });
   if (!isOffline) await writeKey();
   const keyElsewhere = plan.key === 'elsewhere' || undefined;
   const issued: Issued = {

@@ -29,7 +29,8 @@ export async function initState({ stateDir, progress, cancellation }: CommandCon
   } finally {
     await lock.release();
   }
-  return { ...reading, warnings: [...reading.warnings, ...ownCaNotes(topology)] };
+  const notes = ownCaNotes(topology).map((message) => ({ where: file, path: 'pki', message }));
+  return { ...reading, warnings: [...reading.warnings, ...notes] };
 }
 
 /** No key is stored unless the topology's CAs pass the checks that need no agent. */

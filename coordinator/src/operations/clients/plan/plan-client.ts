@@ -20,6 +20,8 @@ export interface ClientRequest {
 export interface ClientFacts {
   /** The certificates of all applications, oldest first. */
   readonly issued: readonly Issued[];
+  /** How to advance a rotation whose new CA does not sign yet. */
+  readonly blockingRotation: { readonly next: string } | undefined;
   readonly directory: string;
   /** The directory has files that were not written for this application. */
   readonly isForeign: boolean;
@@ -40,6 +42,12 @@ const backdateMsMax = 15 * 60_000;
 export function planClient(request: ClientRequest, facts: ClientFacts): ClientPlan {
   const { name, csr, out } = request;
   validate(request);
+  if (facts.blockingRotation !== undefined)
+    throw new Failure({
+      exit: 'refused',
+      what: 'a CA rotation is unfinished, and the new CA does not issue certificates yet',
+      ...facts.blockingRotation,
+    });
   const last = facts.issued.findLast((each) => each.name === name);
   if (csr === undefined && out === undefined && last?.keyElsewhere === true)
     throw new Failure({ exit: 'usage', what: `the key of ${name} is elsewhere`, ...refusals.needsRequest() });

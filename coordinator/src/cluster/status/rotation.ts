@@ -1,0 +1,29 @@
+/** Describes a CA rotation for `status`. Pure. */
+import { authoritiesOf, type RotationStage, stageOf } from '../../store/ca/plan/rotation-stages.js';
+import { rotationAdvice } from '../../store/ca/rotation-record.js';
+import type { RotationRecord } from '../../store/state/records.js';
+
+/** A stage is stored before its work begins, so these hold whether the command is running or was interrupted. */
+const remainingWork: Readonly<Record<RotationStage, string>> = {
+  trusting: 'the previous CAs sign until every member trusts the new ones',
+  issuing: 'nodes may still lack certificates from the new CAs',
+  restarting: 'members may still need a restart to trust the new CAs',
+  overlapping: 'the previous etcd CA stays trusted while applications get new certificates',
+  dropping: 'nodes may still trust the previous CAs',
+  finishing: 'the removal of the previous CAs is incomplete',
+  aborting: 'the return to the previous CAs is incomplete',
+};
+
+export function rotationLines(rotation: RotationRecord | undefined): readonly string[] {
+  if (rotation === undefined) return [];
+  const stage = stageOf(rotation);
+  return [
+    `CA rotation (${authoritiesOf(rotation).join(', ')}), stage ${stage}: ${remainingWork[stage]}`,
+    ...(rotation.stolen ? ['a compromised CA may be trusted until the rotation has finished'] : []),
+  ];
+}
+
+/** The command that resumes a rotation, unless it is only waiting for applications. */
+export function resumeRotation(rotation: RotationRecord | undefined): string[] {
+  return rotation === undefined || stageOf(rotation) === 'overlapping' ? [] : [rotationAdvice(rotation).next];
+}
