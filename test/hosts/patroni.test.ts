@@ -115,7 +115,7 @@ postgresql:
     await writesOn();
     const { code, stderr } = await rotated;
     expect(code, stderr).toBe(0);
-    expect(stderr).toContain('applications with certificates of the former CA: patroni');
+    expect(stderr).toContain('applications that need new certificates: patroni');
     expect((await lab.coordinator(['status'])).code).toBe(0);
   });
 }

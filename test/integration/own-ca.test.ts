@@ -124,7 +124,7 @@ test('the CA below a company root signs, and clients that know the root alone co
   expect(refused.code, describeOutcome(refused)).toBe(6);
   const rotated = await made.coordinator(['certs', 'rotate-ca', '--yes'], { timeoutMs: 120_000 });
   expectEnd(rotated, 0);
-  expect(rotated.stdout).toContain('exchanged: the CAs peer, agent');
+  expect(rotated.stdout).toContain('rotated the CAs: peer, agent');
 });
 
 test('a program signs every certificate, and nothing that it answers is taken unseen', async (context) => {

@@ -66,7 +66,7 @@ test('clients that know the former CA, both, or only the next one write all the 
     others.push(await start('both/', both), await start('next/', { ...both, ca: next }));
     const outcome = await rotated;
     expectEnd(outcome, 0);
-    expect(outcome.stderr).toMatch(/applications with certificates of the former CA: app\n/);
+    expect(outcome.stderr).toMatch(/applications that need new certificates: app\n/);
   });
   for (const writer of others) {
     await writer.waitForWrites(cluster.nodes.length);
@@ -101,7 +101,7 @@ test('after a key was stolen, the command killed at each step and run again: nob
   const { cluster } = world;
   const former = join(cluster.dir, 'former');
   await cluster.must(['certs', 'client', 'former', '--out', former]);
-  const steps = ['New CAs', 'Certificates of agents', 'Certificates of etcd', 'Restart '];
+  const steps = ['Issue and rehearse', 'Install the agent', 'Install the etcd', 'Restart '];
   let writer: Writer | undefined;
   await world.expectQuorumDuring(async () => {
     for (const step of steps)
@@ -116,8 +116,7 @@ test('after a key was stolen, the command killed at each step and run again: nob
         const outcome = await running.ended;
         expect(killed, `${step}${end} ${describeOutcome(outcome)}`).toBe(true);
         // By then every member shows a certificate of the next CA.
-        if (step === 'Certificates of etcd' && end !== ' ...')
-          writer ??= await Writer.start(cluster, 'stolen/');
+        if (step === 'Install the etcd' && end !== ' ...') writer ??= await Writer.start(cluster, 'stolen/');
       }
     expectEnd(await rotate('--stolen'), 0);
   });

@@ -10,6 +10,7 @@ import { listClients } from '../../operations/clients/list-clients.js';
 import type { ClientRequest } from '../../operations/clients/plan/plan-client.js';
 import { initState } from '../../operations/init/init-state.js';
 import { clientRows, keepIssued, readIssued } from '../../store/ca/issued.js';
+import { keepRotation } from '../../store/ca/rotation-record.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { certsClient } from './clients.js';
 

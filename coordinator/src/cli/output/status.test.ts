@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
 import type { ClusterStatus } from '../../cluster/status/cluster-status.js';
+import { rotationLines } from '../../cluster/status/rotation.js';
+import { atStage } from '../../store/ca/plan/rotation-stages.js';
 import { statusNotes, statusPage } from './status.js';
 
 const agent = (name: string) => ({

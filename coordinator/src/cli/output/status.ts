@@ -11,6 +11,7 @@ import { alarmNotes } from '../../cluster/status/alarms.js';
 import { certificateLine, certificateWarnings, renewals } from '../../cluster/status/certificates.js';
 import type { ClusterStatus } from '../../cluster/status/cluster-status.js';
 import { reachabilityProblems } from '../../cluster/status/reachability.js';
+import { resumeRotation, rotationLines } from '../../cluster/status/rotation.js';
 import { scheduledLine } from '../../cluster/status/scheduled-snapshots.js';
 import { verdictText } from '../../cluster/status/verdict.js';
 import { isUndoing } from '../../operations/restore/run-operation.js';

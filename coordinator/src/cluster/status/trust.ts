@@ -4,6 +4,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CertificateRow } from '../../store/ca/certificate-row.js';
 import type { RotationRecord } from '../../store/state/records.js';
 import { type Contact, tlsHidesQuorum } from '../core/plan/tls-failure.js';
+import { resumeRotation } from './rotation.js';
 
 export type HashedCertificate = CertificateRow & { readonly sha256: string };
 

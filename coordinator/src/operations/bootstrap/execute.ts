@@ -13,6 +13,7 @@ import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { type IssuedNode, issue } from '../certificates/certify-nodes.js';
+import { rehearseAndInstall } from '../certificates/install-certificates.js';
 import { revokePreviousHosts } from '../certificates/node-ledger.js';
 import { syncRevocations } from '../certificates/revocation.js';
 import { decideInstalls, installOn, refusalOf } from '../etcd-install/install-on.js';
@@ -77,7 +78,11 @@ export class BootstrapExecution {
       case 'certify':
         return progress.phase(`Certify ${list(step.nodes)}`, async (report) => {
           const certified = links.named(step.nodes);
-await rehearseAndInstall(cluster, await (this.issued ?? issue(cluster, certified, report)), certified);
+          await rehearseAndInstall(
+            cluster,
+            await (this.issued ?? issue(cluster, certified, report)),
+            certified,
+          );
           const missed = await syncRevocations(cluster.state, links.all, step.nodes);
           // A new member must not start without the lists.
           const added = links.named(step.nodes).filter(({ hello }) => hello.generation === 0);

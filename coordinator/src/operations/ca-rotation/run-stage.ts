@@ -5,6 +5,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { PhaseReport } from '../../base/progress.js';
 import type { Silent } from '../../cluster/core/ask-agents.js';
+import { silentNotes } from '../../cluster/core/ask-agents.js';
 import { finishedRecord } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';

@@ -12,6 +12,7 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { issueMember, issueOperator, namesOf } from '../../store/ca/issue.js';
 import { keptAddresses } from '../../store/ca/kept-addresses.js';
+import { refuseRevoked } from '../../store/ca/ledger.js';
 import { UnsignedRequests } from '../../store/ca/sign-elsewhere.js';
 import { readAuthority, rebundled } from '../../store/ca/signing-authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';

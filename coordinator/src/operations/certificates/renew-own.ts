@@ -12,7 +12,7 @@ import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { linkKey, operatorRequest, publicKeyOf } from '../../store/ca/authority.js';
 import { type CertificateRow, rowOf } from '../../store/ca/certificate-row.js';
 import { agentCaExpiry, issueCoordinator, issueOperator, linkExpiry } from '../../store/ca/issue.js';
-import { recordCertificates } from '../../store/ca/ledger.js';
+import { recordCertificates, refuseRevoked } from '../../store/ca/ledger.js';
 import { isOwnCa } from '../../store/ca/own-ca.js';
 import type {
   AuthorityFacts,
