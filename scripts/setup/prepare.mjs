@@ -13,7 +13,7 @@ import { withLock } from './lock.mjs';
 import { checkNode } from './node-version.mjs';
 import { cache, scratch } from './paths.mjs';
 import { warn } from './progress.mjs';
-import { addCfssl, addFaketime, checkOpenssl, hasCfssl, hasFaketime } from './test-tools.mjs';
+import { addCfssl, addFaketime, checkProgram, hasCfssl, hasFaketime } from './test-tools.mjs';
 
 /** By name. */
 export const everyEtcd = [...Object.keys(testedSuites), ...Object.keys(testedReleases)];
@@ -62,7 +62,8 @@ async function addOwnEtcd(archive) {
  * the end: the other versions can still be tested, and the test run says at its end what it did not cover.
  */
 async function prepareTestTools(etcds) {
-  await checkOpenssl();
+  await checkProgram('openssl', 'version');
+  await checkProgram('curl', '--version');
   return [...(await prepareDebianTools(etcds)), ...(await addReleases(etcds))];
 }
 

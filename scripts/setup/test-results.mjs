@@ -8,7 +8,7 @@ import { root } from './paths.mjs';
  * @returns {{ passed: number, failed: number, skipped: number, failures: string[], notRun: string[] }} `skipped` includes
  *   todo. `notRun`: what is not run on this machine, and why, as the title of a skipped test has it. A file that
  *   failed before any of its tests could (it does not import, its hook threw) counts as one failure. `failures`: for each,
- *   where it is, the first line of what it says, and the command that runs only it. Without a file all are 0.
+ *   where it is, the first lines of what it says, and the command that runs only it. Without a file all are 0.
  */
 export function countResults(file) {
   if (!existsSync(file)) return { passed: 0, failed: 0, skipped: 0, failures: [], notRun: [] };
@@ -38,7 +38,11 @@ export function countResults(file) {
  */
 export function tellFailed(path, name, message = '') {
   const where = name === '' ? path : `${path}, ${name}`;
-  return `failed: ${where}: ${message.split('\n')[0]}\n  again: ${commandFor(path, name)}`;
+  const lines = message
+    .split(/\n\s+at /)[0]
+    .split('\n')
+    .slice(0, 12);
+  return `failed: ${where}: ${lines.join('\n    ')}\n  again: ${commandFor(path, name)}`;
 }
 
 function commandFor(path, name) {

@@ -40,13 +40,13 @@ function moveInto(home, files) {
   renameSync(files, home);
 }
 
-/** @throws {Failure} when there is no openssl */
-export async function checkOpenssl() {
-  const result = await capture('openssl', ['version']).catch(() => undefined);
+/** @throws {Failure} if the program is not installed */
+export async function checkProgram(name, versionArgument) {
+  const result = await capture(name, [versionArgument]).catch(() => undefined);
   if (result?.code === 0) return;
   throw new Failure({
-    what: 'the tests need openssl, and it is not on this machine',
-    where: 'openssl version',
-    next: 'sudo apt-get install openssl (or the same with your package manager)',
+    what: `the tests need ${name}, which is not installed`,
+    where: `${name} ${versionArgument}`,
+    next: `sudo apt-get install ${name} (or the same with your package manager)`,
   });
 }
