@@ -66,10 +66,6 @@ coordinator status
 clients finished
 coordinator snapshot list | grep snapshot.db
 echo "advice: $(coordinator status 2>&1 | grep -c rotate-ca)"
-# A throwaway etcd gets short-lived certificates, so a restore needs the real clock and therefore a new cluster.
-coordinator playground down --dir playground
-unset LD_PRELOAD
-coordinator playground up --dir playground --nodes 1 --etcd "$ETCD" --detach
 coordinator restore snapshot.db --yes --confirm playground
 echo "restored: $(keys)"
 `,

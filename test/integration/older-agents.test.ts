@@ -90,6 +90,13 @@ withAgentsOf('9bfa68d', () => {
     expect((await cluster.etcdctl(['get', 'key', '--print-value-only'], [node])).stdout).toBe('value\n');
   });
 
+  test('certificates are renewed, and the CAs are rotated', async () => {
+    expectEnd(await cluster.coordinator(['certs', 'renew']), 0, /not rehearsed/);
+    await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 150_000 });
+    await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
+    for (const node of cluster.nodes) expectEnd(await cluster.etcdctl(['get', 'key'], [node]), 0);
+  });
+
   test('the older coordinator still reads the state and the current agent', async () => {
     const older = (...args: string[]) =>
       runProgram(release.coordinator, ['--state', cluster.stateDir, ...args]);

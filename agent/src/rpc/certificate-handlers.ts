@@ -1,5 +1,5 @@
 /** Rehearses, installs and verifies the certificates of this node's member. */
-import { observeUntil, requestRejection } from '@etcd-agent/platform';
+import { handshakeError, observeUntil, requestRejection } from '@etcd-agent/platform';
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import type { IssuedCertificates } from '../certificates/node-keys.js';
@@ -14,7 +14,10 @@ import { restartEtcd } from '../reconciler/restart-etcd.js';
 import { rehearseChains } from '../rehearsal/rehearse-chains.js';
 import type { CallContext } from './call-context.js';
 
-type Methods = Pick<AgentMethods, 'pki.installed' | 'pki.rehearse' | 'pki.install' | 'pki.replace'>;
+type Methods = Pick<
+  AgentMethods,
+  'pki.installed' | 'pki.peerError' | 'pki.rehearse' | 'pki.install' | 'pki.replace'
+>;
 
 const connectMsMax = 5_000;
 /** A failure must repeat before it counts, because etcd may have crashed and be starting. */
@@ -24,6 +27,13 @@ export const certificateHandlers: Handlers<Methods, CallContext> = {
   'pki.installed': async (_params, { host }) => ({
     certificates: (await installedCertificates(host)) ?? null,
   }),
+
+  'pki.peerError': async (_params, { host }) => {
+    const [spec, pems] = await Promise.all([effectiveSpec(host), completePems(host)]);
+    if (spec === undefined || pems === undefined) return { error: null };
+    const identity = { cert: pems.peer, key: pems.peerKey, ca: pems.peerCa };
+    return { error: (await handshakeError(spec.etcd.initialAdvertisePeerURLs[0]!, identity)) ?? null };
+  },
 
   'pki.rehearse': async (request, { host }) => rehearseChains(host, await etcdProgram(host), request),
 

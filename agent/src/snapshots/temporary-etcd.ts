@@ -16,8 +16,8 @@ import {
 } from '@etcd-agent/platform';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
-/** Longer than any trial takes. */
-const expiry = '24h';
+/** Only the temporary etcd trusts this CA, so a long lifetime is harmless and tolerates a clock step. */
+const expiry = '850000h';
 /** The account that etcd's own access control always has, with all rights: the name in the certificate is the user. */
 const user = 'root';
 

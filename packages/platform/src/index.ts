@@ -82,3 +82,4 @@ export { unitLog } from './systemd/unit-log.js';
 export type { UnitReading } from './systemd/unit-reading.js';
 export { opensslRejection, requestRejection, type TlsIdentity, type TlsRole } from './tls/handshake.js';
 export { presentChains } from './tls/present-chains.js';
+export { handshakeError, probeTls } from './tls/probe-tls.js';

@@ -257,6 +257,12 @@ export const agentMethods = defineMethods({
     }),
     result: rehearsalResultSchema,
   },
+  /** Why the running member rejects its own peer certificate; null if it accepts it or is down. */
+  'pki.peerError': {
+    roles: ['coordinator'],
+    params: z.strictObject({}),
+    result: z.strictObject({ error: z.string().nullable() }),
+  },
   'pki.installed': {
     roles: ['coordinator'],
     params: z.strictObject({}),

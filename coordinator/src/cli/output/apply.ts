@@ -67,7 +67,7 @@ function remarksOf(plan: ApplyPlan, { reading, clientNotes, revocationNotes = []
     ...(plan.kind === 'live' && plan.changes.some(({ path }) => path.startsWith('pki.defaultHosts'))
       ? [`the names in the server certificates change after: ${coordinator()} certs renew`]
       : []),
-    ...(isOtherCa
+    ...(plan.kind === 'live' && isOtherCa
       ? [
           `the CA of the topology signs after: ${coordinator()} certs rotate-ca`,
           `if members already trust its root: ${coordinator()} certs renew`,

@@ -3,9 +3,8 @@
  */
 import type { EtcdErrorKind } from '@etcd-agent/etcd';
 import { connectReader, EtcdError, type EtcdReader, type Member, type MemberStatus } from '@etcd-agent/etcd';
-import { openGrpc } from '@etcd-agent/platform';
+import { handshakeError, openGrpc } from '@etcd-agent/platform';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { probeTls } from '../link/probe-tls.js';
 import type { Contact } from './plan/tls-failure.js';
 
 /** Longest wait for one endpoint: etcdctl's own command timeout. */
@@ -79,14 +78,6 @@ export function contactsOf(endpoints: readonly EndpointView[]): Contact[] {
     healthy: health.kind === 'healthy',
     tlsError,
   }));
-}
-
-export async function handshakeError(
-  endpoint: string,
-  credentials: AdminCredentials,
-): Promise<string | undefined> {
-  const { hostname, port } = new URL(endpoint);
-  return (await probeTls(hostname.replace(/^\[|\]$/g, ''), Number(port || 443), credentials)).error;
 }
 
 const neverConnected = /^(connect|getaddrinfo) E|^no connection in time/;

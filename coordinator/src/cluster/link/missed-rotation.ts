@@ -1,13 +1,12 @@
 /** Determines which side of a rejected link missed a rotation of the agent CA. The result selects advice and grants no trust. */
 import { PkiError, readCertificate } from '@etcd-agent/pki';
-import { DialError } from '@etcd-agent/platform';
+import { DialError, probeTls } from '@etcd-agent/platform';
 import { identityOf } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { clusterRecordSchema } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { isForeignCa } from './dial-error.js';
-import { probeTls } from './probe-tls.js';
 import type { ReachOptions } from './reach-node.js';
 
 /** The agents cannot bring this state up to date, because only a newer copy has the CA keys. */

@@ -17,9 +17,11 @@ import { isOwnCa } from '../../store/ca/own-ca.js';
 import { readRotation } from '../../store/ca/rotation-record.js';
 import type { ClusterRecord, RotationRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { withAgents } from '../core/ask-agents.js';
 import { type AuthDrift, authDrift } from '../core/auth-drift.js';
 import { wantedNodes } from '../core/finished-record.js';
 import { type Cluster, credentialsOf, readClusterRecord } from '../core/open-cluster.js';
+import { withPeerErrors } from '../core/peer-tls.js';
 import { entryOf } from '../core/plan/entry-of.js';
 import { type ClusterView, viewCluster } from '../core/probe-members.js';
 import { reachAll } from '../link/connect.js';
@@ -78,7 +80,7 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     cluster,
     record,
     wanted,
-    observed,
+    observed: observed && (await checkPeerPorts(cluster, observed, agents)),
     agents,
     authDrift: await authDrift(cluster, record),
     at: new Date(),
@@ -89,6 +91,16 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     operatorRevoked: await isOperatorRevoked(cluster),
   };
   return { ...facts, stale: undefined, ...(await staleFacts(cluster, agents.newerSpec)) };
+}
+
+async function checkPeerPorts(
+  cluster: Cluster,
+  view: ClusterView,
+  { rows }: AgentsView,
+): Promise<ClusterView> {
+  if (view.endpoints.some(({ health }) => health.kind === 'healthy')) return view;
+  const connected = cluster.nodeAddresses.filter((_, at) => rows[at]!.connected);
+  return withAgents(cluster, connected, (reached) => withPeerErrors(view, reached), true);
 }
 
 /** With a stale state, the members are observed at the addresses that the agents know. */

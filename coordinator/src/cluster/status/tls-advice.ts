@@ -1,8 +1,8 @@
 /** An agent whose reads fail in the TLS handshake reports a lost quorum. This checks for that before its advice is shown. */
+import { handshakeError } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { Cluster } from '../core/open-cluster.js';
-import { handshakeError } from '../core/probe-members.js';
 import { clusterStatus } from './cluster-status.js';
 import { gatherStatus } from './gather.js';
 import { remedyFor } from './trust.js';

@@ -9,12 +9,14 @@ import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
+import type { StateDraft } from '../../store/state/state-dir.js';
 import { changeLine, differences } from '../../store/topology/differences.js';
-import { isInstall, needsRestart } from '../../store/topology/may-apply.js';
+import { isInstall, isOwnCaChange, needsRestart } from '../../store/topology/may-apply.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { TopologyReading } from '../../store/topology/read.js';
 import type { IssuedNode } from '../certificates/certify-nodes.js';
+import { replaceUnusedAuthorities } from '../certificates/replace-unused.js';
 import { checkEtcdFile, keepEtcdFile } from '../etcd-install/etcd-file.js';
 import { clientNotes, clientsOf } from '../members/clients.js';
 import { rehearse } from '../rehearsal/rehearse.js';
@@ -49,6 +51,7 @@ export function applyChange(
   resume: string,
 ): ApplyChange {
   let issued: readonly IssuedNode[] = [];
+  let authorities: StateDraft | undefined;
   return {
     action: 'apply',
     async observe(scope) {
@@ -69,7 +72,12 @@ export function applyChange(
           : {}),
       };
     },
-    rehearse(plan, { cluster, reached, target, live }) {
+    rehearse(plan, { cluster, record, reached, target, live }) {
+      if (record === undefined && plan.changes.some(isOwnCaChange))
+        return replaceUnusedAuthorities(cluster, target).then((draft) => {
+          authorities = draft;
+          return [];
+        });
       if (plan.kind !== 'live') return undefined;
       const changesEtcd = plan.restarts.length > 0 || plan.changes.some(needsRestart);
       const nodes = plan.waiting.filter((node) => changesEtcd && live?.agents.has(node));
@@ -96,7 +104,10 @@ export function applyChange(
           operation,
           resume,
         });
-      await operation.step('store the topology', () => keepTopology(state, reading));
+      await operation.step('store the topology', async () => {
+        await authorities?.commit();
+        await keepTopology(state, reading);
+      });
       return undefined;
     },
     audit: (published) => ({

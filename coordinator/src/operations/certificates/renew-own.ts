@@ -12,7 +12,7 @@ import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { linkKey, operatorRequest, publicKeyOf } from '../../store/ca/authority.js';
 import { type CertificateRow, rowOf } from '../../store/ca/certificate-row.js';
 import { agentCaExpiry, issueCoordinator, issueOperator, linkExpiry } from '../../store/ca/issue.js';
-import { recordCertificates, refuseRevoked } from '../../store/ca/ledger.js';
+import { recordCertificates, refuseRevoked, revokedSerialIn } from '../../store/ca/ledger.js';
 import { isOwnCa } from '../../store/ca/own-ca.js';
 import type {
   AuthorityFacts,
@@ -91,7 +91,16 @@ export async function renewOwn(
   return rows;
 }
 
-export async function keepOperator(state: StateDir, certificate: string): Promise<void> {
+/** A state from an old export may hold a key that was revoked since. That key is replaced, not certified again. */
+export async function storeRenewedOperator({ state, topology }: Parts, certificate: string): Promise<void> {
+  const revoked = await revokedSerialIn(state, 'etcd', (await state.text(...operatorFile))!);
+  if (revoked === undefined) return keepOperator(state, certificate);
+  const draft = state.draft();
+  await replaceOperatorKey({ state: draft, topology });
+  await draft.commit();
+}
+
+async function keepOperator(state: StateDir, certificate: string): Promise<void> {
   const both = [(await state.text(...operatorFile))!, certificate];
   await recordCertificates(
     state,

@@ -25,7 +25,7 @@ import { planRenew, renewSteps } from './plan/plan-renew.js';
 import { rehearseOnNodes, rehearseOperator } from './rehearse-chains.js';
 import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
 import { factsOf, knowsKeys, only, renewAgents } from './renew-nodes.js';
-import { keepOperator, ownFacts, renewOwn } from './renew-own.js';
+import { ownFacts, renewOwn, storeRenewedOperator } from './renew-own.js';
 import { syncRevocations } from './revocation.js';
 
 export interface Renewed {
@@ -184,8 +184,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       plan.operator &&
       (!due || missed.length === 0 || standingOf(observed.operator, this.now) !== 'good')
     ) {
-      await step("store the operator's certificate", () => keepOperator(state, operator));
-      certificates.push(rowOf('coordinator', 'operator', operator));
+      await step("store the operator's certificate", () => storeRenewedOperator(cluster, operator));
+      certificates.push(rowOf('coordinator', 'operator', (await readAdminCredentials(state)).cert));
     }
     return { certificates, authorities: plan.authorities, missed, agentsWait: plan.agentsWait };
   }

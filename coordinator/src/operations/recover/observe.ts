@@ -2,6 +2,7 @@
 import type { DiskReport } from '@etcd-agent/protocol';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { withPeerErrors } from '../../cluster/core/peer-tls.js';
 import { contactsOf, viewCluster } from '../../cluster/core/probe-members.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -22,7 +23,9 @@ export async function observeForRecovery(
 ): Promise<Omit<RecoveryInputs, 'givenUp' | 'from'>> {
   const [{ answered, silent }, { endpoints }] = await Promise.all([
     askAgents(reached, (link): Promise<DiskReport> => link.call('disk.report', {}, reportMsMax)),
-    viewCluster(nodeAddresses, await readAdminCredentials(cluster.state), answerMsMax),
+    viewCluster(nodeAddresses, await readAdminCredentials(cluster.state), answerMsMax).then((view) =>
+      withPeerErrors(view, reached),
+    ),
   ]);
   const nodes = nodeAddresses.map(({ name }): ObservedNode => {
     const report = answered.find(({ nodeAddress }) => nodeAddress.name === name)?.value;

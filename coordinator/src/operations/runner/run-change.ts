@@ -20,7 +20,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Change, Outcome, Outline, RunOptions, Scope } from './change.js';
 import { isConfirmed, promptFor } from './confirm.js';
 
-export const unchanged = 'nothing was changed';
+const unchanged = 'nothing was changed';
 
 export async function runChange<O, P, R>(
   context: CommandContext,

@@ -84,13 +84,3 @@ export async function runAudited<T>(
     throw error;
   }
 }
-
-/** The same, while no other command changes this state. */
-export function runLocked<T>(
-  state: StateDir,
-  begin: OperationPlan,
-  run: (operation: Operation) => Promise<T>,
-  after?: After<T>,
-): Promise<T> {
-  return state.whileLocked(`coordinator ${begin.action}`, () => runAudited(state, begin, run, after));
-}

@@ -5,7 +5,6 @@ import {
   createRequest,
   generateKey,
   readRequest,
-  type Subject,
   verifyChain,
 } from '@etcd-agent/pki';
 import { linuxFiles } from '@etcd-agent/platform';
@@ -13,7 +12,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import { Failure } from '../../base/failure.js';
 import type { StateDir } from '../state/state-dir.js';
-import type { OwnCa, PkiSettings } from '../topology/pki-settings.js';
+import type { PkiSettings } from '../topology/pki-settings.js';
 import { agentCaExpiry, issueCoordinator, issueOperator, operatorSubject } from './issue.js';
 import { readOwnCa } from './own-ca.js';
 import type { AuthorityName } from './plan/renewal.js';
@@ -38,15 +37,13 @@ export async function createAuthorities(
   await state.makeDirectory('ca');
   await state.makeDirectory('link');
   await state.makeDirectory('admin');
-  const { ca, leaf } = settings;
-  const named = (CN: string) => ({ CN, names: ca.subject.names });
-  const made = (subject: Subject, own: OwnCa | undefined) =>
-    own === undefined
-      ? createAuthority({ subject, key: ca.key, expiry: ca.expiry, now })
-      : readOwnCa(state, own);
+  const { leaf } = settings;
+  const creatingEtcd = firstAuthority(state, 'etcd', settings, now);
+  // Each company CA rewrites the same record.
+  if (settings.own?.etcd !== undefined) await creatingEtcd;
   const [etcd, peer, agent, adminKey, coordinatorKey] = await Promise.all([
-    made(ca.subject, settings.own?.etcd),
-    made(named(shortened(`${ca.subject.CN}-peer`)), settings.own?.peer),
+    creatingEtcd,
+    firstAuthority(state, 'peer', settings, now),
     createAuthority({
       subject: { CN: shortened(`${cluster} agents`), names: [] },
       key: linkKey,
@@ -70,6 +67,19 @@ export async function createAuthorities(
   const coordinator = await issueCoordinator(ofAgents, cluster, await publicKeyOf(coordinatorKey), now);
   await state.write(coordinatorKey, 'link', 'coordinator-key.pem');
   await state.write(coordinator, 'link', 'coordinator.pem');
+}
+
+/** The CA that the topology names, or a generated one. */
+export function firstAuthority(
+  state: StateDir,
+  name: 'etcd' | 'peer',
+  { ca, own }: PkiSettings,
+  now: Date,
+): Promise<Authority> {
+  if (own?.[name] !== undefined) return readOwnCa(state, own[name]);
+  const subject =
+    name === 'etcd' ? ca.subject : { CN: shortened(`${ca.subject.CN}-peer`), names: ca.subject.names };
+  return createAuthority({ subject, key: ca.key, expiry: ca.expiry, now });
 }
 
 /** What the coordinator shows on links, checked against the agent CA of the same state. */

@@ -27,6 +27,11 @@ export function isInstall({ path }: Difference): boolean {
   return path === 'etcd.install' || path.startsWith('etcd.install.');
 }
 
+/** A change to a company CA. */
+export function isOwnCaChange({ path }: Difference): boolean {
+  return /^pki\.(etcdCa|peerCa|own)\b/.test(path);
+}
+
 /** A node moves, one after the other. */
 export function isPlace({ path }: Pick<Difference, 'path'>): boolean {
   return places.test(path);

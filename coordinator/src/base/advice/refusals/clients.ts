@@ -48,13 +48,15 @@ function commandsFor({ user, program, lacks, needsPassword }: Locked): string[] 
     lacks === 'user' ? [`etcdctl user add ${name}${needsPassword ? password : ' --no-password'}`] : [];
   // Only the root role may compact.
   if (program === 'kube-apiserver') return [...add, `etcdctl user grant-role ${name} root`];
-  const prefix =
+  // The shell rejects an unset variable, whereas a pasted placeholder would become the prefix.
+  const prefix = program === 'patroni' ? '/service/' : `"\${KEY_PREFIX:?}"`;
+  const hint =
     program === 'patroni'
-      ? '/service/   # the namespace setting of Patroni'
-      : 'PREFIX   # the prefix of its keys';
+      ? "/service/ is Patroni's namespace setting"
+      : "set KEY_PREFIX to the application's key prefix";
   return [
     ...add,
-    `etcdctl role add ${name}; etcdctl role grant-permission ${name} readwrite --prefix=true ${prefix}`,
-    `etcdctl user grant-role ${name} ${name}`,
+    `etcdctl role add ${name}`,
+    `etcdctl role grant-permission ${name} readwrite --prefix=true ${prefix} && etcdctl user grant-role ${name} ${name}   # ${hint}`,
   ];
 }

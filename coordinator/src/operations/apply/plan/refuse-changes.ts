@@ -4,7 +4,7 @@ import { Failure } from '../../../base/failure.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Difference } from '../../../store/topology/differences.js';
 import { changeLine } from '../../../store/topology/differences.js';
-import { isPlace, needsRestart, notApplicable } from '../../../store/topology/may-apply.js';
+import { isOwnCaChange, isPlace, needsRestart, notApplicable } from '../../../store/topology/may-apply.js';
 import { addedNodes, droppedNodes } from '../../../store/topology/node-changes.js';
 
 /** Throws Failure. */
@@ -37,7 +37,9 @@ export function refuseChanges(
       where: restarts.map(changeLine),
       ...refusals.settingsFirst({ file }),
     });
-  const others = notApplicable(changes, stage);
+  const others = notApplicable(changes, stage).filter(
+    (change) => record !== undefined || !isOwnCaChange(change),
+  );
   if (others.length === 0) return;
   const where = others.map(changeLine);
   throw new Failure(

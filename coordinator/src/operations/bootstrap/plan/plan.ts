@@ -2,7 +2,6 @@
  * What a bootstrap has to do from here, decided from the topology, the record and what was seen on every node. Pure: a
  * plan is plain JSON that can be printed, and a resume is the same function over what is true now.
  */
-import type { ClusterRecord } from '../../../store/state/records.js';
 import { refusalsOf } from './refusals.js';
 import {
   isRunning,
@@ -74,11 +73,11 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   const toStart = names(nodes.filter((node) => !isRunning(node) && !isToRejoin(node, record)));
   const toRejoin = names(nodes.filter((node) => isToRejoin(node, record)));
   // On a node that runs, etcd reads the new files for its next connection: nothing is restarted for them.
-  // A host that is added again may already run etcd, with the certificates that its removal revoked.
+  // A host that is added again may already run etcd, with certificates that are revoked or predate a CA rotation.
   const isJoining = ({ nodeAddress }: NodeSituation) =>
     record.replaces.some(({ node }) => node === nodeAddress.name);
   const toCertify = names(
-    nodes.filter((node) => !isRunning(node) || !hasCertificates(node) || isJoining(node) || isReturning(node, record)),
+    nodes.filter((node) => !isRunning(node) || !hasCertificates(node) || isJoining(node)),
   );
   const isBehind = (node: NodeSituation) => specsDiffer || generationOf(node) < record.generation;
   const behind = everybody.filter((node) => generationOf(node) > 0 && isBehind(node));
@@ -97,13 +96,6 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
     { kind: 'start', nodes: toStart },
     verify,
   ];
-}
-
-/** A host that returns with `token --replace` may be running etcd with certificates from before a CA rotation. */
-function isReturning(node: NodeSituation, { replaces }: ClusterRecord): boolean {
-  if (node.kind !== 'linked' || !replaces.some((each) => each.node === node.nodeAddress.name)) return false;
-  const { etcd } = node.snapshot;
-  return etcd.kind !== 'answering' || !etcd.healthy;
 }
 
 /** Both, with their keys, and not expired by the node's own clock. */

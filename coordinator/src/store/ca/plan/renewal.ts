@@ -70,14 +70,19 @@ export function planRenewal(
     shown === undefined || shown.follower === follower;
   const own = {
     operator: isWanted(operator) || !isFollowed(operator, authorities.etcd),
-    coordinator: isWanted(coordinator),
+    coordinator: isWanted(coordinator) || endOf(authorities.agent.life) <= now.getTime(),
   };
-  const agents = nodes.filter((node) => isWanted(node.agent) || isBehind(node, 'agent'));
+  const trustsDropped = ({ previous = [] }: NodeFacts) =>
+    previous.some((sha256) => !names.some((name) => authorities[name].known.includes(sha256)));
+  const agents = nodes.filter(
+    (node) => isWanted(node.agent) || trustsDropped(node) || isBehind(node, 'agent'),
+  );
   const members = nodes.filter(
     (node) =>
       isWanted(node.etcd) ||
       isWanted(node.peer) ||
       isWanted(node.client) ||
+      trustsDropped(node) ||
       isBehind(node, 'etcd') ||
       isBehind(node, 'peer') ||
       !isFollowed(node.etcd, authorities.etcd) ||

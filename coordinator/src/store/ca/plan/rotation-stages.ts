@@ -43,7 +43,7 @@ export function stagesFrom(record: RotationRecord, stage: RotationStage): Rotati
   return [stage, ...(next === undefined ? [] : stagesFrom(record, next))];
 }
 
-export function hasOverlap({ former, stolen }: Pick<RotationRecord, 'former' | 'stolen'>): boolean {
+function hasOverlap({ former, stolen }: Pick<RotationRecord, 'former' | 'stolen'>): boolean {
   return former.etcd !== undefined && stolen !== true;
 }
 

@@ -47,3 +47,11 @@ export function probeTls(
     socket.on('close', () => finish());
   });
 }
+
+export async function handshakeError(
+  endpoint: string,
+  credentials: Parameters<typeof probeTls>[2],
+): Promise<string | undefined> {
+  const { hostname, port } = new URL(endpoint);
+  return (await probeTls(hostname.replace(/^\[|\]$/g, ''), Number(port || 443), credentials)).error;
+}

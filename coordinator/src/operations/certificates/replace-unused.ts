@@ -1,0 +1,29 @@
+/** Before the first bootstrap no member trusts a CA, so the topology may name another one without a rotation. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { firstAuthority } from '../../store/ca/authority.js';
+import { keepAuthority, readAuthority, storedForm } from '../../store/ca/signing-authority.js';
+import type { StateDraft } from '../../store/state/state-dir.js';
+import type { Topology } from '../../store/topology/read.js';
+import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
+
+/** Returns a draft with the CAs of `target`. The previous ones are moved aside. Throws Failure if a new one is unusable. */
+export async function replaceUnusedAuthorities(
+  { state, topology }: Cluster,
+  target: Topology,
+): Promise<StateDraft> {
+  const draft = state.draft();
+  const now = new Date();
+  const changed = (['etcd', 'peer'] as const).filter(
+    (name) => !isDeepStrictEqual(topology.pkiSettings.own?.[name], target.pkiSettings.own?.[name]),
+  );
+  if (changed.length === 0) return draft;
+  for (const name of changed) {
+    const previous = storedForm(await readAuthority(draft, name, now, true));
+    await draft.writeJson(previous, 'ca', `unused-${name}-${now.getTime()}.json`);
+    await keepAuthority(draft, name, await firstAuthority(draft, name, target.pkiSettings, now), '');
+  }
+  const why = await probeRejection({ state: draft, topology: target }, await currentTrust(draft));
+  if (why !== undefined) throw chainRejected([why, ...ownCaNotes(target)]);
+  return draft;
+}

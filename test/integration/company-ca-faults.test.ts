@@ -1,0 +1,194 @@
+/** Unusable and compromised company CAs, and interrupted rotations. The operator checks every command with etcdctl and curl. */
+import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { readCertificate } from '@etcd-agent/pki';
+import { expect, onTestFinished, test } from 'vitest';
+import { pasteNext } from '../support/advice.js';
+import { askedOr, expectEnd, waitFor } from '../support/index.js';
+import { createHierarchy } from '../worlds/careless/certificates/hierarchy.js';
+import { type Ca, createSigner, openssl } from '../worlds/careless/certificates/openssl.js';
+import { Operator } from '../worlds/careless/certificates/operator.js';
+import { Site } from '../worlds/careless/site.js';
+
+const slow = { timeout: 600_000 };
+const rotateCa = (...more: string[]) => ['certs', 'rotate-ca', '--yes', ...more];
+
+async function setUp() {
+  const transcript: string[] = [];
+  const site = await Site.create(askedOr('3.5.30'), (line) => transcript.push(line));
+  onTestFinished(({ task }) => {
+    if (task.result?.state === 'fail') process.stderr.write(transcript.slice(-12).join('\n'));
+    return site.close();
+  });
+  const { cluster } = site;
+  const operator = new Operator(site);
+  const company = (depth: number, name?: string, level = 0, root?: Ca) =>
+    createHierarchy(cluster.dir, { depth, traits: name === undefined ? [] : [{ name, level }] }, root);
+  async function expectRefused(args: readonly string[], reason: RegExp) {
+    const { outcome, changes } = await operator.run(args);
+    expect(outcome.code).not.toBe(0);
+    expect(outcome.stderr).toMatch(reason);
+    expect(changes).toEqual([]);
+  }
+  return { site, cluster, operator, company, expectRefused };
+}
+
+function signerOf(root: Ca) {
+  return { cert: join(root.dir, 'cert.pem'), signer: [createSigner(root, 'serverAuth,clientAuth')] };
+}
+
+test(
+  'a chain that only Go rejects stops the bootstrap, and later unusable CAs change nothing',
+  slow,
+  async () => {
+    const { cluster, operator, company, expectRefused } = await setUp();
+    const { root } = await company(1);
+    const etcdCa = signerOf(root);
+    appendFileSync(join(root.dir, 'leaf'), 'nsCertType = critical, server, client\n');
+    expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
+    expectEnd(await cluster.bootstrap(), 6, 'x509: unhandled critical extension', 'apply -f');
+
+    const first = await company(2, 'exact pathlen');
+    expectEnd(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
+    expectEnd(await cluster.bootstrap(), 0);
+    await operator.inspector.settle();
+    await operator.issue('app');
+
+    await operator.must(operator.nameCas({}));
+    await expectRefused(rotateCa(), /path length constraint 1/);
+    for (const [trait, reason] of [
+      ['serverAuth only', /clientAuth/],
+      ['SHA-1', /SHA-?1/i],
+    ] as const) {
+      const { setting } = await company(1, trait, 0, first.root);
+      const apply = operator.nameCas({ etcdCa: setting });
+      await expectRefused((await operator.attempt(apply)) ? ['certs', 'renew', '--due'] : apply, reason);
+    }
+    await operator.issue('app');
+  },
+);
+
+test(
+  'a rotation can be aborted at every stage, and a resumed one changes nothing before its prompt',
+  slow,
+  async () => {
+    const { site, cluster, operator, company, expectRefused } = await setUp();
+    await operator.mustBootstrap(1);
+    const key = () => readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8');
+    const previousKey = key();
+    await operator.must(
+      operator.nameCas({ etcdCa: (await company(2, 'signer without its certificate')).setting }),
+    );
+    await expectRefused(rotateCa(), /Level 1 CA/);
+
+    await operator.must(operator.nameCas({ etcdCa: (await company(2)).setting }));
+    for (const step of ['Install the agent', 'Install the etcd', 'Restart ']) {
+      const running = site.start(rotateCa());
+      running.onLine((line) => {
+        if (line.startsWith(step)) running.kill('SIGKILL');
+      });
+      expect((await running.ended).signal).toBe('SIGKILL');
+      await operator.inspector.settle();
+      if (step === 'Install the agent') await expectRefused(['certs', 'rotate-ca'], /--yes/);
+      await operator.must(rotateCa('--abort'));
+      expect([key(), operator.stage]).toEqual([previousKey, undefined]);
+    }
+
+    // A node that joins during the overlap has never had certificates from the previous CAs.
+    await operator.must(rotateCa());
+    const topology = site.inForce();
+    expectEnd(
+      await site.run([
+        ...site.write({ ...topology, nodes: [...topology.nodes, ...site.takeSpares(2)] }),
+        '--yes',
+      ]),
+      0,
+    );
+    await cluster.giveTokens(['etcd1', 'etcd2']);
+    await cluster.startAgents(cluster.nodes.slice(1, 3));
+    expectEnd(await cluster.bootstrap(), 0);
+    await operator.inspector.settle();
+    await operator.must(rotateCa('--abort'));
+    await operator.must(['restart', '--pending', '--yes']);
+    expect(key()).toBe(previousKey);
+    await operator.expectHealthy();
+  },
+);
+
+test(
+  '--stolen bars the previous clients and operator: under the same root, to a signer, and from a signer',
+  slow,
+  async () => {
+    const { operator, company } = await setUp();
+    const { clients } = operator;
+    const first = await company(2);
+    await operator.mustBootstrap(1, { etcdCa: first.setting });
+    for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
+      await operator.must(operator.nameCas({ etcdCa: next?.setting }));
+      await clients.copyOperator();
+      clients.barred.push(...clients.valid.splice(0));
+      await operator.must(rotateCa('--stolen'));
+      await operator.issue('app');
+      await clients.expectBarred();
+    }
+    await operator.expectHealthy();
+  },
+);
+
+test(
+  'a certificate that fails only on the real member is rolled back, and renewal replaces a revoked operator key',
+  slow,
+  async () => {
+    const { cluster, operator, company } = await setUp();
+    const etcdCa = signerOf((await company(1)).root);
+    await operator.mustBootstrap(3, { etcdCa });
+    const stateDir = join(cluster.dir, 'outdated');
+    cpSync(cluster.stateDir, stateDir, { recursive: true });
+    const read = (file: string) => readFileSync(join(stateDir, 'admin', file), 'utf8');
+    const [revokedKey, { serial }] = [read('etcd-client-key.pem'), readCertificate(read('etcd-client.pem'))];
+    await cluster.must(['certs', 'revoke', '--operator', '--yes']);
+
+    // The signer repeats a serial number that only the members know to be revoked.
+    const script = readFileSync(etcdCa.signer[0]!, 'utf8');
+    writeFileSync(etcdCa.signer[0]!, `${script.trimEnd()} -set_serial 0x${serial}\n`);
+    const installed = () =>
+      cluster.nodes.slice(0, 3).map(({ confDir }) => readFileSync(join(confDir, 'etcd.pem'), 'utf8'));
+    const before = installed();
+    expectEnd(await cluster.coordinator(['certs', 'renew'], { stateDir }), 3, 'rolled back');
+    expect(installed()).toEqual(before);
+    await operator.clients.expectAccepted();
+
+    writeFileSync(etcdCa.signer[0]!, script);
+    await cluster.must(['certs', 'renew'], { stateDir });
+    expect(read('etcd-client-key.pem')).not.toBe(revokedKey);
+    await cluster.must(['health'], { stateDir });
+  },
+);
+
+test('peer certificates without clientAuth are a TLS failure, not a lost quorum', slow, async () => {
+  const { cluster, operator, company } = await setUp();
+  const { root, setting } = await company(1);
+  await operator.mustBootstrap(3, { peerCa: setting });
+  writeFileSync(join(root.dir, 'leaf'), 'extendedKeyUsage = serverAuth\n');
+  const nodes = cluster.nodes.slice(0, 3);
+  for (const { confDir, stateDir } of nodes) {
+    const file = join(stateDir, 'certificates', 'peer.pem');
+    await openssl(root.dir, 'x509 -CA cert.pem -CAkey key.pem -extfile leaf -out peer.pem -in', [file]);
+    for (const copy of [file, join(confDir, 'peer.pem')])
+      writeFileSync(copy, readFileSync(join(root.dir, 'peer.pem')));
+  }
+  for (const node of nodes) await node.killEtcd();
+  const exitsWith = (code: number) =>
+    waitFor(
+      `exit code ${code}`,
+      async () => (await cluster.coordinator(['status'])).code === code,
+      120_000,
+      500,
+    );
+  await exitsWith(7);
+  expectEnd(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
+  const status = await cluster.coordinator(['status']);
+  expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM| recover/);
+  expectEnd(await pasteNext(status), 0);
+  await exitsWith(0);
+});
