@@ -44,9 +44,10 @@ test(
     const { cluster, operator, company, expectRefused } = await setUp();
     const { root } = await company(1);
     const etcdCa = signerOf(root);
-    appendFileSync(join(root.dir, 'leaf'), 'nsCertType = critical, server, client\n');
+    // OpenSSL does not parse this extension during a handshake.
+    appendFileSync(join(root.dir, 'leaf'), 'authorityInfoAccess = DER:05:00\n');
     expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
-    expectEnd(await cluster.bootstrap(), 6, 'x509: unhandled critical extension', 'apply -f');
+    expectEnd(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
 
     const first = await company(2, 'exact pathlen');
     expectEnd(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
@@ -96,6 +97,8 @@ test(
 
     // A node that joins during the overlap has never had certificates from the previous CAs.
     await operator.must(rotateCa());
+    await operator.issue('updated');
+    const unlisted = await operator.clients.copyOperator();
     const topology = site.inForce();
     expectEnd(
       await site.run([
@@ -111,6 +114,10 @@ test(
     await operator.must(rotateCa('--abort'));
     await operator.must(['restart', '--pending', '--yes']);
     expect(key()).toBe(previousKey);
+    operator.clients.release(operator.clients.valid.slice(1));
+    await operator.must(['certs', 'revoke', 'updated', '--yes']);
+    operator.clients.barred.push(unlisted);
+    await operator.clients.expectBarred();
     await operator.expectHealthy();
   },
 );
@@ -169,11 +176,17 @@ test('peer certificates without clientAuth are a TLS failure, not a lost quorum'
   const { cluster, operator, company } = await setUp();
   const { root, setting } = await company(1);
   await operator.mustBootstrap(3, { peerCa: setting });
-  writeFileSync(join(root.dir, 'leaf'), 'extendedKeyUsage = serverAuth\n');
+  writeFileSync(join(root.dir, 'leaf'), 'extendedKeyUsage = serverAuth\nsubjectAltName = IP:127.0.0.1\n');
   const nodes = cluster.nodes.slice(0, 3);
   for (const { confDir, stateDir } of nodes) {
     const file = join(stateDir, 'certificates', 'peer.pem');
-    await openssl(root.dir, 'x509 -CA cert.pem -CAkey key.pem -extfile leaf -out peer.pem -in', [file]);
+    await openssl(root.dir, 'req -new -config config -subj /CN=peer -out peer.csr -key', [
+      join(confDir, 'peer-key.pem'),
+    ]);
+    await openssl(
+      root.dir,
+      'x509 -req -CA cert.pem -CAkey key.pem -days 365 -extfile leaf -in peer.csr -out peer.pem',
+    );
     for (const copy of [file, join(confDir, 'peer.pem')])
       writeFileSync(copy, readFileSync(join(root.dir, 'peer.pem')));
   }

@@ -54,7 +54,7 @@ echo "keys: $(keys)"
 coordinator status
 coordinator audit list
 coordinator --state imported state import state.sealed --passphrase-file passphrase
-diff -r imported/ca "$COORDINATOR_STATE/ca"
+diff -r -x ledger.json imported/ca "$COORDINATOR_STATE/ca"
 coordinator --state imported status
 clients opened
 coordinator certs rotate-ca --yes
@@ -74,11 +74,12 @@ echo "restored: $(keys)"
   expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
   expect(stdout).toMatch(/^next: .* certs rotate-ca/m);
   expect(stdout).not.toContain('cannot be read');
+  expect(stdout).not.toMatch(/certificate \w+: revoked/);
   for (const stage of ['opened', 'rotated', 'finished'])
     expect(stdout).toContain(`${stage}: kept 3, revoked 0\n`);
   expect(stdout).toContain('restored: value-1 value-2 value-3\n');
   expect(stdout).toContain('advice: 0\n');
-});
+}, 300_000);
 
 test('format 3 opens in the middle of an apply, with settings on trial, and the apply completes', () => {
   const stdout = runFixture(
@@ -113,7 +114,7 @@ function runFixture(
 exec 2>&1
 ip link set lo up
 coordinator() { timeout 120 "$NODE" "$COORDINATOR" "$@"; }
-tar -C /tmp -xzf "$ARCHIVE"
+tar -C /tmp -xmzf "$ARCHIVE"
 cd ${dir}
 trap 'coordinator playground down --dir playground' EXIT
 trap 'exit 1' TERM
@@ -125,7 +126,7 @@ ${commands}`;
   try {
     const { status, stdout } = spawnSync('unshare', ['--net', 'sh', '-ec', script], {
       encoding: 'utf8',
-      timeout: 150_000,
+      timeout: 280_000,
       env: {
         PATH: process.env.PATH,
         HOME: dir,

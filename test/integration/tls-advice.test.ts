@@ -137,6 +137,12 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
     expect(output(outcome)).not.toMatch(/NO QUORUM| recover| token |state refresh/);
   }
 
+  for (const command of [
+    ['client', 'app', '--out', join(cluster.dir, 'app')],
+    ['revoke', '--operator', '--yes'],
+  ])
+    expectEnd(await cluster.coordinator(['certs', ...command], { stateDir }), 6);
+
   await cluster.startAgents();
   // An agent that has just started declines the request, and rejoins by itself a moment later.
   await cluster.coordinator(['member', 'replace', missedFinish.name, '--yes']);

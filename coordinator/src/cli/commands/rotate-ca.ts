@@ -48,6 +48,11 @@ export async function rotateCa(
             ...behind.flatMap(redeploySteps),
           ]
         : []),
+      ...(action === 'abort' && behind.length > 0
+        ? [
+            'warning: etcd accepts the abandoned CA until the certificates that it issued to these applications are revoked',
+          ]
+        : []),
       ...(overlaps
         ? [`when every application has its new files: ${coordinator()} certs rotate-ca --finish`]
         : []),

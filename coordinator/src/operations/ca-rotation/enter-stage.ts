@@ -2,6 +2,7 @@
 import type { Authority, Subject } from '@etcd-agent/pki';
 import { createAuthority, crossCertify, readCertificate, splitCertificates } from '@etcd-agent/pki';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { recordAbandoned } from '../../store/ca/abandoned.js';
 import { linkKey } from '../../store/ca/authority.js';
 import { agentCaExpiry } from '../../store/ca/issue.js';
 import { revokeCertificate, revokePreviousOperatorKeys } from '../../store/ca/ledger.js';
@@ -34,7 +35,9 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
     const isPrevious = keyId(current.certificate) === record.former[name];
     if (stage === 'finishing') await dropOthers(state, name, record);
     else if (stage === 'aborting') {
-      if (!isPrevious) await promote(state, name, standby[name]!, current, '');
+      if (isPrevious) continue;
+      if (name !== 'agent') await recordAbandoned(state, name, current);
+      await promote(state, name, standby[name]!, current, '');
     } else if (stage === 'trusting') {
       // Agents need no restart, and accept only a cross-signed CA.
       if (name === 'agent') continue;

@@ -89,6 +89,8 @@ export async function executeStage(
       await endRotation(draft);
       await draft.commit();
     }
+    // Revokes the cross-certificates, which no node presents any more.
+    if (stage === 'aborting') await distribute(parts, [], false);
   });
   if (restartsMembers(record, stage)) await restartForTrust(parts, operation);
 }

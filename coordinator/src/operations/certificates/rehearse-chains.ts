@@ -1,20 +1,24 @@
 /** Has the agents try new certificates in real handshakes before any of them is installed. */
 import { requestRejection } from '@etcd-agent/platform';
+import { refusals } from '../../base/advice/refusals.js';
 import { unlessUnknown } from '../../cluster/core/agent-level.js';
 import type { Silent } from '../../cluster/core/ask-agents.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
+import { viewCluster } from '../../cluster/core/probe-members.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { StateDir } from '../../store/state/state-dir.js';
+import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type IssuedNode, linkFor } from './certify-nodes.js';
 import type { Trust } from './rehearse-locally.js';
 import { chainRejected, currentTrust, ownCaNotes, rehearseClientChain } from './rehearse-locally.js';
 
 /** Up to three throwaway etcds, each with a deadline of its own. */
 const answerMsMax = 240_000;
+const memberMsMax = 2_000;
 
 interface ExtraTrust {
   /** The roots before a rotation, which applications may have alone. */
@@ -80,4 +84,21 @@ export async function rehearseOperator(
     `every member rejects the new operator certificate: ${found[0]}`,
     ...ownCaNotes(topology),
   ]);
+}
+
+/** Throws Failure if the handshake with most of these members fails, as it does for a certificate from an outdated state. Members that are down do not count. */
+export async function rehearseOnMembers(
+  members: readonly NodeAddress[],
+  credentials: AdminCredentials,
+): Promise<void> {
+  const { endpoints } = await viewCluster(members, credentials, memberMsMax);
+  const failures = endpoints.flatMap(({ name, tlsError }) =>
+    tlsError === undefined ? [] : `${name}: ${tlsError}`,
+  );
+  const down = endpoints.filter(
+    ({ health, tlsError }) =>
+      health.kind === 'unhealthy' && health.error === 'unreachable' && tlsError === undefined,
+  );
+  if (failures.length > (members.length - down.length) / 2)
+    throw chainRejected(failures, refusals.tlsFails());
 }

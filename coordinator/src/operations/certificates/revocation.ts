@@ -5,6 +5,7 @@ import { Failure } from '../../base/failure.js';
 import { unlessUnknown } from '../../cluster/core/agent-level.js';
 import { askAgents, type Silent } from '../../cluster/core/ask-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { revokeAbandoned } from '../../store/ca/abandoned.js';
 import { addRevocations, readLedger } from '../../store/ca/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { isRecorded, learnCertificates, revokeDeparted } from './node-ledger.js';
@@ -23,6 +24,7 @@ export async function syncRevocations(
   // A node without a spec gets its lists from the bootstrap.
   const members = links.filter((link) => link.hello.generation > 0 || isStarting(link));
   await revokeDeparted(state);
+  await revokeAbandoned(state);
   const { revoked, agents, silent } = await learnRevocations(state, members);
   // A host that fails for good can no longer report the certificates that an earlier release issued.
   const ledger = await readLedger(state);

@@ -7,11 +7,13 @@ import { Failure } from '../../base/failure.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { tryReadAccess } from '../../cluster/core/with-access.js';
+import { readAdminCredentials } from '../../store/ca/authority.js';
 import { clientSubject, issueClient } from '../../store/ca/issue.js';
 import { type Issued, keepIssued, readClients, readIssued } from '../../store/ca/issued.js';
 import { refuseRevoked } from '../../store/ca/ledger.js';
 import { readRotation, rotationAdvice } from '../../store/ca/rotation-record.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
+import { rehearseOnMembers } from '../certificates/rehearse-chains.js';
 import { rehearseClientChain } from '../certificates/rehearse-locally.js';
 import type { Change, Steps } from '../runner/change.js';
 import { readClientDirectory, writeClientFiles } from './client-directory.js';
@@ -61,6 +63,7 @@ async function observe(stateDir: string, { name, out, csr: csrFile }: ClientRequ
     csr,
     publicKeySha256: proof === undefined ? undefined : (await readRequest(proof)).publicKeySha256,
     endpoints: wantedNodes(nodeAddresses, record).map(({ clientURL }) => clientURL),
+    members: record?.completedAt === undefined ? [] : wantedNodes(nodeAddresses, record),
     replaced: (await readClients(state, new Date()))
       .filter((each) => each.name === name && each.isAccepted)
       .map(({ certificate }) => readCertificate(certificate).serial),
@@ -95,6 +98,9 @@ async function issue(
   const certificate = await issueClient(authority, pkiSettings, { name, request, expiry, hasCN }, now);
   await refuseRevoked(cluster.state, 'etcd', certificate, name);
   if (key !== undefined) await rehearseClientChain(authority, { cert: certificate, key });
+  // Without the application's key, the operator's certificate stands in.
+  const identity = key === undefined ? await readAdminCredentials(cluster.state) : { cert: certificate, key };
+  await rehearseOnMembers(observed.members, { ...identity, ca: authority.trusted });
   if (!isOffline) await writeKey();
   const keyElsewhere = plan.key === 'elsewhere' || undefined;
   const issued: Issued = {

@@ -10,6 +10,7 @@ import {
   revokeCertificate,
   revokePreviousOperatorKeys,
 } from '../../store/ca/ledger.js';
+import { rehearseOnMembers } from '../certificates/rehearse-chains.js';
 import { replaceOperatorKey } from '../certificates/renew-own.js';
 import type { Steps } from '../runner/change.js';
 
@@ -25,6 +26,7 @@ export async function revokeOperator(cluster: Cluster, operation: Steps): Promis
   await revokeCertificate(draft, 'etcd', previous.cert);
   await refuseRevoked(draft, 'etcd', next.cert, 'the operator');
 
+  await rehearseOnMembers(cluster.nodeAddresses, next);
   const [before, after] = await Promise.all(
     [previous, next].map(async (credentials) => {
       const { endpoints } = await viewCluster(cluster.nodeAddresses, credentials);

@@ -14,7 +14,7 @@ import { memberSpecs, specDigests } from '../../cluster/core/specs.js';
 import { burnToken } from '../../cluster/link/join-tokens.js';
 import { enrolledNodes, keepNode, readNode } from '../../cluster/link/node-records.js';
 import type { ListName } from '../../store/ca/ledger.js';
-import { addRevocations, readLedger } from '../../store/ca/ledger.js';
+import { addRevocations } from '../../store/ca/ledger.js';
 import type { ClusterRecord, NodeRecord } from '../../store/state/records.js';
 import { changeLine, differences } from '../../store/topology/differences.js';
 import { topologyFromSpecs } from '../../store/topology/from-specs.js';
@@ -91,7 +91,8 @@ async function observe(stateDir: string, file: string | undefined) {
   const stored = await readClusterRecord(cluster.state);
   const start = file === undefined ? cluster.nodeAddresses : nodeAddressesOf(readTopology(file).topology);
   const agents = await readSpecs(cluster, start);
-  const known = (await readLedger(cluster.state)).revoked;
+  // In a draft, because this also migrates the revocations of format 2.
+  const known = await addRevocations(cluster.state.draft());
   const missing = (list: ListName) =>
     [...agents.answers.values()]
       .flatMap(({ revoked }) => revoked?.[list] ?? [])

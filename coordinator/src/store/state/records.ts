@@ -176,6 +176,8 @@ export const ledgerRecordSchema = z.strictObject({
     }),
   ),
   revoked: revocationsSchema,
+  /** The cross-certificates of aborted rotations. */
+  abandoned: revocationsSchema.optional(),
   /** How many revocations were last sent to each agent that cannot report its lists. */
   delivered: z.record(nameSchema, z.int().min(0)),
 });

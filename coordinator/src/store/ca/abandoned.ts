@@ -1,0 +1,39 @@
+/**
+ * After an aborted rotation, the cross-certificate still makes etcd accept the abandoned CA. Applications that were updated during the
+ * overlap depend on that, so it is revoked when the last of their certificates is.
+ */
+import { readCertificate, serialsOf, splitCertificates } from '@etcd-agent/pki';
+import type { StateDir } from '../state/state-dir.js';
+import { readIssued } from './issued.js';
+import type { ListName } from './ledger.js';
+import { addRevocations, readLedger, updateLedger } from './ledger.js';
+import { readRotation } from './rotation-record.js';
+import type { SigningAuthority } from './signing-authority.js';
+import { keyId, rootOf } from './signing-authority.js';
+
+export async function recordAbandoned(
+  state: StateDir,
+  list: ListName,
+  { chain, known }: SigningAuthority,
+): Promise<void> {
+  const cross = splitCertificates(chain).filter((pem) => keyId(pem) === keyId(rootOf(known)));
+  await updateLedger(state, ({ abandoned = { etcd: [], peer: [] } }) => ({
+    abandoned: { ...abandoned, [list]: [...abandoned[list], ...cross.flatMap((pem) => serialsOf(pem))] },
+  }));
+}
+
+export async function revokeAbandoned(state: StateDir): Promise<void> {
+  const { abandoned } = await readLedger(state);
+  // Nodes present it until the abort has finished.
+  if (abandoned === undefined || (await readRotation(state))?.stage === 'aborting') return;
+  const presented = (await readIssued(state))
+    .filter(
+      ({ revokedAt, certificate }) =>
+        revokedAt === undefined && readCertificate(certificate).notAfter > new Date(),
+    )
+    .flatMap(({ certificate }) => serialsOf(certificate));
+  await addRevocations(state, {
+    ...abandoned,
+    etcd: abandoned.etcd.filter((serial) => !presented.includes(serial)),
+  });
+}
