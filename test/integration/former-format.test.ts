@@ -37,8 +37,6 @@ echo "imported: $(coordinator --state imported status 2>&1 | head -1)"
 });
 
 test('format 2 opens in the middle of a CA rotation, the rotation completes, and a revoked client stays rejected', () => {
-  // The programs run on the day after the fixture was created. etcd uses the real clock, and its certificates last until 2116.
-  const offset = Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000);
   const stdout = runFixture(
     2,
     '3.5.30',
@@ -69,7 +67,7 @@ echo "advice: $(coordinator status 2>&1 | grep -c rotate-ca)"
 coordinator restore snapshot.db --yes --confirm playground
 echo "restored: $(keys)"
 `,
-    wrongClock(`${offset}s`),
+    dayAfterFixture(),
   );
   expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
   expect(stdout).toMatch(/^next: .* certs rotate-ca/m);
@@ -100,6 +98,32 @@ test('format 3 opens in the middle of an apply, with settings on trial, and the 
   expect(stdout).toContain('changed: 3\n');
   expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
 });
+
+test('format 4 opens in the middle of a CA rotation, and its export can abort that rotation', () => {
+  const stdout = runFixture(
+    4,
+    '3.5.30',
+    `
+    export COORDINATOR_STATE=$PWD/imported
+    coordinator state import state.sealed --passphrase-file passphrase
+    coordinator certs rotate-ca --abort --yes
+    cmp kept/ca.pem imported/ca/etcd-root-ca.pem
+    coordinator snapshot verify snapshot.db
+    keys() {
+      "$ETCDCTL" --endpoints https://127.0.0.1:2410 --cacert $1/ca.pem --cert $1/client.pem --key $1/client-key.pem \\
+        --dial-timeout $2 --command-timeout $2 get key/ --prefix --print-value-only 2>/dev/null | xargs
+    }
+    echo "kept: $(keys kept 30s), revoked: $(keys revoked 2s)."
+  `,
+    dayAfterFixture(),
+  );
+  expect(stdout).toContain('kept: value-1 value-2 value-3 after-snapshot, revoked: .');
+});
+
+/** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
+function dayAfterFixture() {
+  return wrongClock(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
+}
 
 /** Unpacks and starts the fixture, runs `commands` in its directory, and returns all output. Every command must succeed. */
 function runFixture(
