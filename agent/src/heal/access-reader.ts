@@ -1,17 +1,17 @@
-/** Whether etcd's access control lets this agent read and change the membership. */
+/** Checks whether this agent's etcd user is allowed to read and to change the membership. */
 import { readCertificate } from '@etcd-agent/pki';
 import type { Credentials } from './etcd-clients.js';
 import { type Observation, readPermission } from './observe-cluster.js';
 import type { AccessFacts } from './plan/observed-state.js';
 
-/** An operator switches access control on or off, or gives a user a role. */
+/** Cache lifetime. An operator can toggle authentication or grant a role at any time. */
 const permissionMs = 5_000;
-/** A user who may read need not have the role root: what was refused is tried again after this long. */
+/** Retry delay for a denied step. A user with read permission may still lack the root role. */
 const refusalMs = 60_000;
 
 export class AccessReader {
   private permission: { readonly atMs: number; readonly permitted: boolean } | undefined;
-  /** A step that access control refused. */
+  /** The last step that failed with "permission denied". */
   private refusal: { readonly atMs: number; readonly why: string } | undefined;
 
   async read(
@@ -21,13 +21,13 @@ export class AccessReader {
   ): Promise<AccessFacts> {
     if (this.permission === undefined || nowMs - this.permission.atMs >= permissionMs) {
       const permitted = await readPermission(endpoints);
-      // If no member answers, the last answer still holds.
+      // If no member responds, keep the cached result.
       if (permitted !== undefined) this.permission = { atMs: nowMs, permitted };
     }
     const mayNotRead = this.permission?.permitted === false;
-    // That explains the refusal, and shows sooner when it ends.
+    // A missing read permission already explains the denial, and is rechecked more often.
     if (mayNotRead || nowMs - (this.refusal?.atMs ?? 0) >= refusalMs) this.refusal = undefined;
-    const why = mayNotRead ? 'it may not read' : this.refusal?.why;
+    const why = mayNotRead ? 'no read permission' : this.refusal?.why;
     if (why === undefined || credentials === undefined) return { kind: 'allowed' };
     return { kind: 'refused', user: readCertificate(credentials.cert).subject.CN, why };
   }

@@ -1,10 +1,13 @@
-/** The cluster's alarms: asked for where a status tells of one, and seldom where servers are too old to tell. */
+/**
+ * Fetches the cluster's alarms when a member status reports one, and polls for them on servers that are too old to do
+ * so.
+ */
 import type { Alarm } from '@etcd-agent/etcd';
 import { type Observation, readAlarms } from './observe-cluster.js';
 
-/** Servers older than 3.4 do not tell alarms with their status, and asking takes a write. */
+/** Polling interval before etcd 3.4, whose status omits alarms. It is long because listing alarms costs a write. */
 const untoldMs = 60_000;
-/** While one is active, its end must be seen soon. */
+/** Polling interval while an alarm is active, so that the agent notices quickly when it clears. */
 const activeMs = 3_000;
 
 export class AlarmReader {

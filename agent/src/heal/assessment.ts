@@ -1,4 +1,4 @@
-/** One observation with everything that was concluded from it. */
+/** An observation, together with the state and the plan derived from it. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { Observation } from './observe-cluster.js';
 import type { ObservedState } from './plan/observed-state.js';
@@ -7,7 +7,7 @@ import type { HealPlan } from './plan/plan-heal.js';
 export interface Assessment {
   /** When the observation began. */
   readonly atMs: number;
-  /** Of what is remembered: a pause, an order or another step since makes it old. */
+  /** The heal store version. A later pause, operator request or step makes the assessment stale. */
   readonly version: number;
   readonly spec: MemberSpec;
   readonly observation: Observation;

@@ -2,12 +2,12 @@ import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import { beforeEach, expect, it } from 'vitest';
 import { membershipLock, underLock } from './cluster-lock.js';
 
-/** An etcd with one lock, and how often each of its leases was taken and given back. */
+/** State of a fake etcd with a single lock. It counts lease grants and releases. */
 let owner: string | undefined;
 let taken: number;
 let released: number[];
 let refusal: EtcdError | undefined;
-/** So many times etcd has no leader that would take a lease back. */
+/** The number of release attempts that fail because etcd has no leader. */
 let leaderless: number;
 beforeEach(() => {
   owner = undefined;
@@ -33,7 +33,7 @@ const admin = {
   },
 } as unknown as EtcdAdmin;
 
-/** A third of the lock's time has passed at once. */
+/** A clock that skips the renewal interval (a third of the TTL). */
 const clock = {
   sleep: (_ms: number, signal?: AbortSignal) =>
     new Promise<void>((resolve, reject) => {

@@ -1,24 +1,25 @@
 /**
- * A lock in etcd, so that agents do not collide. It only avoids collisions: who has it observes again inside, and decides by that.
+ * An advisory lock in etcd that keeps agents from acting at the same time. The holder must still observe the cluster
+ * again under the lock and decide from that observation.
  */
 import type { EtcdErrorKind } from '@etcd-agent/etcd';
 import { type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 
 export interface ClusterLock {
-  /** Under the prefix that `data` commands leave alone. */
+  /** Must be under the prefix that `data` commands ignore. */
   readonly key: string;
-  /** An owner that died keeps the others waiting no longer. */
+  /** Limits how long a crashed owner can block other agents. */
   readonly ttlSeconds: number;
 }
 
-/** For whatever changes the membership or takes a member out of service. */
+/** Required for any action that changes the membership or takes a member out of service. */
 export const membershipLock: ClusterLock = { key: `${ownKeyPrefix}lock/membership`, ttlSeconds: 10 };
 
-/** etcd has a quorum and rejects the write itself. Such a cluster must remain repairable. */
+/** Errors that mean etcd has quorum but rejects the write. Such a cluster must remain repairable. */
 const writeRejections: readonly EtcdErrorKind[] = ['alarmed', 'permissionDenied', 'tooLarge'];
 
-/** An election takes some seconds. */
+/** Enough attempts to outlast a leader election. */
 const releaseTriesMax = 5;
 const releaseAgainMs = 1_000;
 
@@ -27,18 +28,19 @@ export type Locked =
   | { readonly kind: 'busy'; readonly owner: string }
   | { readonly kind: 'noVoter' };
 
-/** Why a change of the membership was not made. */
 export function whyNotLocked(locked: Exclude<Locked, { kind: 'done' }>): string {
   return locked.kind === 'busy'
     ? `${locked.owner} is changing the membership`
-    : 'no healthy voter can be asked for the lock';
+    : 'no healthy voter is available to grant the lock';
 }
 
 /**
- * Runs `act` under the lock, and renews the lock until `act` has ended. An owner takes over the lock that it has left itself, so calls that
- * may run at the same time need different owners. While an alarm makes etcd refuse writes, `act` runs without the lock: `isLocked` is
- * false. A change of the membership is safe then, because it is decided again inside; stopping a voter is not.
- * @param voters the first of them is asked
+ * Runs `act` under the lock, renewing the lock until `act` finishes. An owner can take over its own lock, so concurrent
+ * calls must use different owners.
+ *
+ * If an alarm makes etcd reject writes, `act` runs without the lock and `isLocked` is false. A membership change is
+ * still safe in that case, because `act` revalidates it. Stopping a voter is not.
+ * @param voters only the first voter is contacted
  */
 export async function underLock(
   { key, ttlSeconds }: ClusterLock,
@@ -68,7 +70,10 @@ export async function underLock(
     await giveBack();
   }
 
-  /** Without a leader, one that was just removed say, etcd does not take it back. It ends by itself where all tries fail. */
+  /**
+   * Retries the release, which fails while etcd has no leader (for example, just after the leader was removed). If
+   * every attempt fails, the lease expires.
+   */
   async function giveBack(): Promise<void> {
     for (let tries = 0; release !== undefined && tries < releaseTriesMax; tries++) {
       const given = await release().then(
@@ -84,7 +89,7 @@ export async function underLock(
     for (;;) {
       await clock.sleep((ttlSeconds * 1000) / 3, done.signal).catch(() => {});
       if (done.signal.aborted) return;
-      // One that could not be renewed now is tried again before it ends.
+      // A failed renewal is retried before the lease expires.
       const again = await first!.lock(key, owner, ttlSeconds).catch(() => undefined);
       if (again?.kind === 'held') release = () => again.release();
     }

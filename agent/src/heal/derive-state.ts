@@ -1,6 +1,6 @@
 /**
- * From observations and facts to the observed state that the plan is made from. Only joins and counts; reading is in observe-cluster.ts and
- * local-facts.ts, deciding in plan/.
+ * Combines observations and local facts into the observed state, which is the planner's input. I/O belongs in
+ * observe-cluster.ts and local-facts.ts, and decisions belong in plan/.
  */
 import {
   type Alarm,
@@ -28,7 +28,7 @@ import type {
 
 const featuresOfText = memoizeByText((version) => featuresOf(parseEtcdVersion(version)!));
 
-/** What the host itself tells of this node. */
+/** Facts about this node that are read from the local host. */
 export type HostFacts = Pick<
   Me,
   'addressHere' | 'certificate' | 'freeBytes' | 'stateBytes' | 'ioPressure' | 'versionObjection'
@@ -56,7 +56,7 @@ export function meOf(spec: MemberSpec, observation: Observation, facts: HostFact
   };
 }
 
-// The highest generation counts, whoever has it: an operator's removal must hold though this node was not told.
+// Use the highest generation on any node, so that a removal takes effect even if this node was not notified.
 function lastSaid(spec: MemberSpec, { peers }: Observation) {
   return [
     { generation: spec.generation, unwanted: spec.unwanted as readonly string[], by: 'this node' },
@@ -70,7 +70,7 @@ function lastSaid(spec: MemberSpec, { peers }: Observation) {
 
 function unwantedBy({ node }: MemberSpec, said: ReturnType<typeof lastSaid>): string | undefined {
   return said.unwanted.includes(node)
-    ? `generation ${said.generation} does not want this node in the cluster (known to ${said.by})`
+    ? `generation ${said.generation} excludes this node from the cluster (reported by ${said.by})`
     : undefined;
 }
 
@@ -79,7 +79,7 @@ export function ownOf(spec: MemberSpec, { endpoints }: Observation, service: Ser
   if (service.kind !== 'active' && service.kind !== 'activating') return { kind: 'notAsked' };
   if (seen?.status === undefined && seen?.permitted === false)
     return { kind: 'refuses', healthy: seen.list !== undefined, why: seen.why };
-  if (seen?.status === undefined) return { kind: 'silent', why: seen?.why ?? 'not asked' };
+  if (seen?.status === undefined) return { kind: 'silent', why: seen?.why ?? 'not queried' };
   const { memberId, clusterId, leader, isLearner, raftAppliedIndex, raftIndex, dbSizeBytes } = seen.status;
   return {
     kind: 'answers',
@@ -93,13 +93,16 @@ export function ownOf(spec: MemberSpec, { endpoints }: Observation, service: Ser
   };
 }
 
-/** What the linearizable lists of one observation say; unknown where there is none, or where they contradict each other. */
+/**
+ * Derives the cluster state from the linearizable member lists. Returns `unknown` if there are none or if they
+ * disagree.
+ */
 export function clusterOf(
   spec: MemberSpec,
   { endpoints }: Observation,
   alarms: readonly Alarm[],
 ): ClusterFacts {
-  // An etcd of another cluster that answers at one of these addresses is nobody here.
+  // Ignore any endpoint that belongs to a different cluster.
   const ours = endpoints.filter(({ status }) => status?.clusterId === spec.cluster.clusterId);
   const answering = ours.length;
   const listing = ours.filter(
@@ -110,15 +113,15 @@ export function clusterOf(
   if (first === undefined) {
     const why = endpoints
       .filter(({ list, status }) => list === undefined || status === undefined)
-      .map(({ node, why: each }) => `${node}: ${each || 'no answer'}`)
+      .map(({ node, why: each }) => `${node}: ${each || 'no response'}`)
       .join('; ');
     const reading = endpoints.filter(({ list }) => list !== undefined).length;
     return { kind: 'unknown', why: why.slice(0, 600), answering, reading };
   }
   const listed = key(first.list);
-  // Of a light observation all lists are one and the same.
+  // In a light observation, all endpoints share the same list object.
   if (listing.some(({ list }) => list !== first.list && key(list) !== listed))
-    return { kind: 'unknown', why: 'the member list is just changing', answering };
+    return { kind: 'unknown', why: 'the member list is changing', answering };
   const healthy = listing.flatMap(({ status }) => (status === undefined ? [] : [status.memberId]));
   const leader = first.status?.leader ?? 'none';
   return {
@@ -139,7 +142,7 @@ export function clusterOf(
   };
 }
 
-// Names and client URLs come when a member first serves; they are no change of the membership.
+// Ignore names and client URLs. A member publishes them when it first serves, which is not a membership change.
 function key(list: readonly Member[]): string {
   return list
     .map(({ id, role, peerURLs }) => `${id} ${role} ${peerURLs.join()}`)
@@ -159,7 +162,10 @@ export function peersOf({ peers }: Observation, silentForMs: (node: string) => n
   );
 }
 
-/** The end of the WAL, compared with the highest that this agent or any that answers remembers of the member. */
+/**
+ * Compares the end of the WAL with the highest position that this agent or any reachable peer has recorded for the
+ * member.
+ */
 export function diskOf(
   { position, damaged, why, isCut }: LogEnding & { readonly isCut: boolean },
   forMs: number,
@@ -179,7 +185,7 @@ export function diskOf(
   );
   const behind =
     isCut ||
-    // etcd may cut a damaged log off, and nobody can say what it had behind the damage.
+    // etcd may truncate a damaged WAL, and there is no way to know which entries followed the damage.
     (damaged === true && (highest === undefined || position === undefined)) ||
     (position !== undefined &&
       remembered.some(
@@ -189,7 +195,7 @@ export function diskOf(
     kind: 'checked',
     position,
     ...(damaged === undefined ? {} : { damaged }),
-    why: isCut ? `${why}, and this agent has seen more of it` : why,
+    why: isCut ? `${why}; entries that this agent saw earlier are missing` : why,
     forMs,
     remembered:
       highest === undefined ? undefined : { term: highest.term, index: highest.index, by: highest.by },
@@ -197,7 +203,7 @@ export function diskOf(
   };
 }
 
-/** A quorum of equal hashes and who differs from it. `voters`: how many there are, those included that did not answer. */
+/** Finds a quorum of equal hashes and the members that differ from it. The `voters` count includes unreachable voters. */
 export function hashesOf(read: readonly MemberHash[] | Error, voters: number): HashFacts {
   if (read instanceof Error) return { kind: 'unclear', why: read.message };
   const groups = new Map<string, MemberId[]>();
@@ -205,10 +211,10 @@ export function hashesOf(read: readonly MemberHash[] | Error, voters: number): H
   if (groups.size === 1)
     return read.length === voters
       ? { kind: 'equal', voters }
-      : { kind: 'unclear', why: 'not every voter answers, so their keys cannot be compared' };
+      : { kind: 'unclear', why: 'cannot compare keys because some voters are not responding' };
   const [largest] = [...groups.values()].sort((a, b) => b.length - a.length);
   if (largest === undefined || largest.length < quorum(voters))
-    return { kind: 'unclear', why: 'no quorum of voters has the same keys: a person must choose' };
+    return { kind: 'unclear', why: 'no quorum of voters has the same keys; an operator must choose which data to keep' };
   return {
     kind: 'differ',
     agreeing: largest.length,

@@ -1,8 +1,8 @@
-/** One client per etcd endpoint, kept open between observations: a TLS handshake every two seconds would be most of their cost. */
+/** Keeps one client open per etcd endpoint. Repeated TLS handshakes would otherwise dominate the cost of an observation. */
 import type { EtcdAdmin } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
 
-/** Longest wait for one answer: a voter that takes longer is not healthy. */
+/** Request timeout. A voter that takes longer is considered unhealthy. */
 export const answerMsMax = 2_000;
 
 export interface Credentials {
@@ -16,7 +16,7 @@ export class EtcdClients {
 
   constructor(private readonly host: Pick<AgentHost, 'connectEtcd'>) {}
 
-  /** Credentials are fixed for a connection: after a renewal there is another one. */
+  /** Returns the cached client, or reconnects if the credentials have changed. */
   async at(endpoint: string, credentials: Credentials): Promise<EtcdAdmin> {
     const known = this.open.get(endpoint);
     if (known !== undefined && same(known.made, credentials)) return known.admin;

@@ -1,25 +1,25 @@
 /**
- * What the healer writes down when nothing moves: reasons to wait, and steps that fail. Both come again in each round; they
- * are events when they are new, and once in a while after that.
+ * Throttles events for wait reasons and failed steps, which recur in every round. An event is recorded on the first
+ * occurrence and only occasionally after that.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { EventLog } from '../host/events.js';
 import type { HealPlan } from './plan/plan-heal.js';
 import type { HealStep } from './plan/step.js';
 
-/** A step that fails again and again in the same way. */
+/** Minimum interval between events for the same failure. */
 const failingMs = 10_000;
-/** A reason that came and went is written down again after this long without it. */
+/** A wait reason is recorded again if it returns after being absent for this long. */
 const sayAgainMs = 60_000;
-/** Reasons that are remembered for that. */
+/** Maximum number of wait reasons to track. */
 const reasonsMax = 500;
 
 export class EventThrottle {
-  /** The step that failed last, and when that was said. */
+  /** The most recent failure, and when it was recorded. */
   private failing:
     | { readonly step: HealStep; readonly message: string; readonly saidMs: number; readonly times: number }
     | undefined;
-  /** When each reason to wait was last seen. */
+  /** When each wait reason was last seen. */
   private readonly reported = new Map<string, number>();
 
   constructor(
@@ -27,7 +27,10 @@ export class EventThrottle {
     private readonly nowMs: () => number,
   ) {}
 
-  /** Numbers that only grow make no new reason. True: one of them was new, or had not been there for long. */
+  /**
+   * Records new wait reasons and returns true if there were any. Reasons that differ only in numbers or IDs count as
+   * the same.
+   */
   async waiting({ waiting }: Pick<HealPlan, 'waiting'>): Promise<boolean> {
     let isNew = false;
     for (const { rule, reason, evidence } of waiting) {
@@ -43,7 +46,7 @@ export class EventThrottle {
     return isNew;
   }
 
-  /** Returns how often this step had failed in a row before. */
+  /** Returns the number of consecutive failures of this step before the current one. */
   async failed(step: HealStep, rule: string, message: string): Promise<number> {
     const known = this.failing;
     const times = isDeepStrictEqual(known?.step, step) ? known!.times + 1 : 0;
@@ -56,7 +59,7 @@ export class EventThrottle {
     return times;
   }
 
-  /** That this very step failed was said a moment ago. */
+  /** Whether a failure of this step was recorded recently. */
   saysFailing(step: HealStep): boolean {
     const known = this.failing;
     return isDeepStrictEqual(known?.step, step) && this.nowMs() - known!.saidMs < failingMs;

@@ -1,4 +1,4 @@
-/** Steps that remove something, on a real file system. */
+/** Tests the destructive steps on a real file system. */
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { linuxFiles } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
 import { type Act, healExecutors } from './execute-heal.js';
 
-/** The head of a segment that a real etcd has written, and whose it is. */
+/** A WAL segment header written by a real etcd, and the member it belongs to. */
 const head = Buffer.from(
   '040000000000008408041000000000001f00000000000081080110d1d4d7e9061a1508bcb69eace8ce8491d60110828b9abf86d7bfab6600',
   'hex',

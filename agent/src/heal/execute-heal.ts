@@ -1,6 +1,6 @@
 /**
- * Carries out healing's steps, one executor per kind: a step without an executor does not compile. Whatever must be known
- * after a power cut is on disk before the act; nothing is decided here.
+ * Executes healing steps. The compiler enforces one executor per step kind. Executors make no decisions, and they
+ * persist any state needed for crash recovery before they act.
  */
 import { join } from 'node:path';
 import type { EtcdAdmin, Member, MemberId } from '@etcd-agent/etcd';
@@ -23,22 +23,22 @@ import type { Decision, HealStep } from './plan/step.js';
 import { prepareJoin } from './prepare-join.js';
 import { pruneQuarantines } from './quarantines.js';
 
-/** What a step is carried out with. */
+/** The context passed to a step executor. */
 export interface Act {
   readonly host: AgentHost;
   readonly heal: HealStore;
   readonly events: EventLog;
-  /** With the member id that holds now. */
+  /** The spec with the current member ID. */
   readonly spec: MemberSpec;
   readonly observation: Observation;
   readonly observed: ObservedState;
   readonly decision: Decision;
-  /** Where the WAL ends is read, and kept for the next observed states. */
+  /** Reads the last WAL position and caches it for later observations. */
   readonly checkDisk: () => Promise<unknown>;
   readonly onStart: () => void;
   /**
-   * Asked right before what cannot be taken back. Throws where the observation that this was decided from is old by now: the process
-   * may have been stopped between any two writes.
+   * Throws if the observation behind this step is stale. Call it right before any irreversible action, because the
+   * process can be suspended between any two writes.
    */
   readonly stillFresh: () => void;
 }
@@ -47,7 +47,7 @@ type Executors = {
   readonly [K in HealStep['kind']]: (act: Act, step: Extract<HealStep, { kind: K }>) => Promise<void>;
 };
 
-/** Steps that change the membership or take a member out of service: decided again under the lock. */
+/** Steps that change the membership or take a member out of service. They are revalidated under the lock. */
 export const lockedSteps: ReadonlySet<HealStep['kind']> = new Set([
   'stopVoter',
   'removeMember',
@@ -95,7 +95,7 @@ export const healExecutors: Executors = {
   async stopEtcd(act) {
     const { decision, heal } = act;
     const fencedBy = decision.rule === 'fence' ? decision.evidence.generation : undefined;
-    // On disk first: the agent that told of it may be gone when this one looks again.
+    // Persist the fence first. The peer that reported the newer generation may be unreachable in the next round.
     if (typeof fencedBy === 'number') await heal.change((memory) => ({ ...memory, fencedBy }));
     if (act.observed.journal !== undefined) await journal(act, { stage: 'stopping' });
     act.stillFresh();
@@ -118,9 +118,9 @@ export const healExecutors: Executors = {
   async quarantineData(act) {
     const { host, spec, observed } = act;
     const known = observed.journal!;
-    // What the running repair has put there itself is condemned by its own journal.
+    // Data written by the current repair can always be quarantined.
     if (!known.joining && !isToQuarantine(observed, known))
-      throw new Error(`${spec.etcd.dataDir} is not the directory that was condemned: it is left alone`);
+      throw new Error(`refusing to move ${spec.etcd.dataDir}: it is not the directory that was marked for quarantine`);
     await journal(act, { stage: 'quarantining' });
     await recordDataDir(host, spec, 'retired');
     const to = await quarantineDataDir(host, spec.etcd.dataDir, known.id, async (path) => {
@@ -128,7 +128,7 @@ export const healExecutors: Executors = {
       act.stillFresh();
     });
     if (to === null) return;
-    // Under an id that was added there is no second start on an empty directory: what may have run stays on record.
+    // A member ID must never start twice on an empty directory, so keep the record that it may have run.
     await journal(act, { joining: known.newId === undefined ? false : known.joining });
   },
 
@@ -186,11 +186,11 @@ export const healExecutors: Executors = {
     const member = join(spec.etcd.dataDir, 'member');
     const wal = await readWal(files, join(member, 'wal'));
     if (wal.kind !== 'present' || wal.memberId !== id)
-      throw new Error(`${member} is not what member ${id} has received: it is left alone`);
-    // After a power cut this stage keeps etcd from starting on what is left.
+      throw new Error(`refusing to delete ${member}: it does not contain the data that member ${id} received`);
+    // After a power failure, this stage prevents etcd from starting on partly deleted data.
     await journal(act, { stage: 'stopping' });
     act.stillFresh();
-    // The log goes last: it says whose the rest is.
+    // Delete the WAL last, because it identifies the member that owns the data.
     await files.removeTree(join(member, 'snap'));
     await files.removeTree(member);
   },
@@ -280,7 +280,7 @@ export const healExecutors: Executors = {
   async writeRow(act, { id }) {
     const { cluster } = act.observed;
     const entry = cluster.kind === 'known' ? cluster.members.find((member) => member.id === id) : undefined;
-    // An update makes a voter of a learner, in the lists of most versions.
+    // In most etcd versions, updating a learner turns it into a voter in the member list.
     if (entry?.role !== 'voter') return;
     await throughVoter(act, undefined, (admin) => admin.memberUpdate(id, entry.peerURLs));
   },
@@ -292,7 +292,10 @@ export async function executeHeal(executors: Executors, act: Act): Promise<void>
   await run(act, step);
 }
 
-/** Another voter is asked after one that refuses, and this agent may have slept in between. */
+/**
+ * Tries the voters in turn. Checks for staleness before each attempt, because the agent may have been suspended in
+ * between.
+ */
 function throughVoter<T>(
   act: Act,
   but: MemberId | undefined,
@@ -312,11 +315,11 @@ function voters({ observation, observed }: Act, but: MemberId | undefined) {
 
 async function journal({ heal }: Act, change: Partial<Journal>): Promise<void> {
   const known = await heal.journal();
-  if (known === undefined) throw new Error('there is no repair to go on with');
+  if (known === undefined) throw new Error('no repair is in progress');
   await heal.keepJournal({ ...known, ...change });
 }
 
-/** The original data, and the latest of what failed tries have left: a journal has room for so many. */
+/** Trims the list to the journal's limit, keeping the original data and the most recent failed attempts. */
 function listed(quarantines: readonly string[]): string[] {
   return quarantines.length <= 20 ? [...quarantines] : [quarantines[0]!, ...quarantines.slice(-19)];
 }
@@ -326,10 +329,13 @@ async function forget(act: Act): Promise<void> {
   await act.heal.keepJournal({ ...known, stage: 'adding', joining: true, attempts: known.attempts + 1 });
 }
 
-/** From the list that the cluster gave after the entry was added: the topology may know other members. */
+/**
+ * Builds the initial cluster from the member list after the new entry was added. The topology may list different
+ * members.
+ */
 export function initialCluster(spec: MemberSpec, members: readonly Member[]): MemberSpec['initialCluster'] {
   return members.map(({ id, name, peerURLs }) => ({
-    // One that has not started has no name yet, and needs one here.
+    // An unstarted member has no name yet, but this setting requires one.
     name: nameOf(spec, peerURLs) ?? (name || `member-${id}`),
     memberId: id,
     peerURLs: [...peerURLs],
@@ -340,11 +346,14 @@ function nameOf(spec: MemberSpec, peerURLs: readonly string[]): string | undefin
   return spec.initialCluster.find((each) => each.peerURLs.some((url) => peerURLs.includes(url)))?.name;
 }
 
-/** A disk of the agent's that is full is no reason not to start etcd, whose own may have room. */
+/**
+ * Increments a counter on a best-effort basis. A full state disk must not keep etcd from starting, since etcd may use
+ * another disk.
+ */
 async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
   await heal
     .change((memory) => ({ ...memory, counters: counted(memory.counters, name) }))
-    .catch((error: unknown) => log.warn({ err: error }, `${name} was not counted`));
+    .catch((error: unknown) => log.warn({ err: error }, `cannot increment counter ${name}`));
 }
 
 function counted(counters: Readonly<Record<string, number>>, name: string): Record<string, number> {

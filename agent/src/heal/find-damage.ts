@@ -1,6 +1,6 @@
 /**
- * Reads the files of an etcd that ends again and again in words that nobody knows, to find out whether its data is damaged. Only what
- * contradicts itself counts as damage: a failing disk, a file that cannot be opened and a format that is not understood do not.
+ * Scans etcd's files for corruption when etcd keeps exiting with an unrecognized error. Only internal inconsistency
+ * counts as corruption. I/O errors, files that cannot be opened and unknown formats do not.
  */
 import { join } from 'node:path';
 import { databaseDamage } from '@etcd-agent/etcd';
@@ -8,10 +8,10 @@ import { FileError } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 import { walTail } from './local-facts.js';
 
-/** Reading ends after this long, and nothing is found: 8 GiB take less from a usual disk. */
+/** Scan timeout, after which no damage is reported. It is long enough to read 8 GiB from a typical disk. */
 const searchMsMax = 60_000;
 
-/** What is wrong with the files, or undefined where nothing was found. */
+/** Returns a description of the damage, or undefined if none was found. */
 export async function findDamage(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
   dataDir: string,
@@ -35,7 +35,7 @@ export async function findDamage(
 async function damageOfLog(host: Pick<AgentHost, 'files'>, dataDir: string): Promise<string | undefined> {
   const first = await walTail(host, dataDir);
   if (first.kind === 'position') return undefined;
-  // An etcd that was started meanwhile may have been writing to it.
+  // Read the WAL again, because etcd may have restarted and written to it during the first read.
   const again = await walTail(host, dataDir);
   if (again.kind === 'empty') return first.kind === 'empty' ? 'its WAL is empty' : undefined;
   return again.kind === 'corrupt' && first.kind === 'corrupt' && again.why === first.why

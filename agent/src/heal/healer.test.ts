@@ -9,7 +9,10 @@ import { Mutex } from '../host/mutex.js';
 import type { FollowedLog } from '../member/followed-log.js';
 import { Healer } from './healer.js';
 
-/** When a healer looks for the first time that was told to rest as it began, on a clock that runs as fast as it sleeps. */
+/**
+ * Returns the time of the first observation when `rest` is called at startup. The fake clock advances only during
+ * sleeps.
+ */
 async function firstLookMs(hangsUp: boolean): Promise<number> {
   const directory = mkdtempSync(join(tmpdir(), 'healer-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));

@@ -1,8 +1,8 @@
 /**
- * The healing loop: look, plan, carry out one step, look again. Steps that change the membership are decided a second time
- * under the cluster's lock, from an observation made there; only when that comes to the very same step is it done.
+ * The healing loop: observe, plan, execute one step, repeat. A step that changes the membership is planned again from a
+ * fresh observation under the cluster lock, and runs only if the result is identical.
  *
- * What the loop has in memory (durations, open clients) is lost with the process, and nothing depends on it.
+ * Correctness does not depend on in-memory state (durations, open clients), which is lost when the process exits.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EtcdError } from '@etcd-agent/etcd';
@@ -29,30 +29,30 @@ import { LockRefusals, ReportedClaim } from './reported-claim.js';
 import { ServedReads } from './served-reads.js';
 import { peerView } from './views.js';
 
-/** A member that is started for the first time serves by then, or something is wrong. */
+/** Maximum time to suspend observations. A new member should be serving by then. */
 const restMsMax = 10_000;
-/** The command that has begun it prints what it has seen, and ends. */
+/** Gives the command that started the member time to print its result and exit. */
 const restAfterMs = 500;
-/** Between two observations while all is well. Data that goes and an etcd that ends wake the loop, so this is for the rest. */
+/** Polling interval while healthy. It can be long, because data loss and etcd exits wake the loop immediately. */
 const idleMs = 5_000;
-/** While something is being done, or evidence is growing. */
+/** Polling interval while steps are running or evidence is accumulating. */
 const busyMs = 100;
-/** After a step that failed: what refused it is asked again soon, not at once. */
+/** Initial retry delay after a failed step. */
 const failedMs = 500;
-/** One that fails again and again is tried less and less often. */
+/** Maximum backoff for a step that keeps failing. */
 const failedMsMax = 5_000;
-/** An older observation is repeated before a step. An observation waits two seconds for a silent node. */
+/** Maximum age of an observation that a step may act on. It allows for the 2 s timeout on an unreachable node. */
 const actWithinMs = 4_500;
-/** Places in the log are written down at most this often. */
+/** Minimum interval between saves of the raft positions. */
 const positionsMs = 10_000;
-/** While no entry is added, only the moment of the last read gets old. */
+/** Save interval while the positions are unchanged and only the time of the last read needs updating. */
 const savedMsMax = 60_000;
 
-/** Parts that a test may replace, to show that a fault in them is found. */
+/** Components that tests can replace to verify that an injected bug is detected. */
 export interface HealParts {
   readonly plan: (observed: ObservedState) => HealPlan;
   readonly executors: typeof healExecutors;
-  /** A membership step is decided again, from a new observation, under the lock. */
+  /** Whether to revalidate membership steps against a fresh observation under the lock. */
   readonly decideAgain: boolean;
 }
 export const healParts: HealParts = {
@@ -79,9 +79,8 @@ export class Healer {
   private positionsAtMs = 0;
   private savedPositions = '';
   private savedAtMs = 0;
-  /** When something last moved: a step, or a reason to wait that was new. */
+  /** Time of the last activity: a step or a new wait reason. */
   private movedMs = 0;
-  /** The step that was carried out last. */
   private lastDone: HealStep | undefined;
 
   private constructor(
@@ -125,14 +124,15 @@ export class Healer {
     this.running = this.loop();
   }
 
-  /** Looks again at once. */
+  /** Starts the next round immediately. */
   wake(): void {
     this.wakeUp.abort();
   }
 
   /**
-   * An operator begins a member that has nothing yet: there is nothing to heal. Looks wait until the returned function is called, since
-   * the first one loads the client of etcd and dials everybody, on CPUs that a first election needs.
+   * Suspends observations until the returned function is called. Used while an operator starts a new member, when there
+   * is nothing to heal. The first observation loads the etcd client and connects to every node, which would compete
+   * with the first election for CPU.
    */
   rest(): () => void {
     const untilMs = this.nowMs + restMsMax;
@@ -144,17 +144,15 @@ export class Healer {
     };
   }
 
-  /** What the last round saw and decided. */
   lastAssessment(): Assessment | undefined {
     return this.last;
   }
 
-  /** The process of this node's etcd that has answered last. */
+  /** PID of the local etcd process that last responded. */
   get servingPid(): number | undefined {
     return this.observer.servingPid;
   }
 
-  /** When the last round began. */
   get roundStartedMs(): number {
     return this.roundMs;
   }
@@ -171,7 +169,7 @@ export class Healer {
     this.observer.close();
   }
 
-  /** Observes and plans now. The last round's assessment may be some seconds old. */
+  /** Observes and plans now. Use it when `lastAssessment`, which can be several seconds old, is not fresh enough. */
   async assess(how: ObservationMode = { light: false, anew: false }): Promise<Assessment | undefined> {
     const spec = await this.spec();
     const identity = this.identity();
@@ -195,34 +193,34 @@ export class Healer {
       return undefined;
     const disk = await this.observer.compareDisk(spec, identity);
     return disk.kind === 'checked' && disk.behind
-      ? `${disk.why}, and ${disk.remembered?.by ?? 'an agent'} remembers more of it`
+      ? `${disk.why}, but ${disk.remembered?.by ?? 'an agent'} recorded a later position`
       : undefined;
   }
 
-  /** An operator's command has started etcd. What was read of its disk before is out of date. */
+  /** Call when an operator command has started etcd, to invalidate the last disk check. */
   noteStart(): void {
     this.observer.noteStart();
   }
 
-  /** Why an etcd of this version must not start on the data here. */
+  /** Returns the reason why this etcd version must not start on the local data, if any. */
   async objectionToVersion(version: string): Promise<string | undefined> {
     const spec = await this.spec();
     return spec && this.observer.versionObjection(spec, version);
   }
 
-  /** A person is at work on etcd, which need not answer meanwhile; undefined: not any more. */
+  /** Announces maintenance during which etcd may be unresponsive. Pass undefined when it is finished. */
   explainSilence(work: { readonly what: string; readonly forMs: number } | undefined): void {
     this.observer.explainSilence(work);
   }
 
-  /** The member spec with the member id that holds now. */
+  /** Returns the member spec with the current member ID. */
   spec(): Promise<MemberSpec | undefined> {
     return effectiveSpec(this.host);
   }
 
   private async loop(): Promise<void> {
     const { clock, log } = this.host;
-    await this.events.record('started', 'agent', 'this agent began to watch').catch(() => {});
+    await this.events.record('started', 'agent', 'the agent started monitoring').catch(() => {});
     while (!this.closing) {
       let waitMs = idleMs;
       this.roundMs = this.nowMs;
@@ -231,14 +229,14 @@ export class Healer {
       try {
         waitMs = stillMs > 0 ? stillMs : await this.round();
       } catch (error) {
-        log.error({ err: error }, 'a round of healing failed');
+        log.error({ err: error }, 'healing round failed');
         waitMs = failedMs;
       }
       await clock.sleep(waitMs, this.wakeUp.signal).catch(() => {});
     }
   }
 
-  /** Returns how long to wait for the next one, in milliseconds. */
+  /** Returns the delay before the next round, in milliseconds. */
   private async round(): Promise<number> {
     const assessment = await this.assess({
       light: this.last !== undefined && isQuiet(this.last),
@@ -249,7 +247,7 @@ export class Healer {
     this.reportedClaim.report(claimOf(peerView(assessment.spec.node, this)), this.nowMs);
     if (assessment.observed.cluster.kind === 'known' && assessment.observed.cluster.alarms.length > 0)
       this.refusals.note(this.nowMs);
-    // Nothing is done or said from a light observation that saw something: the next one is a whole one.
+    // If a light observation finds a problem, confirm it with a full observation before acting or reporting.
     if (assessment.observation.light && !isQuiet(assessment)) return 0;
     await this.remember(assessment);
     await this.reportWaiting(assessment.plan);
@@ -280,7 +278,7 @@ export class Healer {
               : assessment;
             const same = isDeepStrictEqual(again?.plan.decision?.step, step);
             if (again === undefined || !same || (await this.isOld(again))) {
-              this.host.log.info({ step }, 'decided otherwise under the lock');
+              this.host.log.info({ step }, 'skipping step: the plan was no longer valid under the lock');
               return;
             }
             const turn =
@@ -296,7 +294,7 @@ export class Healer {
           },
         );
         if (locked.kind !== 'done') {
-          const reason = `${step.kind} waits for the lock: ${whyNotLocked(locked)}`;
+          const reason = `${step.kind} is waiting for the lock: ${whyNotLocked(locked)}`;
           await this.reportWaiting({ waiting: [{ rule, reason }] });
           return failedMs;
         }
@@ -308,13 +306,13 @@ export class Healer {
       return waitMs;
     } catch (error) {
       if (error instanceof EtcdError && error.kind === 'permissionDenied')
-        this.observer.noteRefusal(`${step.kind} was refused`);
+        this.observer.noteRefusal(`${step.kind} was denied`);
       const times = await this.eventThrottle.failed(step, rule, `${step.kind}: ${(error as Error).message}`);
       return Math.min(failedMs * 1.5 ** times, failedMsMax);
     }
   }
 
-  /** The world may be another by now, or a call of the coordinator came between the observation and this turn. */
+  /** Whether the assessment has expired, or a coordinator call has changed the state since it was made. */
   private async isOld({ atMs, version, spec }: Assessment): Promise<boolean> {
     const current = await this.spec();
     return (
@@ -325,13 +323,16 @@ export class Healer {
     );
   }
 
-  /** Why an assessment is too old to act on: this agent may have slept since. Undefined: it is not. */
+  /** Returns a reason if the assessment is too old to act on, for example because the agent was suspended. */
   whyOld({ atMs }: Pick<Assessment, 'atMs'>): string | undefined {
     const ageMs = Math.round(this.nowMs - atMs);
-    return ageMs > actWithinMs ? `what it was decided from is ${ageMs} ms old` : undefined;
+    return ageMs > actWithinMs ? `the decision is based on a stale observation (${ageMs} ms old)` : undefined;
   }
 
-  /** Returns how long to wait for the next observation: what was done is seen at once, unless it was just done and did not show. */
+  /**
+   * Executes the step and returns the delay before the next observation. The delay is zero unless the same step is
+   * being repeated.
+   */
   private async act(assessment: Assessment): Promise<number> {
     const { spec, observation, observed, plan } = assessment;
     const decision = plan.decision!;
@@ -354,7 +355,7 @@ export class Healer {
         if (why !== undefined) throw new Error(why);
       },
     };
-    // One that goes on failing in the same way is said once in a while.
+    // Throttle events for a step that keeps failing with the same error.
     if (step.kind !== 'checkDisk' && !this.eventThrottle.saysFailing(step))
       await this.events.record('decided', rule, `${step.kind}: ${why}`, evidence);
     await executeHeal(this.parts.executors, act);
@@ -366,7 +367,7 @@ export class Healer {
     return isNew ? 0 : busyMs;
   }
 
-  /** Writes down what later decisions rest on. */
+  /** Persists the facts that later decisions depend on. */
   private async remember({ spec, observed }: Assessment): Promise<void> {
     const { data, me } = observed;
     const { dataDir } = spec.etcd;
@@ -377,7 +378,7 @@ export class Healer {
       const { id } = await this.host.machine.fileSystemOf(dataDir);
       await this.host.heal.change((before) => ({ ...before, fileSystem: { dataDir, id } }));
     }
-    // By what is remembered now: the observed state may be of a moment before it was asked for.
+    // Check the store, because the observed state may predate the request.
     if (memory.order !== undefined && standingOrder(memory, this.host.clock.now().getTime()) === undefined) {
       const { by, at } = memory.order;
       await this.host.heal.change(({ order, ...before }) =>
@@ -386,7 +387,7 @@ export class Healer {
       await this.events.record(
         'operator',
         'replaceMember',
-        `what ${by} asked for at ${at} is void: it could not begin`,
+        `the replacement requested by ${by} at ${at} expired before it could start`,
       );
     }
     if (this.nowMs - this.positionsAtMs < positionsMs) return;
@@ -405,7 +406,7 @@ export class Healer {
     if (await this.eventThrottle.waiting(plan)) this.movedMs = this.nowMs;
   }
 
-  /** Often while things move, seldom while they stand still. */
+  /** Returns the polling interval, which grows with the time since the last activity. */
   private pace(assessment: Assessment): number {
     if (isQuiet(assessment)) return idleMs;
     const stillMs = this.nowMs - this.movedMs;
@@ -413,7 +414,7 @@ export class Healer {
   }
 }
 
-/** A step's own names and numbers, as evidence. */
+/** Converts the fields of a step to event evidence. */
 function scalarsOf(step: HealStep): Evidence {
   return Object.fromEntries(
     Object.entries(step).map(([key, value]) => [
@@ -423,7 +424,7 @@ function scalarsOf(step: HealStep): Evidence {
   );
 }
 
-/** Nothing is under way that an observation soon would see move. */
+/** Whether the node is healthy and idle, so that frequent polling is unnecessary. */
 function isQuiet({ observed, plan }: Assessment): boolean {
   const { service, journal, own, durations } = observed;
   return (

@@ -13,14 +13,17 @@ const observation = {
   endpoints: nodes.map((at) => ({ node: `etcd${at}`, status: status(at), admin: { endpoint: `${at}` } })),
 };
 
-/** Members whose hashes are these, one text for each time that they are asked: "abb" is one of etcd0, then of the others. */
+/**
+ * Fakes members that return the given hashes, one string per round. In "abb", etcd0 returns "a" and the others return
+ * "b".
+ */
 function compared(hashes: readonly string[], watchedMs = 100_000) {
   const asked = [0, 0, 0];
   const connectEtcd = async ({ endpoint }: { endpoint: string }) => ({
     status: async () => status(Number(endpoint)),
     hashKV: async () => {
       const at = Number(endpoint);
-      // The first time only two are asked.
+      // The first round queries only two members.
       const round = at === 1 ? asked[at]!++ + 1 : asked[at]!++;
       return { hash: hashes[round]![at], revision: '7', compactRevision: '1' };
     },

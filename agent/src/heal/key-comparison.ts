@@ -1,7 +1,9 @@
 /**
- * Whether all members have the same keys. Hashing reads a whole store and holds up its writes, about a second for a gigabyte, so
- * it is done beside the observations: again and again while a CORRUPT alarm is active, and otherwise with one other member, after each start
- * of a member and every hour. Only where those two differ are all compared, twice.
+ * Checks that all members have the same keys. Hashing reads the entire store and blocks writes for about one second per
+ * gigabyte, so it runs in the background.
+ *
+ * While a CORRUPT alarm is active, all voters are compared repeatedly. Otherwise the local member is compared with one
+ * peer, hourly and after any member starts. Only if that pair differs are all voters compared, twice.
  */
 import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
@@ -11,20 +13,23 @@ import { type MemberHash, type Observation, readHashes } from './observe-cluster
 import type { HashFacts } from './plan/observed-state.js';
 import { type ComparedMembers, pairToCompare } from './plan/pair-to-compare.js';
 
-/** For the hash of one member. */
+/** Timeout for hashing one member. */
 const hashMsMax = 60_000;
-/** Between two comparisons while an alarm is active: its end must be seen soon. */
+/** Comparison interval while an alarm is active. It is short so that the alarm can be cleared promptly. */
 const alarmedMs = 5_000;
-/** After a comparison that came to no end: a compaction was under way, or a member did not answer. */
+/** Retry delay after an inconclusive comparison, caused by a running compaction or an unreachable member. */
 const retryMs = 60_000;
-/** What one member has compacted may still be there on another; a moment later it is not. */
+/** Delay before confirming a mismatch. Members finish a compaction at slightly different times. */
 const againMs = 5_000;
 
 export class KeyComparison {
   private facts: HashFacts = nothingKnown;
-  /** What the facts are about: other alarms, or another member here, make them void. */
+  /** Cache key for `facts`. It changes with the alarms and the local member ID. */
   private about = '';
-  /** Or this agent began: members that have run since before that were compared by the one before it. */
+  /**
+   * When the last comparison finished. Defaults to the agent's start time, since the previous agent process covered
+   * earlier member starts.
+   */
   private endedMs: number;
   private notBeforeMs = Number.NEGATIVE_INFINITY;
   private running = false;
@@ -33,7 +38,7 @@ export class KeyComparison {
     this.endedMs = this.nowMs;
   }
 
-  /** What is known by now. Where another comparison is due it begins, and a later call tells of it. */
+  /** Returns the latest result, and starts a background comparison if one is due. */
   observe(seen: ComparedMembers, observation: Observation, credentials: Credentials | undefined): HashFacts {
     const { cluster, own } = seen;
     if (cluster.kind === 'unknown' || credentials === undefined) return nothingKnown;
@@ -65,7 +70,7 @@ export class KeyComparison {
     return this.facts;
   }
 
-  /** `compare` returns undefined where it came to no end: it is tried again after a while. */
+  /** Runs a comparison. If `compare` returns undefined, the result is inconclusive and it is retried later. */
   private async begin(compare: () => Promise<HashFacts | undefined>): Promise<void> {
     const { about } = this;
     this.running = true;
@@ -79,7 +84,7 @@ export class KeyComparison {
     if (about === this.about) this.facts = facts ?? nothingKnown;
   }
 
-  /** The hashes of those that answer, by connections that wait long enough. */
+  /** Reads the hashes of the reachable members, using separate connections with a longer timeout. */
   private async read(
     ids: readonly MemberId[],
     observation: Observation,
@@ -111,7 +116,7 @@ export class KeyComparison {
 
 const nothingKnown: HashFacts = { kind: 'notAsked' };
 
-/** A member that differed may have been replaced since. */
+/** Whether the result still applies. A member that differed may have been replaced since. */
 function isOf(members: readonly { readonly id: MemberId }[], facts: HashFacts): boolean {
   return facts.kind !== 'differ' || facts.others.every((other) => members.some(({ id }) => id === other));
 }

@@ -2,7 +2,7 @@ import { FileError } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import { exitFacts, readThrough, tailOfLog } from './local-facts.js';
 
-/** A start at this second that ends in a damaged WAL, as etcd 3.4 says it under systemd. */
+/** The journal output of etcd 3.4 when it starts at the given second and fails on a damaged WAL. */
 const damaged = (second: number) =>
   [
     'Starting etcd.service - etcd...',

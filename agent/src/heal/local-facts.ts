@@ -1,6 +1,6 @@
 /**
- * What healing needs to know of this host: the service, the data dir, the files of etcd, the certificate, the disk. Each
- * part is read on its own; what cannot be read says why.
+ * Reads the local facts that healing needs: the service, data directory, etcd files, certificates and disk. Each is
+ * read independently, and a failed read returns the reason.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -33,9 +33,8 @@ import type {
   ServiceFacts,
 } from './plan/observed-state.js';
 
-/** Of etcd's log: some runs, of which one may have served for a while. */
+/** How much of the etcd log to read. It must cover several runs, one of which may have been long. */
 const lastWordsBytesMax = 1024 * 1024;
-/** Read at a time from a WAL segment. */
 const walChunkBytes = 1024 * 1024;
 const databaseChunkBytes = 4 * 1024 * 1024;
 
@@ -80,7 +79,7 @@ export async function dataFacts(
           : wal,
       begun: begunHere,
       begunHere,
-      // By its inode: the number of a device may be another after a boot.
+      // Compare only the inode, because device numbers can change across reboots.
       begunForOther:
         record?.stage === 'claimed' &&
         record.bootstrapId !== bootstrapId &&
@@ -95,7 +94,7 @@ export async function dataFacts(
   }
 }
 
-/** The service as it is, with durations that the caller has measured. */
+/** Combines the service state with the durations and counts tracked by the caller. */
 export function serviceFacts(
   state: ServiceState,
   services: Pick<AgentHost['services'], 'kind' | 'describe'>,
@@ -107,7 +106,7 @@ export function serviceFacts(
   const { kind, detail = '' } = viewService(state);
   return {
     kind,
-    // The process manager's word for "stopped by this agent"; nobody disables anything there.
+    // Only systemd can disable a service. In the process manager, "disabled" just means that this agent stopped it.
     enabled: services.kind === 'systemd' && 'enabled' in state ? (state.enabled ?? 'unknown') : 'yes',
     detail,
     stoppedCleanly: state.kind === 'inactive' && state.stoppedCleanly,
@@ -122,10 +121,13 @@ export function serviceFacts(
 
 export const noCrashes: CrashFacts = { inARow: 0, notStarted: undefined, againInMs: undefined };
 
-/** systemd's exit code for a program that cannot be run: it is missing, or is none for this machine. */
+/**
+ * systemd's exit code for a binary that cannot be executed, for example if it is missing or built for another
+ * architecture.
+ */
 const cannotExecute = 203;
 
-/** What whoever restarts etcd says of its end; undefined where it did not just end. */
+/** Returns the service manager's details of the last crash, or undefined if etcd has not just crashed. */
 export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefined {
   if (state.kind !== 'restarting' && state.kind !== 'failed') return undefined;
   const { lastExit, exitsInARow } = state;
@@ -137,7 +139,7 @@ export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefin
       lastExit.kind === 'notStarted'
         ? lastExit.message
         : code === cannotExecute
-          ? "etcd's program is missing or cannot be run"
+          ? 'the etcd binary is missing or cannot be executed'
           : undefined,
     againInMs: againAt === undefined ? undefined : Math.max(0, againAt.getTime() - now.getTime()),
   };
@@ -146,8 +148,9 @@ export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefin
 export const noExits: ExitFacts = { corruptInARow: 0, code: '', text: '' };
 
 /**
- * Reads etcd's database from end to end. Returns why it cannot be read, or undefined. Takes seconds for each gigabyte: asked
- * once, where etcd died of an address in it, which damaged pages and a failing disk both bring about.
+ * Reads the entire etcd database and returns the read error, if any. This takes seconds per gigabyte, so it runs only
+ * once, after etcd crashes with a memory fault in the database. It distinguishes a failing disk from corrupt pages,
+ * since both cause that fault.
  */
 export async function readThrough(
   files: Pick<Files, 'readRange'>,
@@ -166,16 +169,22 @@ export async function readThrough(
 }
 
 export interface LoggedExits extends ExitFacts {
-  /** Runs at the end that ended in damage, or in nothing that is known: of these only the data itself can tell. */
+  /**
+   * Number of consecutive recent runs that exited with a corruption error or an unrecognized error. Only a scan of the
+   * data can confirm the cause.
+   */
   readonly unexplained: number;
   /** Changes whenever the log grows. */
   readonly logMark: string;
 }
 
-/** How the runs at the end of etcd's log ended. Read only while etcd keeps ending. */
+/** Classifies the most recent exits in the etcd log. Called only while etcd keeps exiting. */
 export async function exitFacts(
   host: Pick<AgentHost, 'services' | 'log'>,
-  /** `endOfLog` when data was moved aside, or a repair ended: what was said until then says nothing of today's data. */
+  /**
+   * The `tailOfLog` result from the last quarantine or completed repair. Earlier lines refer to the old data and are
+   * ignored.
+   */
   former: string,
 ): Promise<LoggedExits> {
   const words = await lastWords(host);
@@ -188,7 +197,7 @@ export async function exitFacts(
     corruptInARow: countWhile(runs, isCorrupt),
     unexplained: countWhile(runs, (run) => run.kind === 'unknown' || isCorrupt(run)),
     code: last.kind === 'known' ? last.code : '',
-    // This run was killed or has only just started, so its last line explains no exit.
+    // This run was killed or has only just started, so its last line is not an exit reason.
     text: last.kind === 'running' ? '' : last.text,
     logMark: createHash('sha256').update(words).digest('hex'),
   };
@@ -200,8 +209,8 @@ function countWhile<T>(list: readonly T[], blocks: (one: T) => boolean): number 
 }
 
 /**
- * The end of etcd's log as it is now, from the last line that tells its time: only that tells it from the end of another run,
- * since an etcd says the same words of the same damage. Empty where no line does.
+ * Returns the etcd log from the last timestamped line onward, or '' if there is no such line. The timestamp makes the
+ * text unique, because etcd logs the same message each time it hits the same corruption.
  */
 export async function tailOfLog(host: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
   const words = await lastWords(host);
@@ -213,20 +222,23 @@ async function lastWords({ services, log }: Pick<AgentHost, 'services' | 'log'>)
   try {
     return await services.logTail(lastWordsBytesMax);
   } catch (error) {
-    log.warn({ err: error }, "etcd's log cannot be read");
+    log.warn({ err: error }, 'cannot read the etcd log');
     return '';
   }
 }
 
-/** A file that etcd has while it defragments or takes in a snapshot; '' where there is none. */
+/**
+ * Returns the name of the temporary file that etcd uses while defragmenting or receiving a snapshot, or '' if there is
+ * none.
+ */
 export async function workFile({ files }: Pick<AgentHost, 'files'>, dataDir: string): Promise<string> {
   const names = await files.list(join(dataDir, 'member', 'snap')).catch((): readonly string[] => []);
   return names.find((name) => /^db\.tmp|^tmp\d|\.snap\.db$/.test(name)) ?? '';
 }
 
 /**
- * Whether a member that joins has got its data from the leader in one piece, with its own name in it already. It has asked the cluster to
- * write that name, which is done, and waits for its turn in the log, which never comes: only the data behind that place does.
+ * Whether a joining member has received a snapshot that already contains its own name. etcd waits to apply the raft
+ * entry that publishes its name, but never receives that entry if the snapshot covers it.
  */
 export async function nameCameWithData(
   host: Pick<AgentHost, 'files' | 'clock'>,
@@ -244,20 +256,20 @@ export async function nameCameWithData(
 }
 
 export interface LogEnding {
-  /** Of a damaged WAL: where it ends before the damage, from which etcd may cut it off. Undefined: nothing is before it. */
+  /** For a damaged WAL, the last valid position, where etcd may truncate it. Undefined if no entry precedes the damage. */
   readonly position: Position | undefined;
   readonly damaged?: true;
   readonly why: string;
 }
 
-/** Where the WAL ends, from its last two segments. */
+/** Finds the end of the WAL by reading its last two segments. */
 export async function walTail({ files }: Pick<AgentHost, 'files'>, dataDir: string): Promise<WalTail> {
   const directory = join(dataDir, 'member', 'wal');
   const segments = (await files.list(directory)).filter(isWalSegment).slice(-2);
   return (await readSegments({ files }, directory, segments)).end();
 }
 
-/** A reader that has read these segments of one WAL, which follow one another. */
+/** Feeds consecutive WAL segments to a new reader and returns it. */
 export async function readSegments(
   { files }: Pick<AgentHost, 'files'>,
   directory: string,
@@ -275,14 +287,14 @@ export async function readSegments(
   return reader;
 }
 
-/** The same, as what is compared before a start. */
+/** Returns the end of the WAL in the form used by the pre-start disk check. */
 export async function logEnding(host: Pick<AgentHost, 'files'>, dataDir: string): Promise<LogEnding> {
   const tail = await walTail(host, dataDir);
   switch (tail.kind) {
     case 'position':
       return {
         position: { term: tail.term, index: tail.lastIndex },
-        why: `its WAL ends at index ${tail.lastIndex} of term ${tail.lastTerm}${tail.torn ? ', after a write that was cut off' : ''}`,
+        why: `its WAL ends at index ${tail.lastIndex} of term ${tail.lastTerm}${tail.torn ? ', followed by a torn write' : ''}`,
       };
     case 'empty':
       return { position: { term: '0', index: '0' }, why: 'its WAL is empty' };
@@ -292,12 +304,12 @@ export async function logEnding(host: Pick<AgentHost, 'files'>, dataDir: string)
         : {
             position: { term: tail.before.term, index: tail.before.lastIndex },
             damaged: true,
-            why: `its WAL is damaged behind index ${tail.before.lastIndex} (${tail.why})`,
+            why: `its WAL is damaged after index ${tail.before.lastIndex} (${tail.why})`,
           };
   }
 }
 
-/** `/etc/etcd` against the copies that the agent keeps: `pems`, undefined where one of them is missing. */
+/** Compares `/etc/etcd` with the agent's copies. `pems` is undefined if any copy is missing. */
 export async function filesFacts(
   host: AgentHost,
   spec: MemberSpec,
@@ -306,18 +318,18 @@ export async function filesFacts(
   if (pems === undefined)
     return {
       kind: 'lost',
-      why: 'this node has no etcd certificates or keys: coordinator bootstrap issues them again',
+      why: 'this node has no etcd certificates or keys; to reissue them, run: coordinator bootstrap',
     };
   if (!belongs(`${pems.etcd}${apart}${pems.etcdKey}`) || !belongs(`${pems.peer}${apart}${pems.peerKey}`))
     return {
       kind: 'lost',
-      why: 'a certificate of this node does not belong to its key yet: coordinator bootstrap issues another',
+      why: 'a certificate on this node does not match its key; to reissue it, run: coordinator bootstrap',
     };
   const which = await damagedFiles(host, spec, pems);
   return which.length === 0 ? { kind: 'intact' } : { kind: 'damaged', which };
 }
 
-/** Between a certificate and its key, in one text: no PEM holds it. */
+/** Separates the certificate from its key in the cache key. It cannot occur in PEM text. */
 const apart = '\0';
 const belongs = memoizeByText((pair) => {
   const [certificate, key] = pair.split(apart);
@@ -325,17 +337,16 @@ const belongs = memoizeByText((pair) => {
 });
 const notAfterMs = memoizeByText((pem) => readCertificate(pem).notAfter.getTime());
 
-/** Until when the certificates that etcd serves with are good; undefined where this node has none. */
+/** Returns the earliest expiry of etcd's server and peer certificates, or undefined if this node has none. */
 export function certificatesExpiry(pems: NodePems | undefined): Date | undefined {
   if (pems === undefined) return undefined;
   const ends = [pems.etcd, pems.peer].map(notAfterMs);
   return new Date(Math.min(...ends));
 }
 
-/** Whether etcd could serve with them. */
 export function certificateFacts(end: Date | undefined, now: Date): Me['certificate'] {
   if (end === undefined) return { usable: false, why: 'this node has no etcd certificate' };
   return end.getTime() > now.getTime()
-    ? { usable: true, why: `its certificates are good until ${end.toISOString()}` }
-    : { usable: false, why: `a certificate of this node expired at ${end.toISOString()}` };
+    ? { usable: true, why: `this node's certificates are valid until ${end.toISOString()}` }
+    : { usable: false, why: `a certificate on this node expired at ${end.toISOString()}` };
 }

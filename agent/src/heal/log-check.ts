@@ -1,4 +1,4 @@
-/** Where the log of a stopped etcd ends, compared with what the agents remember of the member. */
+/** Compares the last WAL position of a stopped etcd with the positions that the agents have recorded for the member. */
 import type { MemberId } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -10,7 +10,7 @@ import type { Observation } from './observe-cluster.js';
 import type { DiskCheck } from './plan/observed-state.js';
 
 export interface LogEnd extends LogEnding {
-  /** etcd has cut off entries that this agent has seen. */
+  /** True if etcd has truncated entries that this agent saw earlier. */
   readonly isCut: boolean;
 }
 
@@ -30,10 +30,10 @@ export class LogCheck {
     return this.last;
   }
 
-  /** What was read of a log that etcd writes to again says nothing of its next end. */
+  /** Discards the last result, which is stale once etcd writes to the WAL again. */
   noteRunning({ memberId }: MemberSpec, nowMs: number): void {
     this.last = this.followedLog.hasForgotten(memberId)
-      ? { position: undefined, why: 'etcd has cut its WAL off at its start', isCut: true, atMs: nowMs }
+      ? { position: undefined, why: 'etcd truncated its WAL on startup', isCut: true, atMs: nowMs }
       : undefined;
   }
 

@@ -1,15 +1,18 @@
-/** What the running etcd's own database says of the members, compared with what the cluster says: read seldom, a few pages each time. */
+/**
+ * Compares the member rows in the local etcd database with the cluster's member list. The check is infrequent and reads
+ * only a few pages.
+ */
 import { BoltError, isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 import { readDatabase } from '../member/read-database.js';
 import type { ClusterFacts, RowFacts } from './plan/observed-state.js';
 
-/** Rows go wrong when the members change, and are right again after a restart of etcd. */
+/** Recheck interval. Rows become incorrect on membership changes, and an etcd restart can correct them. */
 const readMs = 60_000;
-/** What was just told to etcd is in its database by then. */
+/** Time allowed for etcd to commit an update to its database. */
 const writtenMs = 1_000;
-/** More than the members of any cluster: an etcd that was told so often does not do it. */
+/** Give up after this many updates, which is more than any cluster has members. */
 const writesMax = 12;
 
 const right: RowFacts = { kind: 'notWrong' };
@@ -21,7 +24,7 @@ export class MemberRows {
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'clock'>) {}
 
-  /** `version`: of this node's etcd, where it answers. */
+  /** `version` is the local etcd version, or undefined if etcd is not responding. */
   async facts(
     dataDir: string,
     version: string | undefined,
@@ -42,7 +45,7 @@ export class MemberRows {
     return facts;
   }
 
-  /** etcd was told to write a row anew. */
+  /** Call after asking etcd to rewrite a row. */
   noteWrite(): void {
     this.writes += 1;
     this.writtenAtMs = this.host.clock.monotonicMs();

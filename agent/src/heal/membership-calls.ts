@@ -1,11 +1,14 @@
 /**
- * Calls that change the membership, each sent to one healthy voter after the other until one takes it. A call whose outcome
- * is unknown is not repeated: the next observation reads what has become of it.
+ * Sends membership changes to each healthy voter in turn until one accepts. A call with an unknown outcome is not
+ * retried; the next observation shows whether it took effect.
  */
 import { type EtcdAdmin, EtcdError, type Member, type MemberId, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { EndpointObservation } from './observe-cluster.js';
 
-/** Healthy voters but this one, the leader first: it knows best who is connected. */
+/**
+ * Returns the healthy voters except `but`. The leader comes first, because it has the best view of which members are
+ * connected.
+ */
 export function votersBut(
   endpoints: readonly EndpointObservation[],
   members: readonly Member[],
@@ -28,7 +31,10 @@ export function votersBut(
   return [...usable].sort((a, b) => leads(b) - leads(a)).map(({ admin }) => admin);
 }
 
-/** Through whom a node takes the lock: the others, because its own member may be about to stop; the only voter there is, itself. */
+/**
+ * Returns the voters through which to acquire the lock. The local member may be about to stop, so it is used only if no
+ * other voter is available.
+ */
 export function lockKeepers(
   endpoints: readonly EndpointObservation[],
   members: readonly Member[],
@@ -38,12 +44,15 @@ export function lockKeepers(
   return others.length > 0 ? others : votersBut(endpoints, members, undefined);
 }
 
-/** The first answer; after a refusal that the serving member alone makes, the next one is asked. */
+/**
+ * Returns the first successful response. Moves on to the next voter only if the error is specific to the member that
+ * was contacted.
+ */
 export async function throughAny<T>(
   voters: readonly EtcdAdmin[],
   call: (admin: EtcdAdmin) => Promise<T>,
 ): Promise<T> {
-  let last: unknown = new Error('no healthy voter can be asked');
+  let last: unknown = new Error('no healthy voter is available');
   for (const admin of voters) {
     try {
       return await call(admin);
@@ -57,14 +66,17 @@ export async function throughAny<T>(
   throw last;
 }
 
-/** A write of its own through this member, read back and deleted. Where an alarm refuses writes, a linearizable read. */
+/**
+ * Writes, reads back and deletes a test key through this member. Falls back to a linearizable read if an alarm or a
+ * missing permission blocks writes.
+ */
 export async function proveWrite(admin: EtcdAdmin, node: string): Promise<void> {
   const key = `${ownKeyPrefix}repair/${node}`;
   try {
     await admin.put(key, node);
     const read = await admin.get(key);
     if (read.kind !== 'found' || read.value !== node)
-      throw new Error(`wrote a key through ${node} and did not read it back`);
+      throw new Error(`wrote a test key through ${node} but could not read it back`);
     await admin.delete(key);
   } catch (error) {
     if (!(error instanceof EtcdError) || (error.kind !== 'alarmed' && error.kind !== 'permissionDenied'))

@@ -1,4 +1,4 @@
-/** Certificates, keys and etcd.conf of this node: read seldom while they are as they should be. */
+/** Checks this node's certificates, keys and etcd.conf. The result is cached while the files are intact. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import { ifComplete, storedPems } from '../certificates/stored-pems.js';
@@ -12,7 +12,7 @@ const readEveryMs = 10_000;
 
 export interface ReadFiles {
   readonly atMs: number;
-  /** Generation and member id of the spec that they were compared with. */
+  /** Generation and member ID of the spec that the files were compared with. */
   readonly of: string;
   readonly credentials: Credentials | undefined;
   readonly files: FilesFacts;

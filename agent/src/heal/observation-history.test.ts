@@ -5,7 +5,7 @@ import type { Observation } from './observe-cluster.js';
 
 const memberId = '8e9e05c52164694d' as MemberId;
 
-/** An observation in which the one member is at this place, and a read goes through it or not, or it does not answer. */
+/** An observation of a single member at `index`. Omit `index` for an unreachable member. */
 function observation(index?: number, { reads = true } = {}): Observation {
   const status =
     index === undefined ? undefined : { memberId, raftTerm: '2', raftAppliedIndex: String(index) };
@@ -26,7 +26,7 @@ function observation(index?: number, { reads = true } = {}): Observation {
   };
 }
 
-/** It took no time. */
+/** Adds an observation with zero duration. */
 function see(observationHistory: ObservationHistory, seen: Observation, nowMs: number): void {
   observationHistory.add(seen, nowMs, nowMs);
 }

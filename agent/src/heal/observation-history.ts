@@ -1,6 +1,6 @@
 /**
- * What was seen over many observations: since when each node is as it is, how long each condition has held, and the highest place
- * in the log that each member was seen at. In memory; the places are also kept on disk, by the healer.
+ * Tracks state across observations: how long each node has been in its current state, how long each condition has been
+ * true, and each member's highest raft position. The history is kept in memory; the healer also persists the positions.
  */
 import type { RememberedPosition } from '../host/memory.js';
 import type { EndpointObservation, Observation } from './observe-cluster.js';
@@ -15,15 +15,15 @@ interface NodeHistory {
   etcdSinceMs: number;
 }
 
-/** Looks come every few seconds. An agent that was stopped or starved for longer has not watched. */
+/** Observations run every few seconds. A longer gap means that the agent was suspended or starved of CPU. */
 const gapMsMax = 15_000;
 
 export class ObservationHistory {
   private readonly nodes = new Map<string, NodeHistory>();
   private readonly since = new Map<string, number>();
   /**
-   * By member: where it said to be, by the end of which look. Its disk may lack what it has just applied: etcd saves that at the same
-   * time.
+   * Each member's last reported position, and when that observation finished. The position may not be durable yet,
+   * because etcd applies and persists entries concurrently.
    */
   private readonly lastReported = new Map<
     string,
@@ -35,7 +35,7 @@ export class ObservationHistory {
     this.settled = new Map(known.map((position) => [position.memberId, position]));
   }
 
-  /** An observation that began at `fromMs` and has ended now. */
+  /** Adds an observation that ran from `fromMs` to `nowMs`. */
   add({ endpoints, peers }: Observation, nowMs: number, fromMs: number): void {
     for (const endpoint of endpoints) {
       this.note(endpoint.node, 'etcd', etcdState(endpoint), nowMs);
@@ -44,17 +44,17 @@ export class ObservationHistory {
     for (const { node, kind } of peers) this.note(node, 'agent', kind, nowMs);
   }
 
-  /** When conditions were last looked at. */
+  /** When the conditions were last evaluated. */
   private lookedMs = Number.NEGATIVE_INFINITY;
 
-  /** True where nobody has looked for so long that what held before may not have held since. */
+  /** Whether the last evaluation is too old to assume that conditions have stayed true since. */
   hasGap(nowMs: number): boolean {
     return nowMs - this.lookedMs > gapMsMax;
   }
 
   /**
-   * How long each of these conditions has held; those that do not hold now begin anew the next time. `fromMs`: since when one holds that
-   * did not before, where that is known to be earlier than now.
+   * Returns how long each named condition has been true, and resets all others. `fromMs` gives the start time of any
+   * new condition that is known to have started before now.
    */
   durations(
     names: readonly string[],
@@ -65,10 +65,10 @@ export class ObservationHistory {
     if (hasGap) this.since.clear();
     this.lookedMs = nowMs;
     for (const known of [...this.since.keys()]) if (!names.includes(known)) this.since.delete(known);
-    // An observation that began before a gap has waited for an agent that stood still, and not for what it looked at.
+    // Ignore `fromMs` after a gap, because the delay was caused by the stalled agent and not by etcd.
     const sinceMs = (name: string) => (hasGap ? nowMs : (fromMs[name] ?? nowMs));
     for (const name of names) if (!this.since.has(name)) this.since.set(name, sinceMs(name));
-    // One that was seen for the first time has held for no time at all, and is told from one that does not hold.
+    // Report at least 1 ms, to distinguish a new condition from a false one.
     return Object.fromEntries(names.map((name) => [name, Math.max(1, nowMs - this.since.get(name)!)]));
   }
 
@@ -104,10 +104,11 @@ export class ObservationHistory {
     const { memberId, raftTerm: term, raftAppliedIndex, raftIndex } = status;
     const index = raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex;
     const before = this.lastReported.get(memberId);
-    // Looks may overlap.
+    // Observations can overlap.
     if (before !== undefined && fromMs < before.untilMs) return;
     this.lastReported.set(memberId, { position: { memberId, term, index }, untilMs });
-    // The read went through its raft loop, which had saved by then what was told before the read began.
+    // A linearizable read passes through the member's raft loop, so any position reported before the read is now
+    // durable.
     if (before !== undefined && list !== undefined && BigInt(index) >= BigInt(before.position.index))
       this.settle(before.position);
   }

@@ -1,6 +1,6 @@
 /**
- * One look at the cluster: every etcd endpoint as its client, and every other agent over its link, all at once; a light observation,
- * which has time, one after the other. Whoever does not answer says why; nothing is concluded here.
+ * Queries every etcd endpoint and every peer agent. A full observation queries them concurrently, and a light
+ * observation sequentially. Failures are returned with their reasons; interpreting the results is left to the caller.
  */
 import {
   type Alarm,
@@ -21,13 +21,13 @@ export interface EndpointObservation {
   readonly node: string;
   readonly admin: EtcdAdmin | undefined;
   readonly status: MemberStatus | undefined;
-  /** Linearizable; undefined where no such read went through this endpoint. */
+  /** The linearizable member list, or undefined if the read failed on this endpoint. */
   readonly list: readonly Member[] | undefined;
-  /** As this member has applied it; asked only while a member joins. */
+  /** This member's local copy of the list. Fetched only during a join. */
   readonly local: readonly Member[] | undefined;
-  /** Whether its access control lets this node's user read; undefined where that did not show. */
+  /** Whether this node's etcd user has read permission, or undefined if unknown. */
   readonly permitted: boolean | undefined;
-  /** Why something of it is missing. */
+  /** The errors that explain any missing fields. */
   readonly why: string;
 }
 
@@ -47,17 +47,17 @@ export interface ObservationOptions {
   readonly identity: StoredIdentity;
   readonly credentials: Credentials | undefined;
   readonly clients: EtcdClients;
-  /** To this node's etcd, where it did not answer when it was last asked. */
+  /** Probes the local etcd in the background while it is unresponsive. */
   readonly question: OpenQuestion;
-  /** Also what each member has applied by itself. */
+  /** Also fetch each member's local member list. */
   readonly locally: boolean;
-  /** Where this node's etcd serves. */
   readonly ownEndpoint: string;
-  /** This node's etcd runs; one that does not is not dialled. */
+  /** Whether the local etcd is running. If not, no connection is attempted. */
   readonly ownRuns: boolean;
   /**
-   * Only this node's etcd is asked for the list, and the others for a linearizable read each: enough to see that all is well,
-   * at half the cost, and not enough to act on. In turn: a burst of work would hold up the writes of an etcd on the same cores.
+   * Fetch the member list only from the local etcd, and send the other members just a linearizable read. This halves
+   * the cost and is enough to confirm health, but not to act on. Requests run sequentially, because a CPU burst would
+   * delay etcd writes on the same cores.
    */
   readonly light: boolean;
 }
@@ -81,7 +81,7 @@ export async function observeCluster(host: AgentHost, options: ObservationOption
   };
 }
 
-/** The other agents, without any etcd. */
+/** Queries only the peer agents, not etcd. */
 export function observePeers(
   { peers }: Pick<AgentHost, 'peers'>,
   { spec, identity, light }: Pick<ObservationOptions, 'spec' | 'identity' | 'light'>,
@@ -109,7 +109,7 @@ async function inTurnOrAtOnce<T, R>(
 
 type Endpoint = EndpointObservation & { readonly reads?: boolean };
 
-/** A member that moves serves at its former place until it restarts. */
+/** Tries each URL in turn. A member whose address is changing listens on the old address until it restarts. */
 async function observeAnyOf(
   node: string,
   [first, ...others]: readonly string[],
@@ -138,8 +138,8 @@ async function observeEndpoint(
   if (credentials === undefined) return { ...unseen, why: 'this node has no etcd certificate' };
   const isOwn = node === spec.node;
   if (isOwn && !ownRuns) {
-    question.note('it was started a moment ago');
-    return { ...unseen, why: 'etcd does not run' };
+    question.note('etcd has only just started');
+    return { ...unseen, why: 'etcd is not running' };
   }
   const failures = new Set<string>();
   let refused = false;
@@ -176,12 +176,12 @@ async function observeEndpoint(
   return { node, admin, status, list, local, permitted, why };
 }
 
-/** gRPC appends what it tried last, and that nothing was resolved. */
+/** Strips the name resolution and load balancer details that gRPC appends to errors. */
 function shortened(message: string): string {
   return message.replace(/ Resolution note:.*$/, '').replace(/,?LB pick: \S+?s(?=,|$)/, '');
 }
 
-/** Whether etcd's access control lets this node's user read, by the first member that says so; undefined where none does. */
+/** Whether this node's etcd user has read permission. Returns undefined if no member gives a definite answer. */
 export async function readPermission(
   endpoints: readonly EndpointObservation[],
 ): Promise<boolean | undefined> {
@@ -199,7 +199,10 @@ export async function readPermission(
   return undefined;
 }
 
-/** Alarms as the first of these members tells them: asking goes through the log of the cluster, so it is done seldom. */
+/**
+ * Lists the alarms through the first member that responds. Call it sparingly, because the request goes through the raft
+ * log.
+ */
 export async function readAlarms(endpoints: readonly EndpointObservation[]): Promise<readonly Alarm[]> {
   for (const { admin, list } of endpoints) {
     if (admin === undefined || list === undefined) continue;
@@ -217,7 +220,7 @@ export interface MemberHash {
   readonly hash: string;
 }
 
-/** The hashes of these members' keys at one revision that all of them have; an Error says why there are none. */
+/** Hashes each member's keys at a common revision. Returns an Error if comparable hashes are unavailable. */
 export async function readHashes(
   endpoints: readonly EndpointObservation[],
 ): Promise<readonly MemberHash[] | Error> {
@@ -226,9 +229,9 @@ export async function readHashes(
       each.admin !== undefined && each.status !== undefined,
   );
   const minors = new Set(seen.map(({ status }) => status.version.split('.').slice(0, 2).join('.')));
-  if (minors.size > 1) return new Error(`voters of versions ${[...minors].join(', ')} hash differently`);
+  if (minors.size > 1) return new Error(`cannot compare hashes across etcd versions ${[...minors].join(', ')}`);
   const [revision] = seen.map(({ status }) => BigInt(status.revision)).sort((a, b) => (a < b ? -1 : 1));
-  if (revision === undefined) return new Error('no voter answers');
+  if (revision === undefined) return new Error('no voter is responding');
   try {
     const read = await Promise.all(
       seen.map(async ({ admin, status }) => ({

@@ -1,6 +1,6 @@
 /**
- * One observation after the other, joined with what this host has and with what must be remembered between them to tell how long
- * something has been so. In memory only; no decision depends on it after a restart.
+ * Builds the observed state from cluster observations, local facts and the history needed to measure durations. The
+ * history is kept in memory, and no decision depends on it surviving a restart.
  */
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -32,20 +32,20 @@ import { ServedVersion } from './served-version.js';
 import { ServiceHistory } from './service-history.js';
 
 export interface ObservationMode {
-  /** See LookOptions. */
+  /** See `ObservationOptions.light`. */
   readonly light: boolean;
-  /** Alarms too, however new the last ones are. Hashes need not be: with a CORRUPT alarm etcd takes no writes. */
+  /** Bypass cached results such as alarms. Hashes stay cached, because etcd rejects writes during a CORRUPT alarm. */
   readonly anew: boolean;
 }
 
-/** Steps that may be tried again and again without a repair getting on. */
+/** Steps that can repeat without advancing a repair. */
 const repeatedSteps: readonly HealStep['kind'][] = ['checkDisk', 'startEtcd', 'promote', 'stopEtcd'];
 
-/** What is on disk here before the cluster is asked. */
+/** Local state, read before the cluster is queried. */
 type Stored = Awaited<ReturnType<Observer['readStored']>>;
 
 export class Observer {
-  /** The same host, for what every observation reads and hardly anybody changes. */
+  /** The host with a read cache, for files that every observation reads but that rarely change. */
   private readonly watched: AgentHost;
   private readonly clients: EtcdClients;
   private wasUnwanted = false;
@@ -60,7 +60,7 @@ export class Observer {
   private readonly progress: RepairProgress;
   private readonly version: ServedVersion;
   private startedMs: number;
-  /** What an operator's command has announced to do with this etcd, and until when. */
+  /** Maintenance that an operator command has announced for the local etcd, with its deadline. */
   private work: { readonly what: string; readonly untilMs: number } | undefined;
 
   constructor(
@@ -68,7 +68,7 @@ export class Observer {
     private readonly observationHistory: ObservationHistory,
     private readonly served: ServedReads,
     followedLog: FollowedLog,
-    /** This node's etcd answers again. */
+    /** Called when the local etcd starts responding again. */
     onAnswer: () => void,
   ) {
     this.watched = { ...host, files: withReadCache(host.files, host.clock) };
@@ -84,12 +84,12 @@ export class Observer {
     this.startedMs = host.clock.monotonicMs();
   }
 
-  /** The process of this node's etcd that has answered last. */
+  /** PID of the local etcd process that last responded. */
   get servingPid(): number | undefined {
     return this.service.servingPid;
   }
 
-  /** See Healer. */
+  /** See `Healer.explainSilence`. */
   explainSilence(work: { readonly what: string; readonly forMs: number } | undefined): void {
     this.work = work === undefined ? undefined : { what: work.what, untilMs: this.nowMs + work.forMs };
   }
@@ -99,14 +99,14 @@ export class Observer {
     this.host.peers.close();
   }
 
-  /** One observation, and everything that is known with it. */
   async observe(
     spec: MemberSpec,
     identity: StoredIdentity,
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
-    // Open connections outlive a revocation. Through them, a node that is added again would add a member that cannot start yet.
+    // Open connections outlive a certificate revocation. A re-added node could use them to add a member that cannot
+    // start yet.
     if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;
     const observation = await this.askCluster(spec, identity, stored, mode);
@@ -119,7 +119,7 @@ export class Observer {
     this.wasUnwanted = observed.state.me.unwantedBy !== undefined;
     const hashes = this.keys.observe(observed.state, observation, observed.credentials);
     const stalledMs = await this.progress.stalledMs(observed.state, spec.etcd.dataDir, nowMs);
-    // It has not answered what it was asked when the observation began.
+    // Count etcd as unresponsive from the time the request was sent.
     const durations = this.observationHistory.durations(conditions({ ...observed.state, hashes }), nowMs, {
       silent: begunMs,
     });
@@ -135,7 +135,7 @@ export class Observer {
       this.files.read(spec, this.nowMs),
       services.observe(),
     ]);
-    // The repair of a bootstrap that was given up since is nobody's.
+    // Ignore a journal left over from an earlier bootstrap.
     const isOurs = journal?.bootstrapId === spec.cluster.bootstrapId;
     return { memory, journal: isOurs ? journal : undefined, record, credentials, state };
   }
@@ -160,10 +160,10 @@ export class Observer {
       light,
     });
     const nowMs = this.nowMs;
-    // After a gap this agent watches a whole window again before it begins anything.
+    // After a gap, observe for a full window again before starting a repair.
     if (this.observationHistory.hasGap(nowMs)) {
       this.startedMs = nowMs;
-      // Nor does what happened in the gap say that nothing moved.
+      // The gap does not count as time without progress.
       this.progress.restart(nowMs);
     }
     this.observationHistory.add(observation, nowMs, begun.fromMs);
@@ -171,7 +171,7 @@ export class Observer {
     return observation;
   }
 
-  /** The observed state, but for what is derived from it as a whole. */
+  /** Builds the observed state, except for the fields that are derived from the state as a whole. */
   private async join(
     spec: MemberSpec,
     { memory, journal, record, state }: Stored,
@@ -249,14 +249,14 @@ export class Observer {
     };
   }
 
-  /** What explains an etcd that does not answer: an announced piece of work, else a file that it has while it is at work. */
+  /** Looks for a reason why etcd is unresponsive: announced maintenance, or a temporary database file. */
   private async explainData(
     spec: MemberSpec,
     own: OwnEtcd,
     isJoining: boolean,
   ): Promise<Pick<DataFacts, 'busy' | 'nameCame'>> {
     if (own.kind !== 'silent') return { busy: '', nameCame: false };
-    // The last part of a defragmentation, in which it reads the new file, shows in no file.
+    // No temporary file exists in the last phase of a defragmentation, while etcd loads the new database.
     const announced = this.work !== undefined && this.nowMs < this.work.untilMs ? this.work.what : undefined;
     return {
       busy: announced ?? (await workFile(this.host, spec.etcd.dataDir)),
@@ -264,19 +264,19 @@ export class Observer {
     };
   }
 
-  /** etcd's access control refused a step. */
+  /** Call when a step fails with "permission denied". */
   noteRefusal(why: string): void {
     this.access.noteRefusal(why, this.nowMs);
   }
 
-  /** Reads where the WAL ends, for the next observed states. */
+  /** Reads the last WAL position and caches it for later observations. */
   checkDisk(spec: MemberSpec): Promise<LogEnd> {
     return this.log.read(spec);
   }
 
   /**
-   * The disk of a stopped etcd against what the agents remember. No etcd is asked: others may be starting at the same moment, and one
-   * without a leader would hold this up for two seconds.
+   * Compares the WAL of a stopped etcd with the positions that the agents have recorded. It does not query etcd,
+   * because other members may also be starting, and a member without a leader would add a 2 s delay.
    */
   async compareDisk(spec: MemberSpec, identity: StoredIdentity): Promise<DiskCheck> {
     const [, peers] = await Promise.all([
@@ -286,14 +286,14 @@ export class Observer {
     return this.log.facts(spec.memberId, { peers }, this.nowMs);
   }
 
-  /** Why the etcd that is installed now, or one of this version, must not start on this data. */
+  /** Returns the reason why `version` (by default, the installed version) must not start on this data, if any. */
   versionObjection(spec: MemberSpec, version?: string): Promise<string | undefined> {
     return this.version.objection(spec, version);
   }
 
   noteStart(): void {
     this.service.noteStart();
-    // What was compared is not what is there when it ends.
+    // etcd is about to write to the WAL, which invalidates the disk check.
     this.log.forget();
   }
 
@@ -320,7 +320,7 @@ function pidOf(state: ServiceState): number | undefined {
 export function addressIsHere({ etcd }: Pick<MemberSpec, 'etcd'>, addresses: readonly string[]): boolean {
   return etcd.initialAdvertisePeerURLs.some((url) => {
     const address = addressIn(url);
-    // A name cannot be judged here; loopback is on every host.
+    // Host names cannot be checked here, and every host has a loopback address.
     if (!/^[0-9a-f.:]+$/i.test(address) || address.startsWith('127.') || address === '::1') return true;
     return addresses.includes(address);
   });

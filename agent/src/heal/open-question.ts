@@ -1,17 +1,17 @@
 /**
- * This node's own etcd while it does not answer: one that hangs, or that starts and has not joined yet. A question to it stays open
- * beside the observations, so that each of them waits for a moment only, and its answer wakes the healer.
+ * Probes the local etcd while it is unresponsive, either hung or still joining. A request stays pending in the
+ * background, so observations wait only briefly. A response wakes the healer.
  */
 import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 
-/** How long an observation waits for one that did not answer when it was last asked. */
+/** How long an observation waits if etcd did not respond to the previous request. */
 const momentMs = 100;
 
 export class OpenQuestion {
-  /** Resolves to whether it has answered. */
+  /** The pending probe. Resolves to true if etcd responds. */
   private open: Promise<boolean> | undefined;
-  /** Why etcd did not answer the last question. Undefined: it answered, or none was asked yet. */
+  /** Why the last request failed. Undefined if it succeeded or none has been sent. */
   private why: string | undefined;
 
   constructor(
@@ -19,14 +19,14 @@ export class OpenQuestion {
     private readonly onAnswer: () => void,
   ) {}
 
-  /** Takes what an observation has learnt: why etcd does not answer. Undefined: it answers. */
+  /** Records why etcd did not respond to an observation. Pass undefined if it responded. */
   note(why: string | undefined): void {
     this.why = why;
   }
 
   /**
-   * Why it does not answer yet; undefined: ask it, and take your time. One that is slow answers this question after the observation that has
-   * begun it, and the next observation waits for as long as for any other etcd.
+   * Returns why etcd is still unresponsive, or undefined if the caller should query it normally. A slow etcd may
+   * respond to the probe after this call returns, in which case the next observation uses the full timeout.
    */
   async silence(admin: EtcdAdmin): Promise<string | undefined> {
     if (this.why === undefined) return undefined;

@@ -28,7 +28,7 @@ export async function prepareJoin(
     return events.record(
       'done',
       'resumeRepair',
-      'cancelled the downgrade mode of etcd, in which no member can join',
+      'canceled the etcd downgrade, because it prevents members from joining',
     );
 
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');

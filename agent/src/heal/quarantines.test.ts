@@ -1,4 +1,4 @@
-/** Which of the data that was moved aside is kept. On real directories. */
+/** Tests quarantine retention on real directories. */
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-/** What is left of the quarantines of these repairs, each 100 KiB; `ageDays` since the repair ended. */
+/** Returns the quarantines that survive pruning. Each is 100 KiB, and `ageDays` is the time since its repair finished. */
 async function left(
   repairs: readonly { readonly names: readonly string[]; readonly ageDays: number }[],
   policy: { readonly quarantineMs?: number; readonly quarantineBytesMax?: number } = {},
@@ -28,7 +28,7 @@ async function left(
   }));
   for (const path of history.flatMap(({ quarantines }) => quarantines)) {
     mkdirSync(path);
-    // Durably: until then it may take no room yet.
+    // Sync the file, because its blocks may not be allocated until then.
     await linuxFiles.writeAtomic(join(path, 'db'), Buffer.alloc(100 * kib, 1), { mode: 0o600 });
   }
   const heal = { read: async () => ({ history }) } as unknown as HealStore;

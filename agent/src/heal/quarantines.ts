@@ -1,7 +1,7 @@
 /**
- * Data that was moved aside: bounded by age and size. The newest is always kept, and where a repair took several tries, so is
- * what its member had when it began: what comes after that is the rest of a join. Only directories that this agent's own
- * records name are ever removed, and only after the member that replaced them was a verified voter.
+ * Prunes quarantined data by age and size. The newest quarantine is always kept. If that repair took several attempts,
+ * its first quarantine is kept too, because later ones contain only partial joins. A directory is deleted only if it is
+ * in this agent's history and its replacement member was verified as a voter.
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -30,7 +30,7 @@ export async function pruneQuarantines(
     const old = clock.now().getTime() - endedMs > healing.quarantineMs;
     if (old || keptBytes + bytes > healing.quarantineBytesMax) {
       await files.removeTree(path);
-      log.info({ path, bytes }, old ? 'an old quarantine was removed' : 'a quarantine was removed for room');
+      log.info({ path, bytes }, old ? 'removed an expired quarantine' : 'removed a quarantine to stay within the size limit');
     } else {
       keptBytes += bytes;
     }

@@ -7,7 +7,7 @@ const run = (words: string) =>
   `Starting etcd.service - etcd...\n${words}\netcd.service: Main process exited, code=exited, status=2/INVALIDARGUMENT\n`;
 const failed = { ...observed().service, kind: 'failed', forMs: 100 } as const;
 
-/** A host whose etcd has said this, with a WAL of these bytes and no database. */
+/** A fake host with the given etcd log and WAL contents, and no database. */
 function hostWith(words: string, readRange: (path: string) => Promise<Uint8Array>) {
   const files = { list: async () => ['0000000000000000-0000000000000000.wal'], readRange };
   const log = { warn() {}, error() {} };

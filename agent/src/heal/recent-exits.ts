@@ -1,6 +1,6 @@
 /**
- * How etcd's last runs ended, from look to look: its log is read while it keeps ending, and its files where the log does not tell enough.
- * Files of gigabytes are read beside the observations, so that nothing else waits for it.
+ * Tracks the causes of recent etcd exits. It reads the log while etcd keeps exiting, and scans the data files if the
+ * log is inconclusive. The files can be gigabytes in size, so scans run in the background.
  */
 import type { AgentHost } from '../host/agent-host.js';
 import { findDamage } from './find-damage.js';
@@ -8,19 +8,19 @@ import { exitFacts, type LoggedExits, noExits, readThrough, tailOfLog } from './
 import type { ExitFacts, ServiceFacts } from './plan/observed-state.js';
 import { corruptExitsMin } from './plan/rejoin-evidence.js';
 
-/** Reading etcd's log runs a program under systemd. */
+/** Log polling interval. Under systemd, each read spawns a process. */
 const exitsMs = 1_000;
-/** The last of some ends in a row may not be in the log yet, and the next start is decided by what is. */
+/** Log polling interval right after a failure. The last exit may not be logged yet, and the next start depends on it. */
 const lastExitMs = 200;
-/** By then they are there, and are not read again. */
+/** Stop polling this long after a failure, when the log is assumed to be complete. */
 const lastWordsMs = 5_000;
-/** Files in which nothing was found are searched again after this long, where etcd still ends. */
+/** If a scan finds nothing and etcd keeps exiting, scan again after this long. */
 const searchAgainMs = 10 * 60_000;
 
-/** Something that is read once from end to end. */
+/** A background scan. */
 interface Reading {
   readonly atMs: number;
-  /** Undefined while it is being read. */
+  /** Undefined while the scan is running. */
   result?: { readonly found: string | undefined };
 }
 
@@ -31,18 +31,18 @@ export class RecentExits {
   private exitId = '';
   private explainedId = '';
   private startedMs = Number.NEGATIVE_INFINITY;
-  /** Where etcd's log ended when data was last moved aside, or a repair ended. */
+  /** The tail of the etcd log at the last quarantine or completed repair. */
   private formerTail = '';
-  /** Why the database cannot be read to its end, and what is damaged in the files. */
+  /** `disk` scans for read errors, and `damage` scans for corruption. */
   private disk: Reading | undefined;
   private damage: Reading | undefined;
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'clock' | 'services' | 'log'>) {}
 
-  /** `exitId` differs from one exit to the next. */
+  /** `exitId` must be unique for each exit. */
   async observe(dataDir: string, { kind, forMs }: ServiceFacts, exitId: string): Promise<void> {
     const ageMs = this.nowMs - this.atMs;
-    // Nothing new comes to the log of one that stays down.
+    // The log does not grow while etcd stays down.
     const endedMs = Math.max(this.nowMs - forMs, this.startedMs);
     const isNew = kind === 'failed' && this.atMs < endedMs + lastWordsMs;
     const isNextExit = (kind === 'restarting' || kind === 'failed') && exitId !== this.exitId;
@@ -60,7 +60,7 @@ export class RecentExits {
     // Evidence of corruption describes the data, so it stays valid across exits.
     const ends = this.explainedId === this.exitId || logged.corruptInARow > 0 ? logged : noExits;
     const failing = ends.code === 'boltFault' ? this.disk?.result?.found : undefined;
-    // A disk that fails is not one to come back onto, and no damage of the data.
+    // A failing disk is not data corruption, and the member must not rejoin on it.
     if (failing !== undefined) return { corruptInARow: 0, code: 'ioError', text: failing };
     if (ends.code === 'boltFault' && this.disk?.result === undefined)
       return { ...ends, corruptInARow: Math.min(ends.corruptInARow, corruptExitsMin - 1) };
@@ -74,14 +74,14 @@ export class RecentExits {
     this.startedMs = this.nowMs;
   }
 
-  /** However its last runs ended: etcd serves on that data. */
+  /** Clears the exit history. Call once etcd is serving from this data. */
   forget(): void {
     this.said = nothingSaid;
     this.disk = undefined;
     this.damage = undefined;
   }
 
-  /** How etcd ended on the former data says nothing of the data that is there now. */
+  /** Clears the exit history and ignores the log so far, because both refer to the previous data. */
   async forgetData(): Promise<void> {
     this.formerTail = (await tailOfLog(this.host)) || this.formerTail;
     this.atMs = this.nowMs;
@@ -109,7 +109,7 @@ export class RecentExits {
       })
       .catch((error: unknown) => {
         reading.result = { found: undefined };
-        this.host.log.error({ err: error }, "etcd's files could not be searched for damage");
+        this.host.log.error({ err: error }, 'cannot scan the etcd files for corruption');
       });
     return reading;
   }

@@ -1,4 +1,4 @@
-/** For how long nothing has moved in the repair under way. */
+/** Measures how long the current repair has gone without progress. */
 import type { AgentHost } from '../host/agent-host.js';
 import type { ObservedState } from './plan/observed-state.js';
 
@@ -13,7 +13,7 @@ export class RepairProgress {
     nowMs: number,
   ): Promise<number> {
     if (journal === undefined) return 0;
-    // A snapshot that is being received shows only in the size of the data dir.
+    // While etcd receives a snapshot, the only sign of progress is the size of the data directory.
     const bytes = journal.joining ? await this.host.files.usedBytes(dataDir).catch(() => 0) : 0;
     const applied = own.kind === 'answers' ? own.appliedIndex : '';
     const mark = `${journal.stage} ${journal.newId ?? ''} ${applied} ${bytes}`;
@@ -21,7 +21,7 @@ export class RepairProgress {
     return nowMs - this.last.atMs;
   }
 
-  /** Counts the time from now on: a step was done, or the agent did not watch. */
+  /** Resets the timer after a completed step or a gap in observations. */
   restart(nowMs: number): void {
     this.last = { mark: '', atMs: nowMs };
   }

@@ -1,4 +1,7 @@
-/** Since when the others can read that this agent is about to stop its member; see plan/precedence.ts. Lost with the process, as their view is. */
+/**
+ * Tracks how long this agent's claim to stop its member has been visible to peers (see plan/precedence.ts). Like the
+ * peer view, it is kept only in memory.
+ */
 import { type Claim, claimMsMin, type OwnClaim } from './plan/precedence.js';
 
 export class ReportedClaim {
@@ -6,10 +9,10 @@ export class ReportedClaim {
   private claimedMs = 0;
   private silentMs = 0;
 
-  /** From now on the view has this claim. */
+  /** Call when the claim is published in the peer view. */
   report(claim: Claim, nowMs: number): void {
     if (this.claim === 'none') this.claimedMs = nowMs;
-    // A claim that goes before more of the others than the last one did is a new one.
+    // Moving to a higher precedence counts as a new claim.
     if (this.claim !== 'ofSilent') this.silentMs = nowMs;
     this.claim = claim;
   }
@@ -20,18 +23,21 @@ export class ReportedClaim {
   }
 }
 
-/** An alarm comes and goes while agents are at it: those that have had the lock a moment ago meet others that go without. */
+/**
+ * Tracks when the lock was unavailable. Alarms can be raised and cleared during repairs, so an agent that holds the
+ * lock can overlap with one that proceeds without it.
+ */
 export class LockRefusals {
   private firstMs = Number.NEGATIVE_INFINITY;
   private lastMs = Number.NEGATIVE_INFINITY;
 
-  /** etcd takes no writes now. */
+  /** Records that etcd is currently rejecting writes. */
   note(nowMs: number): void {
     if (this.lastMs + claimMsMin < nowMs) this.firstMs = nowMs;
     this.lastMs = nowMs;
   }
 
-  /** For how long nobody has had the lock; undefined: nobody has gone without it a moment ago. */
+  /** Returns how long the lock has been unavailable, or undefined if no write was rejected recently. */
   forMs(nowMs: number): number | undefined {
     return this.lastMs + claimMsMin < nowMs ? undefined : nowMs - this.firstMs;
   }

@@ -5,7 +5,7 @@ import { ServedReads } from './served-reads.js';
 
 const memberId = '8e9e05c52164694d';
 
-/** How this node's etcd shows in an observation: at this place, and whether a linearizable read went through it. */
+/** An observation of the local etcd at `index`. `reads` sets whether the linearizable read succeeded. */
 function own(index: number | undefined, reads: boolean): EndpointObservation {
   const status = index === undefined ? undefined : { memberId, raftAppliedIndex: String(index) };
   return {
@@ -31,7 +31,7 @@ describe('what a linearizable read has shown to be in this data', () => {
     expect(served.last()).toBeUndefined();
     served.add(own(12, false), 7, from(3_000));
     expect(served.last()).toEqual({ memberId, at: at(1_000), index: '9' });
-    // No quorum any more: the last read that went through is what counts.
+    // After quorum is lost, the last successful read still applies.
     served.add(own(12, false), 7, from(4_000));
     expect(served.last()).toEqual({ memberId, at: at(2_000), index: '12' });
     served.add(own(12, false), 7, from(90_000));

@@ -1,10 +1,10 @@
 /**
- * Until when everything that the cluster acknowledged is known to be in this node's own data. A linearizable read that goes
- * through a member waits until that member has applied all that was acknowledged before the read began: so of the last one
- * that went through is kept when it began, and a place in the log that the member had reached by then.
+ * Tracks the latest time at which this node's data is known to have included every acknowledged write. A linearizable
+ * read waits until the member has applied all writes acknowledged before the read began. It is therefore enough to
+ * record the start time of the last successful read and an index that the member reached afterward.
  *
- * The place is told by the next observation, and counts once a third look finds that it was the same process all the while: one that is
- * started anew may have forgotten how far it had come.
+ * The index comes from the next observation. It is accepted once a third observation confirms that the process is
+ * unchanged, because a restarted etcd may report a lower index.
  */
 import type { EndpointObservation } from './observe-cluster.js';
 
@@ -12,11 +12,10 @@ export interface Served {
   readonly memberId: string;
   /** When the read began, by this node's clock. */
   readonly at: string;
-  /** All that was acknowledged before is among the entries up to this one. */
+  /** Every write acknowledged before `at` is at or below this index. */
   readonly index: string;
 }
 
-/** When one look at the cluster began and ended. */
 export interface ObservationTimes {
   readonly at: Date;
   readonly fromMs: number;
@@ -36,14 +35,14 @@ export class ServedReads {
 
   constructor(private known: Served | undefined) {}
 
-  /** `pid` is that of this node's etcd when the observation began; undefined where it does not run. */
+  /** `pid` is the local etcd's PID at the start of the observation, or undefined if it was not running. */
   add(
     own: EndpointObservation | undefined,
     pid: number | undefined,
     { at, fromMs, untilMs }: ObservationTimes,
   ): void {
     if (pid === undefined || this.placed?.pid !== pid) this.placed = undefined;
-    // Looks may overlap: what one tells is of after the read only where it began after that had ended.
+    // Observations can overlap, so only use one that started after the previous one finished.
     if (this.placed !== undefined && fromMs >= this.placed.untilMs) {
       this.known = { memberId: this.placed.memberId, at: this.placed.at, index: this.placed.index };
       this.placed = undefined;

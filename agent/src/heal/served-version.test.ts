@@ -1,4 +1,4 @@
-/** Which etcd may start on data of which, as the agent remembers it over reboots. */
+/** Tests which etcd versions may start on existing data, including after a reboot. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,6 +28,6 @@ it.each([
   const found = await new ServedVersion(host).objection(spec());
   if (objection === undefined) expect(found).toBeUndefined();
   else expect(found).toMatch(objection);
-  // A cluster that was restored from a snapshot has data of the new version.
+  // A cluster restored from a snapshot has data written by the new version.
   expect(await new ServedVersion(host).objection(spec('restored'))).toBeUndefined();
 });

@@ -1,6 +1,7 @@
 /**
- * Which etcd last served this cluster here, kept on disk: the package manager may exchange the program while the host is up, and the
- * next start takes it, after a reboot perhaps. etcd goes up by one minor version at a time, and does not check that itself.
+ * Persists the etcd version that last served this cluster on this node. A package manager can replace the binary at any
+ * time, and the next start uses it, possibly after a reboot. etcd must be upgraded one minor version at a time, but
+ * does not enforce this itself.
  */
 import { parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -12,7 +13,7 @@ export class ServedVersion {
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'installedEtcd'>) {}
 
-  /** This node's etcd has answered. */
+  /** Records the version that the local etcd reported. */
   async note(version: string, { cluster }: MemberSpec): Promise<void> {
     const line = `${version} ${cluster.clusterId}`;
     if ((await this.read()) === line) return;
@@ -22,8 +23,8 @@ export class ServedVersion {
   }
 
   /**
-   * The reason why an etcd must not start on this cluster's data: the one of version `wanted`, by default the installed one. Undefined
-   * where there is no reason, and where a version is not known.
+   * Returns the reason why version `wanted` (by default, the installed version) must not start on this cluster's data.
+   * Returns undefined if it may start or if either version is unknown.
    */
   async objection({ cluster }: MemberSpec, wanted?: string): Promise<string | undefined> {
     const [version = '', clusterId] = (await this.read()).split(' ');
@@ -33,7 +34,7 @@ export class ServedVersion {
     ];
     if (clusterId !== cluster.clusterId || last === undefined || next === undefined) return undefined;
     return skipsMinor(last, next)
-      ? `etcd ${next.text} is ${wanted === undefined ? 'installed' : 'to start'}, and etcd ${last.text} ran here last: no minor version may be skipped`
+      ? `etcd ${next.text} is ${wanted === undefined ? 'installed' : 'requested'}, but this node last ran etcd ${last.text}; minor versions cannot be skipped`
       : undefined;
   }
 

@@ -1,4 +1,4 @@
-/** What this node's etcd has done as a process, from observation to observation: how long it has been so, and which starts did not last. */
+/** Tracks the local etcd process across observations: its time in the current state, failed starts and crashes. */
 import type { MemberId } from '@etcd-agent/etcd';
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -7,7 +7,7 @@ import { crashFacts, noCrashes, serviceFacts } from './local-facts.js';
 import type { CrashFacts, ExitFacts, OwnEtcd, ServiceFacts } from './plan/observed-state.js';
 import { RecentExits } from './recent-exits.js';
 
-/** An etcd that has run this long, and answers, was started for good. */
+/** A start counts as successful once etcd has run this long and responds. */
 const lastingMs = 60_000;
 
 export class ServiceHistory {
@@ -16,12 +16,12 @@ export class ServiceHistory {
     | undefined;
   private failedStarts = 0;
   private vainRestarts = 0;
-  /** The member as which this node's etcd has answered last. */
+  /** The member ID that the local etcd last reported. */
   private answeredAs: MemberId | undefined;
   private crashes = noCrashes;
   private readonly recentExits: RecentExits;
 
-  /** The process of this node's etcd that has answered last. */
+  /** PID of the local etcd process that last responded. */
   servingPid: number | undefined;
 
   constructor(private readonly host: AgentHost) {
@@ -46,7 +46,7 @@ export class ServiceHistory {
     return service;
   }
 
-  /** An etcd that answers, or has run for a while, is no longer judged by how its former runs ended. */
+  /** Clears the failure history once etcd responds or has stayed up long enough. */
   noteAnswer(own: OwnEtcd, service: ServiceFacts): void {
     const isActive = service.kind === 'active';
     if (own.kind === 'answers') {
@@ -66,13 +66,13 @@ export class ServiceHistory {
     return { exits: this.recentExits.facts(), crashes: this.crashes };
   }
 
-  /** If it does not last, the next start waits longer. */
+  /** Counts the start as failed until etcd stays up, which increases the backoff. */
   noteStart(): void {
     this.failedStarts += 1;
     this.recentExits.noteStart();
   }
 
-  /** Of an etcd that did not answer. */
+  /** Call after restarting an unresponsive etcd. */
   noteRestart(): void {
     this.vainRestarts += 1;
   }

@@ -4,7 +4,7 @@ import { ObservationHistory } from './observation-history.js';
 import type { EndpointObservation, Observation } from './observe-cluster.js';
 import { peerView } from './views.js';
 
-/** This node's etcd answers; `reads`: a linearizable read goes through it. */
+/** An observation in which the local etcd responds. `reads` sets whether the linearizable read succeeded. */
 function observation(reads: boolean): Observation {
   const status = { memberId: 'a', raftTerm: '2', raftAppliedIndex: '9' };
   const own = { node: 'etcd0', status, list: reads ? [] : undefined } as unknown as EndpointObservation;

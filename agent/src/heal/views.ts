@@ -1,14 +1,11 @@
-/**
- * What the healer shows: to peers from memory, so that asking costs nothing, and to people with what they need to
- * understand it.
- */
+/** Builds the healer's status views: a cheap in-memory view for peers, and a detailed view for operators. */
 import { type HealStatus, type PeerView, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Assessment } from './assessment.js';
 import { etcdState, type ObservationHistory } from './observation-history.js';
 import type { ObservedState } from './plan/observed-state.js';
 
-/** The healer, as far as it is shown. */
+/** The subset of the healer that the views need. */
 interface Healer {
   readonly observationHistory: ObservationHistory;
   readonly nowMs: number;
@@ -39,7 +36,7 @@ export function peerView(node: string, healer: Healer): PeerView {
   }
   const { spec, observed, plan } = seen;
   const etcd = ownState(seen);
-  // Its process may run for long when it loses the others.
+  // Report the time spent unhealthy, because etcd may have been up long before it lost its peers.
   const sight = healer.observationHistory.of(node, healer.nowMs);
   const etcdForMs = etcd === 'unhealthy' && sight.etcd === etcd ? sight.etcdForMs : observed.service.upMs;
   return {
@@ -100,18 +97,18 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
       decision === undefined ? null : { rule: decision.rule, step: decision.step.kind, why: decision.why },
     waiting: [...(seen?.plan.waiting ?? [])].slice(0, 40),
     counters: memory.counters,
-    // It knows its spec before it has looked at its etcd for the first time.
+    // The generation is available from the spec even before the first observation.
     view: seen === undefined && spec !== undefined ? { ...view, generation: spec.generation } : view,
   };
 }
 
-/** What is seen, part by part, in words. */
+/** Describes each part of the observed state for an operator. */
 function sentences(observed: ObservedState): HealStatus['seen'] {
   const { service, data, own, cluster, files, me, exits } = observed;
   const lines: [string, string][] = [
     [
       'service',
-      `etcd.service is ${service.kind}${service.detail === '' ? '' : ` (${service.detail})`}, for ${timeText(service.forMs)}`,
+      `etcd.service is ${service.kind}${service.detail === '' ? '' : ` (${service.detail})`}, unchanged for ${timeText(service.forMs)}`,
     ],
     ['data', dataSentence(data)],
     ['etcd', ownSentence(own)],
@@ -119,54 +116,54 @@ function sentences(observed: ObservedState): HealStatus['seen'] {
     [
       'files',
       files.kind === 'intact'
-        ? 'the files of etcd are as the agent wrote them'
+        ? "the etcd files match the agent's copies"
         : files.kind === 'damaged'
-          ? `${files.which.join(', ')} differ`
+          ? `files differ from the agent's copies: ${files.which.join(', ')}`
           : files.why,
     ],
     ['certificate', me.certificate.why],
   ];
   if (exits.text !== '' && observed.crashes.notStarted === undefined)
-    lines.push(['lastEnd', `the last words of its etcd: ${exits.text.slice(0, 400)}`]);
+    lines.push(['lastEnd', `last etcd log line: ${exits.text.slice(0, 400)}`]);
   if (observed.journal !== undefined)
     lines.push([
       'repair',
-      `stage ${observed.journal.stage}; nothing has moved for ${timeText(observed.stalledMs)}`,
+      `stage ${observed.journal.stage}; no progress for ${timeText(observed.stalledMs)}`,
     ]);
   return lines.map(([what, text]) => ({ what, text }));
 }
 
 function dataSentence({ kind, why, wal, content, fileSystem }: ObservedState['data']): string {
-  if (kind === 'unknown') return `the data dir cannot be seen: ${why}`;
-  const where = fileSystem === 'other' ? ', on another file system than before' : '';
-  if (kind === 'missing') return `there is no data dir${where}`;
+  if (kind === 'unknown') return `cannot inspect the data directory: ${why}`;
+  const where = fileSystem === 'other' ? ' (the file system has changed)' : '';
+  if (kind === 'missing') return `the data directory is missing${where}`;
   switch (wal.kind) {
     case 'present':
-      return `the data dir has the WAL of member ${wal.memberId}`;
+      return `the data directory contains the WAL of member ${wal.memberId}`;
     case 'unreadable':
-      return `the head of the newest WAL segment cannot be read: ${wal.why}`;
+      return `cannot read the header of the newest WAL segment: ${wal.why}`;
     case 'none':
-      return `the data dir has ${content ? 'files, but no WAL' : 'nothing in it'}${where}`;
+      return `the data directory ${content ? 'contains files but no WAL' : 'is empty'}${where}`;
   }
 }
 
 function ownSentence(own: ObservedState['own']): string {
   switch (own.kind) {
     case 'notAsked':
-      return 'its etcd does not run';
+      return 'etcd is not running';
     case 'silent':
-      return `its etcd does not answer: ${own.why.slice(0, 300)}`;
+      return `etcd is not responding: ${own.why.slice(0, 300)}`;
     case 'refuses':
-      return `its etcd answers, and does not tell this agent its status: ${own.why.slice(0, 300)}`;
+      return `etcd is responding but denies this agent's status request: ${own.why.slice(0, 300)}`;
     case 'answers':
-      return `its etcd answers as ${own.isLearner ? 'learner' : 'voter'} ${own.memberId}${own.healthy ? ', and reads go through it' : ', and no linearizable read goes through it'}`;
+      return `etcd is responding as ${own.isLearner ? 'learner' : 'voter'} ${own.memberId}${own.healthy ? ' and serving reads' : ', but linearizable reads are failing'}`;
   }
 }
 
 function clusterSentence(cluster: ObservedState['cluster']): string {
-  if (cluster.kind === 'unknown') return `the members cannot be read: ${cluster.why.slice(0, 300)}`;
+  if (cluster.kind === 'unknown') return `cannot read the member list: ${cluster.why.slice(0, 300)}`;
   const voters = cluster.members.filter(({ role }) => role === 'voter');
   const others = cluster.members.length - voters.length;
-  const joining = others === 0 ? '' : `, ${others} learning`;
+  const joining = others === 0 ? '' : `, ${others} non-voting`;
   return `${voters.length} voters, ${cluster.healthy.length} healthy${joining}${cluster.alarms.length === 0 ? '' : `; alarms: ${cluster.alarms.map(({ type }) => type).join(', ')}`}`;
 }

@@ -1,4 +1,7 @@
-/** What the coordinator hears of the files of etcd: a node that has lost a key is certified again, beside an etcd that runs. */
+/**
+ * Tests the file status reported to the coordinator, which lets it reissue certificates after a key is lost while etcd
+ * keeps running.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -60,7 +63,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-/** As a bootstrap does it: keys that are there are kept, missing ones are made. */
+/** Issues certificates as a bootstrap does, keeping existing keys and generating missing ones. */
 async function certify(): Promise<void> {
   const now = new Date();
   const authority = await createAuthority({ subject: { CN: 'ca', names: [] }, key, expiry: '87600h', now });
@@ -89,7 +92,7 @@ it('keys and certificates that are there and fit are intact; a key that goes is 
     kind: 'lost',
     why: expect.stringContaining('coordinator bootstrap'),
   });
-  // A new key for the former certificate.
+  // The new key does not match the old certificate.
   await requestCertificates(host, { key });
   expect(await viewFiles(host, spec)).toMatchObject({ kind: 'lost' });
   await certify();

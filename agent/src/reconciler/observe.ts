@@ -1,6 +1,6 @@
 /**
- * One look at this host: everything the plan and the coordinator want to know, as plain JSON. A part that cannot be
- * seen says so; the others are told all the same.
+ * Observes this host for the planner and the coordinator, and returns plain JSON. If one part cannot be read, it
+ * reports the reason and the other parts are still returned.
  */
 import { EtcdError } from '@etcd-agent/etcd';
 import { hostFacts } from '@etcd-agent/platform';
@@ -18,7 +18,7 @@ import { pendingRestart } from '../member/pending-restart.js';
 import type { Local } from '../member/plan/local.js';
 import { viewService } from '../member/view-service.js';
 
-/** Longest wait for an answer of our own etcd; a healthy one answers in milliseconds. */
+/** Request timeout for the local etcd, which responds in milliseconds when healthy. */
 const etcdAnswerMsMax = 1_500;
 
 export interface AgentSelf {
@@ -27,14 +27,14 @@ export interface AgentSelf {
   readonly startedAt: Date;
 }
 
-/** What the loop needs each tick: local files and the service manager, no etcd call. */
+/** The input to each tick. It comes from local files and the service manager, without calling etcd. */
 export type LocalView = Pick<NodeObservation, 'service' | 'dataDir' | 'conf'> & {
   readonly spec: MemberSpec | undefined;
   readonly firstStartPermit: boolean;
   readonly dataDirStage: Local['stage'];
 };
 
-/** `lookAtService`: how the service manager is asked. */
+/** `lookAtService` overrides how the service manager is queried. */
 export async function observeLocal(
   host: AgentHost,
   lookAtService = () => host.services.observe(),
@@ -44,7 +44,7 @@ export async function observeLocal(
   const [service, dataDir, conf, permit] = await Promise.all([
     lookAtService(),
     spec === undefined
-      ? ({ kind: 'unknown', why: 'no spec names one yet' } as const)
+      ? ({ kind: 'unknown', why: 'this node has no spec yet' } as const)
       : judgeDataDir(files, spec.etcd, { record, spec }),
     viewConf(host),
     files.exists(paths.firstStartPermit),
@@ -113,9 +113,9 @@ export function viewSpec(spec: MemberSpec | undefined): NodeObservation['spec'] 
   return { kind: 'present', generation: spec.generation, bootstrapId, clusterId, memberId: spec.memberId };
 }
 
-/** Never rejects: files that cannot be read say so. */
+/** Never rejects. Read errors are returned as `unknown`. */
 export async function viewFiles(host: AgentHost, spec: MemberSpec | undefined): Promise<FilesView> {
-  if (spec === undefined) return { kind: 'unknown', why: 'no spec names them yet' };
+  if (spec === undefined) return { kind: 'unknown', why: 'this node has no spec yet' };
   try {
     const facts = await filesFacts(host, spec, await completePems(host));
     return facts.kind === 'damaged' ? { ...facts, which: [...facts.which] } : facts;
@@ -124,7 +124,7 @@ export async function viewFiles(host: AgentHost, spec: MemberSpec | undefined): 
   }
 }
 
-/** Our own etcd, as its client. */
+/** Queries the local etcd through its client API. */
 async function viewEtcd(host: AgentHost, { spec, service }: LocalView): Promise<EtcdView> {
   if (spec === undefined) return { kind: 'notAsked', why: 'no spec yet' };
   if (service.kind !== 'active' && service.kind !== 'activating') {

@@ -1,6 +1,6 @@
 /**
- * Everything that an agent does by itself, without its listener: the loop over local files, and the healing loop. It never stops
- * etcd because it stops itself.
+ * Runs the agent's two background loops, for local files and for healing, independently of the listener. Stopping the
+ * agent never stops etcd.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { Healer, type HealParts, healParts } from '../heal/healer.js';
@@ -16,29 +16,29 @@ import { TrialWatch } from '../rollback/trial-watch.js';
 import type { LoopHeartbeat } from '../watchdog/stalled-loops.js';
 import { type LocalView, observeLocal } from './observe.js';
 
-/** Between two looks at local files while nothing happens. */
+/** Polling interval for local files while idle. */
 const idleMs = 1_000;
-/** Between two observations after a start, until the WAL is there. */
+/** Polling interval after a start, until the WAL appears. */
 const busyMs = 100;
-/** How long after a start the short period lasts at most, and a first start that dies may be tried again. */
+/** Maximum duration of fast polling after a start. A failed first start may be retried within the same window. */
 const busyForMs = 60_000;
 
 export interface Reconciler {
   readonly mutex: Mutex;
   readonly healer: Healer;
   readonly trial: TrialWatch;
-  /** What the rules over local files wait for. */
+  /** Wait reasons from the local file rules. */
   waiting(): readonly Waiting[];
-  /** An operator has had etcd started: look often for a while. */
+  /** Call when an operator has started etcd, to poll more often for a while. */
   onStart(): void;
-  /** When each loop last came round. */
+  /** When each loop last started an iteration. */
   heartbeats(): readonly LoopHeartbeat[];
   close(): Promise<void>;
 }
 
 export type Identity = () => StoredIdentity | undefined;
 
-/** Begins both loops. */
+/** Starts both loops. */
 export async function startReconciler(
   host: AgentHost,
   identity: Identity,
@@ -96,7 +96,7 @@ export async function startReconciler(
       try {
         await mutex.run(tick);
       } catch (error) {
-        log.error({ err: error }, 'a look at this host failed');
+        log.error({ err: error }, 'local reconciliation failed');
       }
       const busy = clock.monotonicMs() < busyUntilMs;
       await clock.sleep(busy ? busyMs : idleMs, wake.signal).catch(() => {});
@@ -104,14 +104,15 @@ export async function startReconciler(
   }
 
   /**
-   * An etcd that somebody stopped may be started again on another disk: a backup, say. Whoever starts it then is refused by the
-   * unit, and this agent looks first, a pause or not.
+   * While etcd is stopped, its disk may be swapped, for example for a backup. Removing the marker makes the unit refuse
+   * to start until this agent has checked the disk, even if healing is paused.
    */
   async function withdrawDiskVerified(seen: string): Promise<void> {
     const isStopped = (service: string) => service === 'inactive' || service === 'failed';
     if (!isStopped(seen) || clock.monotonicMs() < busyUntilMs) return;
     if (!(await host.files.exists(host.paths.diskVerified))) return;
-    // Somebody may have started it since, and one that runs needs it: without it systemd would not start it again at once.
+    // Check again in case etcd has just started. systemd needs the marker to restart a running etcd immediately after a
+    // crash.
     if (isStopped((await services.observe()).kind)) await host.files.remove(host.paths.diskVerified);
   }
 
@@ -126,7 +127,7 @@ export async function startReconciler(
     waiting = [...decided.waiting, ...(await trial.waiting())];
     await withdrawDiskVerified(view.service.kind);
     const { service, dataDir, spec } = view;
-    // Its log is whole once it serves.
+    // The WAL is known to be intact once etcd is serving.
     if (service.pid !== undefined && service.pid === healer.servingPid && spec !== undefined)
       if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present')
         await followedLog.follow({
@@ -135,10 +136,10 @@ export async function startReconciler(
           memberId: dataDir.wal.memberId as MemberId,
         });
     if (local.dataDir.hasWal && decided.steps.length === 0) busyUntilMs = 0;
-    // Data that goes under a running etcd shows here first: nothing else tells of it.
+    // This loop is the first to notice data being deleted while etcd is running.
     if (dataWasThere && !local.dataDir.hasWal) healer.wake();
     dataWasThere = local.dataDir.hasWal;
-    // systemd does not tell of it; the agent's own supervisor has, by now.
+    // Unlike the built-in supervisor, systemd does not notify the agent when etcd exits.
     const etcdRuns = view.service.kind === 'active' || view.service.kind === 'activating';
     if (etcdRan && !etcdRuns) healer.wake();
     etcdRan = etcdRuns;
@@ -147,8 +148,8 @@ export async function startReconciler(
 }
 
 /**
- * An etcd that does not run when its agent begins ended while nobody watched, or the host has booted: its disk may be an
- * older one, so nobody starts it before that was looked at.
+ * Requires a new disk check if etcd is down when the agent starts. Either the host has rebooted or etcd exited
+ * unobserved, so the disk may have been rolled back.
  */
 async function noteUncheckedDisk({ services, files, paths }: AgentHost): Promise<void> {
   const { kind } = await services.observe();

@@ -1,4 +1,4 @@
-/** Ends a running etcd and starts it with what it would take now. */
+/** Restarts etcd with the current configuration and binary. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { type EtcdChoice, useEtcd } from '../install/use-etcd.js';
@@ -16,7 +16,7 @@ export async function restartEtcd(
   const { pid } = viewService(await host.services.observeCached());
   await host.services.stop(orderlyMsMax);
   await useEtcd(host, spec, program);
-  // What compares the disk before any other start does so here too. Where this fails, healing starts it.
+  // Run the same disk check as for any other start. If this start fails, healing takes over.
   await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart(pid));
   onStart();
 }

@@ -31,7 +31,7 @@ export async function revertMember(
   if (cluster === undefined) return;
   await host.services.stop(orderlyMsMax);
   await useEtcd(host, spec, trial.program?.choice);
-  // If a start guard objects, healing takes over.
+  // If a guard blocks the start, healing takes over.
   try {
     await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart());
   } finally {
@@ -40,7 +40,10 @@ export async function revertMember(
   }
 }
 
-/** Reverts the peer URL in the member list, and the alarm that a lower quota raised. Complete once the member serves again. */
+/**
+ * Reverts the peer URL in the member list and disarms any alarm caused by a lower quota. The step completes once the
+ * member is serving again.
+ */
 export async function revertCluster(
   host: AgentHost,
   trial: Trial,

@@ -74,7 +74,10 @@ export class TrialWatch {
   }
 }
 
-/** A write through this member. An alarm excuses a rejected write unless the change may have caused it. */
+/**
+ * Tests a write through this member. A write rejected because of an alarm counts as a success, unless the change may
+ * have caused the alarm.
+ */
 async function serves(
   { spec, observation, observed }: Assessment,
   { lowersQuota }: TrialFacts,

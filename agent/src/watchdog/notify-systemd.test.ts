@@ -4,7 +4,7 @@ import { type NotifierOptions, startNotifier } from './notify-systemd.js';
 
 const watchdogMs = 90_000;
 
-/** A telling of which every second is one step of the test, and what it has said so far: [second, message]. */
+/** Starts a notifier on a clock that advances one second per step, and records its messages as [second, message]. */
 function telling(change: Partial<NotifierOptions> = {}) {
   const said: [number, Record<string, string>][] = [];
   const logged: string[] = [];
@@ -57,7 +57,7 @@ test('READY is said at once and with every ping, of which there are three per wa
   await seconds(100);
   expect(said[0]).toEqual([0, { READY: '1', WATCHDOG: '1', STATUS: 'healthy' }]);
   expect(said.every(([, message]) => message.READY === '1')).toBe(true);
-  // The first ones may be lost on an old systemd.
+  // Older systemd versions may drop the first pings.
   expect(pings()).toEqual([0, 1, 2, 32, 62, 92]);
 });
 

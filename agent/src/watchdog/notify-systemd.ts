@@ -1,26 +1,32 @@
 /**
- * Tells systemd that the agent is ready, that its loops come round, and how its node is. Where a loop does not, it says
- * nothing more and lets the watchdog end this process: another one reads everything from the disk and goes on.
+ * Sends readiness, watchdog pings and the node status to systemd. If a loop hangs, the pings stop so that the watchdog
+ * restarts the agent, which then resumes from its state on disk.
  */
 import type { Clock, Logger, Notify } from '@etcd-agent/platform';
 import { findStall, type LoopHeartbeat, type Stall } from './stalled-loops.js';
 
-/** Between two looks at the loops, at most; nothing is sent at most of them. */
+/** Maximum interval between heartbeat checks. Most checks send nothing. */
 const checkMsMax = 1_000;
-/** A ping is a program that is run: some 10 ms of CPU time. */
+/** Each ping spawns a process, which costs about 10 ms of CPU time. */
 const pingsPerWatchdog = 3;
 /**
- * The longest that one round may take: longer than all deadlines of the calls in it together, the slowest of which is a
- * daemon-reload of a minute.
+ * Time limit for one loop iteration, in watchdog periods. It must exceed the sum of all timeouts in an iteration, the
+ * longest of which is one minute for a daemon-reload.
  */
 const watchdogsPerHeartbeat = 3;
-/** A clock that has jumped, after a pause of the machine, makes every loop look late: it must be seen so often in a row. */
+/**
+ * Consecutive late checks required to report a stall. A clock jump after the machine is suspended briefly makes every
+ * loop appear late.
+ */
 const lateChecksMin = 5;
-/** Where systemd does not watch: its status line stays young, and a READY that was lost is said again. */
+/** Period to use if the watchdog is disabled. Pings still refresh the status line and resend a lost READY. */
 const unwatchedMs = 90_000;
-/** A status line that changes all the time is not sent all the time. */
+/** Minimum interval between status line updates. */
 const statusMs = 3_000;
-/** systemd 239 drops a message whose sender has ended before systemd looked at it: the first ones are sent soon again. */
+/**
+ * systemd 239 drops a message if its sender exits before it is processed, so the first pings are sent in quick
+ * succession.
+ */
 const earlyPings = 3;
 
 export interface NotifierOptions {
@@ -34,11 +40,11 @@ export interface NotifierOptions {
 }
 
 export interface SystemdNotifier {
-  /** Says that the agent stops, and nothing after that. */
+  /** Sends STOPPING as the final notification. */
   stop(): Promise<void>;
 }
 
-/** Begins to tell: READY at once. Never throws; an agent of which systemd hears nothing is ended by systemd. */
+/** Starts the notifier and sends READY immediately. Never throws; if notifications fail, systemd terminates the agent. */
 export function startNotifier(parts: NotifierOptions): SystemdNotifier {
   const { clock, log, notify } = parts;
   const watchdogMs = parts.watchdogMs ?? unwatchedMs;
@@ -55,7 +61,7 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
     async stop() {
       stopping.abort();
       await telling;
-      await send({ STOPPING: '1', STATUS: 'stopping; etcd goes on' });
+      await send({ STOPPING: '1', STATUS: 'stopping; etcd keeps running' });
     },
   };
 
@@ -82,12 +88,12 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
       if (!isNew) return;
       log.error(
         { why: still.why },
-        'this agent stands still: it leaves its end and its restart to the watchdog',
+        'the agent is hung; waiting for the watchdog to restart it',
       );
-      await send({ STATUS: `${still.why}; the watchdog restarts this agent` });
+      await send({ STATUS: `${still.why}; the watchdog will restart this agent` });
       return;
     }
-    if (still.kind === 'waitsForDisk' && isNew) log.warn({ why: still.why }, 'this agent waits');
+    if (still.kind === 'waitsForDisk' && isNew) log.warn({ why: still.why }, 'the agent is blocked on disk I/O');
     const status = still.kind === 'waitsForDisk' ? still.why : parts.statusLine();
     const agoMs = nowMs - sentMs;
     const due = agoMs >= pingMs || sent < earlyPings;
@@ -103,7 +109,7 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
       await notify(message);
       deaf = false;
     } catch (error) {
-      if (!deaf) log.warn({ err: error }, 'systemd cannot be told how this agent is');
+      if (!deaf) log.warn({ err: error }, 'cannot notify systemd');
       deaf = true;
     }
   }

@@ -1,6 +1,6 @@
-/** Whether the loops of this agent still come round. Pure. */
+/** Detects stalled agent loops from their heartbeats. */
 
-/** A loop, and when it last began a round, by the monotonic clock. */
+/** The monotonic time at which a loop last started an iteration. */
 export interface LoopHeartbeat {
   readonly loop: string;
   readonly atMs: number;
@@ -8,14 +8,14 @@ export interface LoopHeartbeat {
 
 export type Stall =
   | { readonly kind: 'none' }
-  /** The kernel will end the wait, or nobody will: another process would wait as well. */
+  /** Blocked in the kernel. A restart would not help, because the new process would block too. */
   | { readonly kind: 'waitsForDisk'; readonly why: string }
-  /** Nothing is known that it could be waiting for. */
+  /** Stalled with no known cause. */
   | { readonly kind: 'hangs'; readonly why: string };
 
 /**
- * Judges turns: one that is older than `turnMsMax` stands still. `waitingForDisk`, which names a thread that waits for a disk, is
- * asked only then.
+ * Reports a stall if any heartbeat is older than `turnMsMax`. Only then does it call `waitingForDisk`, which returns a
+ * thread that is blocked on disk I/O.
  */
 export function findStall(
   turns: readonly LoopHeartbeat[],
@@ -25,9 +25,9 @@ export function findStall(
 ): Stall {
   const late = turns.filter(({ atMs }) => nowMs - atMs > turnMsMax).map(({ loop }) => loop);
   if (late.length === 0) return { kind: 'none' };
-  const why = `the loop over ${late.join(' and that over ')} has not come round for ${turnMsMax / 1000} s`;
+  const why = `no heartbeat from the ${late.join(' loop or the ')} loop for ${turnMsMax / 1000} s`;
   const thread = waitingForDisk();
   return thread === undefined
     ? { kind: 'hangs', why }
-    : { kind: 'waitsForDisk', why: `${why}: ${thread} waits for a disk` };
+    : { kind: 'waitsForDisk', why: `${why}: ${thread} is blocked on disk I/O` };
 }

@@ -1,17 +1,17 @@
-/** What `systemctl status etcd-agent` says of this node, in one line: who it is, how it is, what it waits for. Pure. */
+/** Formats the status line for `systemctl status etcd-agent`: the node's identity, health and wait reasons. */
 import type { MemberSpec, Waiting } from '@etcd-agent/protocol';
 import type { Assessment } from '../heal/assessment.js';
 import type { StoredIdentity } from '../host/store.js';
 
 export interface StatusFacts {
   readonly identity: Pick<StoredIdentity, 'cluster' | 'node'> | undefined;
-  /** The last round of healing; undefined: there was none yet, or there is no spec. */
+  /** The last healing round. Undefined before the first round or if there is no spec. */
   readonly seen: StatusInputs | undefined;
-  /** What the rules over local files wait for. */
+  /** Wait reasons from the local file rules. */
   readonly waiting: readonly Waiting[];
 }
 
-/** What is used of a round. */
+/** The parts of an assessment that the status line needs. */
 export interface StatusInputs {
   readonly spec: Pick<MemberSpec, 'generation'>;
   readonly observed: Pick<Assessment['observed'], 'journal' | 'own' | 'pause'> & {
@@ -21,11 +21,11 @@ export interface StatusInputs {
 }
 
 export function statusLine({ identity, seen, waiting }: StatusFacts): string {
-  if (identity === undefined) return 'no identity yet: waits for a join token and the coordinator';
+  if (identity === undefined) return 'no identity yet: waiting for a join token and the coordinator';
   const who = `${identity.node} of ${identity.cluster}`;
-  if (seen === undefined) return `${who}: waits for a coordinator to bootstrap or resume`;
+  if (seen === undefined) return `${who}: waiting for a coordinator to bootstrap or resume`;
   const reasons = [...seen.plan.waiting, ...waiting].map(({ rule, reason }) => `${rule}: ${reason}`);
-  const waits = reasons.length === 0 ? '' : `; waits for ${reasons.join('; ')}`;
+  const waits = reasons.length === 0 ? '' : `; waiting on ${reasons.join('; ')}`;
   return `${who}, generation ${seen.spec.generation}: ${condition(seen)}${waits}`;
 }
 
@@ -34,8 +34,8 @@ function condition({ observed: { journal, own, pause, service }, plan: { decisio
   if (journal !== undefined) return `repairing, ${journal.stage} (${journal.rule})${paused}`;
   if (decision !== undefined) return `${decision.step.kind} (${decision.rule})`;
   if ((own.kind === 'answers' || own.kind === 'refuses') && own.healthy) return `healthy${paused}`;
-  if (own.kind === 'answers') return `etcd answers and has no leader${paused}`;
+  if (own.kind === 'answers') return `etcd is responding but has no leader${paused}`;
   return service.kind === 'active' || service.kind === 'activating'
-    ? `etcd is ${service.kind} and does not answer${paused}`
+    ? `etcd is ${service.kind} but not responding${paused}`
     : `etcd is ${service.kind}${paused}`;
 }

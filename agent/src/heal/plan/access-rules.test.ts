@@ -1,4 +1,4 @@
-/** What an agent does while etcd's access control does not know its user. */
+/** Tests healing when authentication is enabled and the agent's etcd user does not exist. */
 import { describe, expect, it } from 'vitest';
 import { conditions } from './conditions.js';
 import type { ObservedState } from './observed-state.js';
@@ -18,7 +18,7 @@ describe("while etcd's access control refuses this agent", () => {
   it('no repair begins that would end at the removal of the old member', () => {
     expect(stepOf(wiped())).toMatchObject({ kind: 'beginRepair' });
     waits(wiped({ access }), /access: .* refuses the user etcd/);
-    // Others must not count on a rejoin that does not come.
+    // Peers must not rely on a rejoin that cannot happen.
     expect(planHeal(wiped({ access })).intent).toBe('none');
   });
 

@@ -1,4 +1,4 @@
-/** What a node does, says and leaves alone for the whole cluster, situation by situation. An observed state that is not named here is the one of testdata/observed-states.ts. */
+/** Tests the cluster-wide rules. Default values come from testdata/observed-states.ts. */
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';

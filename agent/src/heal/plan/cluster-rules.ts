@@ -1,4 +1,4 @@
-/** The rules over what concerns the cluster as a whole: alarms, orphaned entries, and what is only reported. */
+/** Cluster-wide rules: alarms, orphaned member entries, and conditions that are only reported. */
 
 import { quorum } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
@@ -6,7 +6,7 @@ import { guardLosing } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
-/** Preconditions: a CORRUPT alarm is active and the hashes of all voters are equal; this node is the one to do it. */
+/** Preconditions: a CORRUPT alarm is active, all voters have the same hash, and this node is the first healthy voter. */
 export function disarmCorrupt(observed: ObservedState): HealOutcome {
   const { cluster, hashes } = observed;
   if (cluster.kind === 'unknown') return nothing;
@@ -17,11 +17,14 @@ export function disarmCorrupt(observed: ObservedState): HealOutcome {
   return step(
     'disarmCorrupt',
     { kind: 'disarm', alarms },
-    `the keys of all ${hashes.voters} voters are equal again`,
+    `all ${hashes.voters} voters have the same keys again`,
   );
 }
 
-/** Preconditions: an entry that is no voter at work, of an unreachable node, for the waiting time; losing it costs nothing. */
+/**
+ * Preconditions: the entry is a learner or unstarted, its node has been unreachable for `orphanMs`, and removing it
+ * preserves quorum.
+ */
 export function removeOrphan(observed: ObservedState): HealOutcome {
   const { cluster, durations, policy } = observed;
   if (cluster.kind === 'unknown') return nothing;
@@ -30,7 +33,7 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
   const silentMs = durations[`orphan:${orphan.id}`] ?? 0;
   const what = `entry ${orphan.id} of ${orphan.node || 'an unknown node'} (${orphan.started ? orphan.role : 'unstarted'}) belongs to a node that has been unreachable for ${timeText(silentMs)}`;
   if (silentMs < policy.orphanMs)
-    return report('removeOrphan', `${what}; removed after ${timeText(policy.orphanMs)}`, { silentMs });
+    return report('removeOrphan', `${what}; it will be removed after ${timeText(policy.orphanMs)}`, { silentMs });
   if (!isFirstHealthyVoter(observed)) return nothing;
   const guard = guardLosing(cluster, orphan.id);
   return guard.ok
@@ -38,7 +41,7 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
     : report('removeOrphan', `${what}; ${guard.reason}`, { silentMs });
 }
 
-/** One agent is enough for what concerns the cluster: of the healthy voters whose agents act, the lowest-named one's. */
+/** Selects one agent for cluster-wide steps: the first healthy voter by name whose agent is reachable and not paused. */
 function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
   if (cluster.kind === 'unknown') return false;
   const acting = [
@@ -56,11 +59,11 @@ function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
 export function quorumLost(observed: ObservedState): HealOutcome {
   const { access, cluster, data } = observed;
   if (cluster.kind === 'known' || !data.begun) return nothing;
-  // Who is refused the status of the members, as by etcd 3.5.30, sees that they serve all the same.
+  // Some versions, such as etcd 3.5.30, deny status requests. A successful linearizable read still proves quorum.
   if (access.kind === 'refused' && (cluster.reading ?? 0) > 0) return nothing;
   return report(
     'quorumLost',
-    `no linearizable read succeeds: ${cluster.why}; nothing but starting etcd on its own intact data is done`,
+    `linearizable reads are failing: ${cluster.why}; healing is limited to starting etcd on its own intact data`,
     {
       answering: cluster.answering,
     },
@@ -73,7 +76,7 @@ export function noSpace({ cluster }: ObservedState): HealOutcome {
   if (full.length === 0) return nothing;
   return report(
     'noSpace',
-    `NOSPACE is active, raised by ${full.map(({ memberId }) => memberId).join(', ')}: compact, defragment each member, then disarm; a member is not replaced for it`,
+    `NOSPACE is active, raised by ${full.map(({ memberId }) => memberId).join(', ')}: compact, defragment each member, then disarm the alarm; it does not trigger a member replacement`,
   );
 }
 
@@ -91,7 +94,7 @@ export function hostSilent({ peers, cluster }: ObservedState): HealOutcome {
   const voters = cluster.members.filter(({ role }) => role === 'voter').length;
   return report(
     'hostSilent',
-    `neither agent nor etcd of ${names.join(', ')} answers: it is not removed for being silent`,
+    `the agent and etcd are both unreachable on ${names.join(', ')}; unreachable voters are not removed automatically`,
     {
       silent: silent.length,
       quorum: quorum(voters),

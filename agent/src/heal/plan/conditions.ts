@@ -1,13 +1,13 @@
 /**
- * Named things that hold or do not hold now. The healer measures how long each has held without a break, and the rules ask
- * for that: a fault that was seen once, in one observation, moves nothing.
+ * Named conditions over the observed state. The healer measures how long each has been continuously true, and rules use
+ * those durations so that a single bad observation never triggers an action.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import type { ClusterMember, ObservedState } from './observed-state.js';
 
 type Seen = Omit<ObservedState, 'durations'>;
 
-/** Every condition that holds in this observed state. */
+/** Returns the names of the conditions that are currently true. */
 export function conditions(observed: Seen): readonly string[] {
   const isUnasked = observed.cluster.kind === 'unknown' && unasked(observed).length > 0;
   const named: [string, boolean][] = [
@@ -36,15 +36,15 @@ export function runs({ service }: Pick<ObservedState, 'service'>): boolean {
   return service.kind === 'active' || service.kind === 'activating';
 }
 
-/** No other agent answers, though there are nodes that should have one. */
+/** Whether this node has peers but none of their agents is reachable. */
 export function isIsolated({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): boolean {
   const others = wanted({ peers, me });
   return others.length > 0 && others.every(({ kind }) => kind !== 'up');
 }
 
 /**
- * Nodes whose agents do not answer, where they could have been a quorum with this one: those that answer, if any, need not know how
- * far that went. Otherwise none.
+ * Returns the unreachable peers if they could have formed a quorum with this node, and an empty list otherwise. Such a
+ * quorum may have committed writes that the reachable peers never saw.
  */
 export function unasked({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
   const others = wanted({ peers, me });
@@ -52,12 +52,12 @@ export function unasked({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): Obs
   return silent.length > 0 && silent.length + 1 >= quorum(others.length + 1) ? silent : [];
 }
 
-/** Nodes that were removed for good are in no quorum. */
+/** Excludes permanently removed nodes, which cannot be part of a quorum. */
 function wanted({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
   return peers.filter(({ node }) => !me.unwanted.includes(node));
 }
 
-/** etcd takes no writes then, from nobody. */
+/** etcd rejects all writes while a CORRUPT alarm is active. */
 export function hasCorruptAlarm(cluster: ObservedState['cluster']): boolean {
   return cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === 'CORRUPT');
 }
@@ -66,45 +66,51 @@ function leads({ own }: Seen): boolean {
   return own.kind === 'answers' && own.leader === own.memberId;
 }
 
-/** The WAL is of a cluster that this one was before an operator restored it: this node was away then. */
+/** Whether the WAL predates a cluster restore that this node missed. */
 export function hasFormerData({ data, me }: Pick<ObservedState, 'data' | 'me'>): boolean {
   return data.wal.kind === 'present' && me.former.includes(data.wal.clusterId);
 }
 
 export function formerWords({ data, me }: Pick<ObservedState, 'data' | 'me'>): string {
   const former = data.wal.kind === 'present' ? data.wal.clusterId : 'unknown';
-  return `the WAL is of cluster ${former}, in whose place an operator has put ${me.clusterId}`;
+  return `the WAL belongs to cluster ${former}, which an operator has replaced with cluster ${me.clusterId}`;
 }
 
-/** Somebody stopped it, and means it for now. */
+/** A clean stop is assumed to be intentional. */
 export function stoppedByHand({ service }: Pick<ObservedState, 'service'>): boolean {
   return service.kind === 'inactive' && service.stoppedCleanly;
 }
 
-/** Something wanted it to run, and it waits for this agent's word: the unit refused it, or it ended while no agent ran. */
+/**
+ * Whether etcd should be running but needs this agent's approval: the unit's start condition failed, or etcd exited
+ * while the agent was down.
+ */
 export function startIsAskedFor(observed: Pick<ObservedState, 'service'>): boolean {
   const { kind } = observed.service;
   return kind === 'conditionFailed' || (kind === 'inactive' && !stoppedByHand(observed));
 }
 
-/** Nothing of etcd is left running, and nobody starts it without being asked. */
+/** Whether etcd is fully stopped, with no automatic restart pending. */
 export function isStopped({ service }: Pick<ObservedState, 'service'>): boolean {
   return ['inactive', 'failed', 'conditionFailed', 'missing', 'masked'].includes(service.kind);
 }
 
-/** No WAL where one has been. What a running etcd still holds open of it does not count: it is gone at its end. */
+/**
+ * Whether the WAL has disappeared. Deleted files that etcd still has open do not count, because they are lost when it
+ * exits.
+ */
 function dataIsGone({ data }: Pick<ObservedState, 'data'>): boolean {
   return data.begun && data.kind !== 'unknown' && data.wal.kind === 'none';
 }
 
-/** The id that counts: the WAL's own where there is one. */
+/** Returns the effective member ID, preferring the ID in the WAL. */
 export function myId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId {
   return data.wal.kind === 'present' && data.wal.clusterId === me.clusterId ? data.wal.memberId : me.memberId;
 }
 
 /**
- * Linearizable lists from two other endpoints, or from the only other voter there is, lack this node's id. A list that
- * this node's own etcd gave proves nothing: it may be what a removed member still believes.
+ * Whether this member is missing from the linearizable lists of two other endpoints, or of the only other voter. The
+ * local etcd's list is not evidence, because a removed member may have a stale view.
  */
 function isRemoved({ cluster, data, me, journal }: Seen): boolean {
   if (journal !== undefined || cluster.kind === 'unknown' || !data.begun) return false;
@@ -117,17 +123,17 @@ function isRemoved({ cluster, data, me, journal }: Seen): boolean {
   );
 }
 
-/** An entry that is not, or not yet, a voter at work, and whose node nobody hears of. */
+/** Whether the entry is a learner or an unstarted member on an unreachable node. */
 function isOrphan(observed: Seen, member: ClusterMember): boolean {
   if (member.started && member.role === 'voter') return false;
   if (member.node === observed.me.node) return false;
-  // Of a node that the spec does not know nobody can be asked: only what never started can be told to be nothing.
+  // A node outside the spec cannot be queried, so its entry counts as an orphan only if it never started.
   if (member.node === '') return !member.started;
   const agent = observed.peers.find(({ node }) => node === member.node);
   return agent?.kind !== 'up' && isInactive(observed, member);
 }
 
-/** Neither this node nor any agent that answers sees this member's etcd alive. */
+/** Whether the member appears down both to this node and to every reachable agent. */
 function isInactive({ cluster, peers, me, own }: Seen, member: ClusterMember): boolean {
   if (member.node === '' || (cluster.kind === 'known' && cluster.healthy.includes(member.id))) return false;
   if (member.node === me.node && own.kind === 'answers') return false;

@@ -1,4 +1,7 @@
-/** How a repair that has begun goes on, from its journal and from what is true. An observed state that is not named here is the one of testdata/observed-states.ts. */
+/**
+ * Tests how a repair resumes from its journal and the observed state. Default values come from
+ * testdata/observed-states.ts.
+ */
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
 import { data, me, stepOf, waits } from './testdata/asking.js';
@@ -299,7 +302,7 @@ describe('a repair under way', () => {
         me: me({ memberId: id(9), freeBytes: 100 * 1024 * 1024 }),
       } as const;
       expect(stepOf(joining(failed))).toEqual({ kind: 'removeReceived', id: id(9) });
-      // Once that is done.
+      // After the data has been removed.
       const none = data({ wal: { kind: 'none' } });
       const tried = journal({ newId: id(9), stage: 'joining', joining: true });
       expect(stepOf(joining({ ...failed, data: none, journal: tried }))).toEqual({

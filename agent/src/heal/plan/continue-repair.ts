@@ -1,10 +1,10 @@
 /**
- * The next step of a repair that has begun, from its journal and from what is true now. Nothing of the order is remembered:
- * an agent that was killed between any two steps arrives at the same next one.
+ * Plans the next step of a running repair from its journal and the observed state. No other state is used, so an agent
+ * that is killed between two steps resumes with the same next step.
  *
- * The order: hand the leadership over, stop etcd, remove the old entry, move the data aside, add a new entry, start under it,
- * promote it, verify. Preconditions stand at each step; every membership call is decided again, from a new observation, under
- * the lock.
+ * The sequence is: transfer leadership, stop etcd, remove the old member, quarantine the data, add a new member, start
+ * it, promote it, verify. Each step lists its preconditions. Every membership call is revalidated against a fresh
+ * observation under the lock.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
@@ -29,25 +29,28 @@ import type { ObservedState } from './observed-state.js';
 import { startChecked } from './own-rules.js';
 import { block, type HealOutcome, type HealStep, step } from './step.js';
 
-/** How long a repair that cannot go on, and whose data could still be used, waits before it is given up. */
+/** How long a blocked repair waits before starting the old member again, if its data is still usable. */
 const blockedMsMax = 10_000;
-/** Longer than an election takes on any sound network. */
+/** Upper bound for a leader election on a healthy network. */
 const electionMsMax = 3_000;
-/** How long the leadership is offered to others before a member stops all the same. */
+/** How long to attempt a leadership transfer before stopping the member anyway. */
 const leadingMsMax = 5_000;
-/** A first start writes its WAL within a second; one that has not after this long hangs. */
+/** A new member normally writes its WAL within a second. After this long, it is considered hung. */
 const walMsMax = 60_000;
-/** One that did hear of its name serves by the time that its database has it; so long it may take to answer. */
+/**
+ * Grace period for a joining member to respond once its name is in its database. Normally it is already serving by
+ * then.
+ */
 const nameMsMax = 200;
-/** Between two tries of adding an entry; doubles with every entry that was taken back. */
+/** Initial delay before adding the member again. It doubles after each failed join. */
 const retryMsFirst = 5_000;
 const retryMsMax = 300_000;
 
-/** Later rules have no turn while a repair is under way, and without its files etcd does not start. */
+/** Restores the files that etcd needs to start. The `restoreFiles` rule is not evaluated during a repair. */
 function restoreBefore(observed: ObservedState, journal: Journal): HealOutcome | undefined {
   const { files } = observed;
   if (files.kind !== 'damaged' || runs(observed)) return undefined;
-  return act(journal, { kind: 'restoreFiles' }, `${files.which.join(', ')} differ from what the agent keeps`);
+  return act(journal, { kind: 'restoreFiles' }, `files differ from the agent's copies: ${files.which.join(', ')}`);
 }
 
 function startAgain(observed: ObservedState, journal: Journal): HealOutcome {
@@ -58,7 +61,7 @@ export function continueRepair(observed: ObservedState, journal: Journal): HealO
   const { cluster } = observed;
   const oldId = journal.oldId as MemberId;
   if (cluster.kind === 'unknown') {
-    const why = `the members cannot be read: ${cluster.why}`;
+    const why = `cannot read the member list: ${cluster.why}`;
     return mayServe(observed, journal)
       ? startAgain(observed, journal)
       : block('resumeRepair', why, { answering: cluster.answering }, true);
@@ -68,14 +71,14 @@ export function continueRepair(observed: ObservedState, journal: Journal): HealO
     return act(
       journal,
       { kind: 'abandonRepair' },
-      `its data is of member ${byHand}, which has this node's peer URLs in the list: it was replaced manually`,
+      `the member was replaced manually: the data belongs to member ${byHand}, which is listed with this node's peer URLs`,
     );
   if (journal.newId !== undefined) return afterAdd(observed, journal, cluster, journal.newId as MemberId);
   if (cluster.members.some(({ id }) => id === oldId)) return beforeRemoval(observed, journal, cluster, oldId);
   return beforeAdd(observed, journal, cluster, oldId);
 }
 
-/** The member that the WAL names, where it is in the list in this node's place and this repair knows nothing of it. */
+/** Returns the member ID in the WAL if that member is listed with this node's peer URLs but is not part of this repair. */
 function replacedByHand({ data, me }: ObservedState, journal: Journal, cluster: Known): MemberId | undefined {
   if (data.wal.kind !== 'present' || data.wal.clusterId !== journal.clusterId) return undefined;
   const { memberId } = data.wal;
@@ -86,8 +89,8 @@ function replacedByHand({ data, me }: ObservedState, journal: Journal, cluster: 
 }
 
 /**
- * Whether what is in the data dir is what this repair was begun to move aside: by the directory, or by the WAL in it. The
- * number of a device may be another after a boot.
+ * Whether the data directory still contains the data that this repair marked for quarantine. It matches on either the
+ * WAL or the directory's device and inode, because device numbers can change across reboots.
  */
 export function isToQuarantine(
   { data }: Pick<ObservedState, 'data'>,
@@ -98,7 +101,7 @@ export function isToQuarantine(
   return condemned === null || dir === undefined || (dir.dev === condemned.dev && dir.ino === condemned.ino);
 }
 
-/** The old entry is still in the list: everything up to its removal. Until then the repair can be given up. */
+/** Plans the steps up to the removal of the old member. The repair can still be abandoned in this phase. */
 function beforeRemoval(
   observed: ObservedState,
   journal: Journal,
@@ -107,15 +110,15 @@ function beforeRemoval(
 ): HealOutcome {
   const { own, durations, me, policy, access } = observed;
   if (journal.rule === 'rejoinDataGone' && dataOf(observed, oldId))
-    return act(journal, { kind: 'abandonRepair' }, 'the data is there again');
+    return act(journal, { kind: 'abandonRepair' }, 'the data has reappeared');
   const serves = own.kind === 'answers' && own.memberId === oldId && own.healthy;
   if (journal.rule === 'rejoinCorrupt' && serves)
-    return act(journal, { kind: 'abandonRepair' }, 'etcd serves on this data again');
-  // A refusal is forgotten after a while: this member would be stopped for it again and again.
+    return act(journal, { kind: 'abandonRepair' }, 'etcd is serving from this data again');
+  // Cached denials expire, so continuing the repair would stop this member repeatedly.
   if (journal.stage === 'removing' && serves && access.kind === 'refused')
     return act(journal, { kind: 'abandonRepair' }, guardAccess(observed).reason);
   if (journal.rule === 'rejoinHashDiffers' && observed.hashes.kind === 'equal')
-    return act(journal, { kind: 'abandonRepair' }, 'all keys are equal again');
+    return act(journal, { kind: 'abandonRepair' }, 'all members have the same keys again');
   const stopping: readonly Guard[] = [
     guardPause(observed),
     { guard: 'mode', ok: policy.mode === 'heal', reason: `mode is ${policy.mode}` },
@@ -128,13 +131,13 @@ function beforeRemoval(
   ];
   const failed = failing(stopping);
   if (failed.length > 0) {
-    // Stopped by this repair, and needed now more than the repair is.
+    // If this repair stopped the member, bringing it back now takes priority over the repair.
     return mayServe(observed, journal)
       ? startAgain(observed, journal)
       : block(`resumeRepair/${causeOf(failed, observed)}`, sentence(failed), {}, true);
   }
   const leads = own.kind === 'answers' && own.leader === own.memberId;
-  // One that is about to be replaced too would only hand it back.
+  // Skip members that are also about to be replaced, since they would transfer leadership back.
   const leaving = observed.peers.flatMap((peer) =>
     peer.kind === 'up' && peer.view.intent !== 'none' ? [peer.node] : [],
   );
@@ -143,94 +146,97 @@ function beforeRemoval(
       role === 'voter' && id !== oldId && cluster.healthy.includes(id) && !leaving.includes(node),
   );
   if (leads && transferee !== undefined && (durations.leading ?? 0) < leadingMsMax)
-    return act(journal, { kind: 'moveLeader', to: transferee.id }, 'this member leads');
-  if (!isStopped(observed)) return act(journal, { kind: 'stopVoter' }, 'its member is about to be removed');
+    return act(journal, { kind: 'moveLeader', to: transferee.id }, 'this member is the leader');
+  if (!isStopped(observed)) return act(journal, { kind: 'stopVoter' }, 'this member is about to be removed');
   return act(journal, { kind: 'removeMember', id: oldId }, sentence([guardLosing(cluster, oldId)]));
 }
 
-/** The old entry is gone: the way back is gone too, and every step from here is repeated until it works. */
+/**
+ * Plans the steps after the old member is removed. The removal cannot be undone, so each step is retried until it
+ * succeeds.
+ */
 function beforeAdd(observed: ObservedState, journal: Journal, cluster: Known, oldId: MemberId): HealOutcome {
   const { data, stalledMs } = observed;
-  if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, 'its member has been removed');
+  if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, 'this member has been removed');
   if (observed.me.unwantedBy !== undefined)
     return act(journal, { kind: 'abandonRepair' }, observed.me.unwantedBy);
   if (data.kind === 'unknown')
-    return block('resumeRepair/dataDirUnseen', `the data dir cannot be seen: ${data.why}`);
+    return block('resumeRepair/dataDirUnseen', `cannot inspect the data directory: ${data.why}`);
   if (data.fileSystem === 'other')
-    return block('resumeRepair/otherDisk', 'another file system is in the place of the data dir');
+    return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
   const isOthers = data.wal.kind === 'present' && data.wal.clusterId !== journal.clusterId;
   if (data.wal.kind === 'present' && isOthers && !hasFormerData(observed))
-    return block('resumeRepair', `the WAL is of cluster ${data.wal.clusterId}: it is not moved`);
+    return block('resumeRepair', `refusing to move the data: the WAL belongs to cluster ${data.wal.clusterId}`);
   if (data.content && !journal.joining && !isToQuarantine(observed, journal)) {
     return block(
       'resumeRepair',
-      `${journal.condemned?.path} is not the directory that was condemned: look at it, and if it can go, move it away yourself`,
+      `${journal.condemned?.path} is not the directory that was marked for quarantine; inspect it, and move it aside manually if it is not needed`,
     );
   }
-  if (data.content) return act(journal, { kind: 'quarantineData' }, 'its data belongs to a removed member');
+  if (data.content) return act(journal, { kind: 'quarantineData' }, 'the data belongs to a removed member');
   const entry = ownEntry(cluster, observed);
   if (entry !== undefined) {
     if (entry.started && entry.role === 'voter') return removeFormer(observed, journal, cluster, entry.id);
-    return act(journal, { kind: 'adoptEntry', id: entry.id }, 'an entry of this node is waiting for it');
+    return act(journal, { kind: 'adoptEntry', id: entry.id }, 'reusing the existing member entry for this node');
   }
   const failed = failing(guardAdd(cluster, observed, oldId));
   if (failed.length > 0) return block(`resumeRepair/${causeOf(failed, observed)}`, sentence(failed));
   const waitMs =
     journal.attempts === 0 ? 0 : Math.min(retryMsFirst * 2 ** (journal.attempts - 1), retryMsMax);
   if (stalledMs < waitMs)
-    return block('resumeRepair', `try ${journal.attempts + 1} begins in ${timeText(waitMs - stalledMs)}`);
+    return block('resumeRepair', `attempt ${journal.attempts + 1} starts in ${timeText(waitMs - stalledMs)}`);
   const role = observed.me.learners ? 'learner' : 'voter';
   return act(journal, { kind: 'addMember', role }, sentence(guardAdd(cluster, observed, oldId)));
 }
 
 /**
- * A started voter with this node's peer URL that this node does not remember: a member it was meanwhile, on a disk that is
- * not this one. It is taken out like the old one, but only when nobody has seen it alive for long enough.
+ * Removes a started voter that has this node's peer URL but an unknown ID, which happens if the node ran on a different
+ * disk in the meantime. The voter must have been inactive for `replaceMs`.
  */
 function removeFormer(observed: ObservedState, journal: Journal, cluster: Known, id: MemberId): HealOutcome {
   const inactiveMs = observed.durations[`inactive:${id}`] ?? 0;
   if (inactiveMs < observed.policy.replaceMs) {
     return block(
       'resumeRepair/twoHosts',
-      `member ${id} has this node's peer URL and has been started: two hosts under one name?`,
+      `member ${id} has already started with this node's peer URL; check for two hosts with the same name`,
       { inactiveMs },
     );
   }
   const failed = failing([guardLosing(cluster, id), guardForecast(observed, cluster, id)]);
   if (failed.length > 0) return block(`resumeRepair/${causeOf(failed, observed)}`, sentence(failed));
-  return act(journal, { kind: 'removeMember', id }, `member ${id} of this node has been inactive`, {
+  return act(journal, { kind: 'removeMember', id }, `member ${id}, which has this node's peer URL, is inactive`, {
     inactiveMs,
   });
 }
 
-/** An entry was added: start under it, and under no other. */
+/** Plans the steps after the new member is added. etcd must run only with the new member ID. */
 function afterAdd(observed: ObservedState, journal: Journal, cluster: Known, newId: MemberId): HealOutcome {
   const { data, service, own, exits } = observed;
   const entry = cluster.members.find(({ id }) => id === newId);
   if (entry === undefined) {
     if (!isStopped(observed))
-      return act(journal, { kind: 'stopEtcd' }, `entry ${newId} is gone from the list`);
-    return act(journal, { kind: 'forgetEntry', id: newId }, `entry ${newId} is gone from the list`);
+      return act(journal, { kind: 'stopEtcd' }, `member ${newId} is no longer in the member list`);
+    return act(journal, { kind: 'forgetEntry', id: newId }, `member ${newId} is no longer in the member list`);
   }
   const strange =
     data.wal.kind === 'unreadable' ||
     (data.wal.kind === 'present' &&
       (data.wal.memberId !== newId || data.wal.clusterId !== journal.clusterId));
   if (strange) {
-    if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, 'it has started under another id');
+    if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, 'etcd started with an unexpected ID');
     if (data.fileSystem === 'other')
-      return block('resumeRepair/otherDisk', 'another file system is in the place of the data dir');
-    return act(journal, { kind: 'quarantineData' }, 'what it has written is not of the new member');
+      return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
+    return act(journal, { kind: 'quarantineData' }, 'the data does not belong to the new member');
   }
-  // An entry has a name once its etcd has served: what was promised under it is gone with its data.
+  // A started member may have voted or acknowledged writes, so its ID cannot be reused without its data.
   if (data.wal.kind === 'none' && entry.started)
-    return takeBack(observed, journal, cluster, newId, 'it has served, and its data is gone again');
+    return takeBack(observed, journal, cluster, newId, 'the new member lost its data after it started serving');
   if (data.wal.kind === 'none' && journal.joining && isStopped(observed))
-    return takeBack(observed, journal, cluster, newId, 'it may have run, and there is no WAL');
+    return takeBack(observed, journal, cluster, newId, 'the new member may have run, but it has no WAL');
   if (data.wal.kind === 'none' && data.fileSystem === 'other')
-    return block('resumeRepair/otherDisk', 'another file system is in the place of the data dir');
+    return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
   if (data.wal.kind === 'none') return firstStart(observed, journal, cluster, newId);
-  // Before tries are counted.
+  // Restore damaged files before treating the join as failed.
   const restored = restoreBefore(observed, journal);
   if (restored !== undefined) return restored;
   const tries = failedJoin(observed) ?? isAbandoned(observed, journal, cluster, newId);
@@ -240,28 +246,30 @@ function afterAdd(observed: ObservedState, journal: Journal, cluster: Known, new
   if (late !== undefined) return act(journal, { kind: 'restartEtcd' }, late);
   if (own.kind !== 'answers' || own.memberId !== newId) {
     const why = own.kind === 'silent' ? own.why : service.kind;
-    return block('resumeRepair', `waiting for member ${newId} to answer (${why})`, {
+    return block('resumeRepair', `waiting for member ${newId} to respond (${why})`, {
       lastEnd: exits.text.slice(0, 200),
     });
   }
   if (entry.role === 'learner') {
     const guard = guardPromote(cluster, newId);
     if (BigInt(own.appliedIndex) * 10n < BigInt(cluster.leaderIndex) * 9n) {
-      return block('resumeRepair', `it has applied ${own.appliedIndex} of ${cluster.leaderIndex} entries`);
+      return block('resumeRepair', `the learner has applied ${own.appliedIndex} of ${cluster.leaderIndex} entries`);
     }
     return guard.ok
       ? act(journal, { kind: 'promote', id: newId }, sentence([guard]))
       : block(`resumeRepair/${causeOf([guard], observed)}`, sentence([guard]));
   }
   return own.healthy
-    ? act(journal, { kind: 'finishRepair', id: newId }, 'a linearizable read goes through it')
+    ? act(journal, { kind: 'finishRepair', id: newId }, 'the new member serves linearizable reads')
     : block('resumeRepair', `waiting for a linearizable read through member ${newId}`);
 }
 
 /**
- * etcd serves clients once it has heard from the log that the cluster knows its name. Where that came with the leader's data instead, it
- * asks again after 5 s and two election timeouts; one that is started again asks at once. Preconditions: it has all of that data, and
- * has never answered: one that has is busy; the others are enough without it; it was not restarted for this before.
+ * etcd starts serving clients once it applies the raft entry that publishes its name. If that entry arrives inside a
+ * snapshot, etcd retries only after 5 s plus two election timeouts. A restart makes it retry immediately.
+ *
+ * Preconditions: the member has the complete snapshot, has never responded (otherwise it is just busy) and has not been
+ * restarted for this reason before. The other voters have quorum without it.
  */
 function startsLate(
   { durations, service }: ObservedState,
@@ -270,13 +278,14 @@ function startsLate(
 ): string | undefined {
   const isLate = (durations.nameCame ?? 0) >= nameMsMax && service.vainRestarts === 0 && !service.hasAnswered;
   return isLate && guardLosing(cluster, newId).ok
-    ? 'it has the data, and etcd would wait for seconds before it serves'
+    ? 'the snapshot has arrived, and a restart avoids a startup delay of several seconds'
     : undefined;
 }
 
 /**
- * Preconditions: the others are enough without it, before it is stopped and before it is removed. Its data goes before its entry where it
- * is a learner's and in the way: then the list still says so.
+ * Undoes a failed join. Precondition for both the stop and the removal: the other voters have quorum without the new
+ * member. If disk space is low, a learner's data is deleted first, while the member list still proves that it is a
+ * learner.
  */
 function takeBack(
   observed: ObservedState,
@@ -290,19 +299,19 @@ function takeBack(
   if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, why);
   const room = guardFreeSpace(observed, cluster);
   const isLearner = cluster.members.some(({ id, role }) => id === newId && role === 'learner');
-  // Of what a voter had, others may have counted on it.
+  // Never delete a voter's data, because it may have counted toward a commit.
   if (!room.ok && isLearner && dataOf(observed, newId))
     return act(
       journal,
       { kind: 'removeReceived', id: newId },
-      `${why}; what it has received takes the room of the next try (${sentence([room])})`,
+      `${why}; deleting the received data to free disk space for the next attempt (${sentence([room])})`,
     );
   return act(journal, { kind: 'takeBack', id: newId }, why);
 }
 
 /**
- * etcd takes its id from the first peer that answers it, and that peer may not know of the change yet: it is started only
- * when every peer that answers lists the new entry and not the old one.
+ * etcd gets its member ID from the first peer that responds, and that peer's list may be stale. Start etcd only when
+ * every reachable peer lists the new member and not the old one.
  */
 function firstStart(observed: ObservedState, journal: Journal, cluster: Known, newId: MemberId): HealOutcome {
   const { service } = observed;
@@ -310,33 +319,34 @@ function firstStart(observed: ObservedState, journal: Journal, cluster: Known, n
   if (runs(observed) || service.kind === 'restarting' || service.kind === 'deactivating') {
     if (service.forMs < walMsMax)
       return block('resumeRepair', 'etcd is starting and has not written its WAL yet');
-    return act(journal, { kind: 'stopEtcd' }, `no WAL ${timeText(service.forMs)} after its start`);
+    return act(journal, { kind: 'stopEtcd' }, `etcd has not written a WAL ${timeText(service.forMs)} after starting`);
   }
   const stale = cluster.local.filter(
     ({ ids }) => !ids.includes(newId) || ids.some((id) => id === journal.oldId),
   );
   if (cluster.local.length === 0 || stale.length > 0) {
-    const who = stale.map(({ node }) => node).join(', ') || 'nobody';
-    return block('resumeRepair', `${who} does not list the new entry yet`);
+    const who = stale.map(({ node }) => node).join(', ') || 'a peer';
+    return block('resumeRepair', `waiting for ${who} to list the new member`);
   }
-  return act(journal, { kind: 'startJoin', id: newId }, 'every peer that answers lists the new entry', {
+  return act(journal, { kind: 'startJoin', id: newId }, 'every reachable peer lists the new member', {
     peers: cluster.local.length,
   });
 }
 
 function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState): string | undefined {
   if (disk.kind === 'checked' && disk.behind)
-    return `its disk is behind what others remember of it (${disk.why})`;
-  if (stalledMs >= policy.joinStallMs) return `it has received nothing for ${timeText(stalledMs)}`;
+    return `the new member's disk is behind its last recorded position (${disk.why})`;
+  if (stalledMs >= policy.joinStallMs) return `the new member has received no data for ${timeText(stalledMs)}`;
   const dies = service.kind === 'restarting' || service.kind === 'failed';
   if (dies && (exits.corruptInARow >= 3 || exits.code === 'tocommit'))
-    return `it ends with: ${exits.text.slice(0, 200)}`;
+    return `etcd exited with: ${exits.text.slice(0, 200)}`;
   return undefined;
 }
 
 /**
- * Whether this repair has stopped the new member, which it does only to take it back: what spoke against it is not seen any more then, and
- * what it has received may be half removed. Preconditions: the others are still enough without it.
+ * Detects that this repair has already stopped the new member to undo its join. The original failure is no longer
+ * observable at that point, and the data may be partly deleted. Precondition: the other voters still have quorum
+ * without it.
  */
 function isAbandoned(
   observed: ObservedState,
@@ -345,10 +355,10 @@ function isAbandoned(
   newId: MemberId,
 ): string | undefined {
   const isStoppedForIt = journal.stage === 'stopping' && isStopped(observed);
-  return isStoppedForIt && guardLosing(cluster, newId).ok ? 'its join has failed' : undefined;
+  return isStoppedForIt && guardLosing(cluster, newId).ok ? 'the new member failed to join' : undefined;
 }
 
-/** Rules whose evidence does not say that the data itself is bad. */
+/** Whether the data is safe to start on, judging by the rule that triggered the repair. */
 function usable({ rule, newId }: Journal): boolean {
   return newId !== undefined || !['rejoinCorrupt', 'rejoinRolledBack'].includes(rule);
 }
@@ -358,8 +368,8 @@ function dataOf({ data, me }: ObservedState, id: MemberId): boolean {
 }
 
 /**
- * The repair cannot go on, perhaps for want of this very member: one that was stopped or has joined, and whose data is whole,
- * is started again, after a while in which an election would be over.
+ * Whether to start a stopped member with intact data while the repair is blocked, since the cluster may need it for
+ * quorum. The delay gives any running election time to finish.
  */
 function mayServe(observed: ObservedState, journal: Journal): boolean {
   const id = (journal.newId ?? journal.oldId) as MemberId;

@@ -1,4 +1,4 @@
-/** Why etcd crashes where its data is not to blame: the cause of a wait, for each known end. A person removes it. */
+/** Maps each known exit cause other than data corruption to a wait cause. An operator must resolve these. */
 import type { OtherExitCause } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import type { ObservedState } from './observed-state.js';
@@ -23,7 +23,7 @@ export const crashCauses: Readonly<Record<OtherExitCause, WaitCause>> = {
   stopped: 'startsFail',
 };
 
-/** Of etcd's last crashes; `startsFail` where its last words are not known. */
+/** Returns the cause of the recent crashes, or `startsFail` if the error is not recognized. */
 export function crashCause({ crashes, exits }: Pick<ObservedState, 'crashes' | 'exits'>): WaitCause {
   if (crashes.notStarted !== undefined) return 'program';
   return (crashCauses as Readonly<Record<string, WaitCause>>)[exits.code] ?? 'startsFail';

@@ -1,7 +1,7 @@
-/** One condition of a dangerous step, with its answer. */
+/** The result of checking one precondition of a dangerous step. */
 import type { GuardView, WaitCause } from '@etcd-agent/protocol';
 
-/** Its name is also the cause of a wait, which the coordinator has advice for. */
+/** The guard name doubles as the wait cause, which the coordinator uses to select advice. */
 export interface Guard extends GuardView {
   readonly guard: WaitCause;
 }

@@ -1,4 +1,4 @@
-/** What holds a step back, and what is let through. */
+/** Tests which steps the guards block and which they allow. */
 import { describe, expect, it } from 'vitest';
 import { guardFlapping, guardForecast, type Known } from './guards.js';
 import type { ObservedState } from './observed-state.js';
@@ -35,7 +35,7 @@ describe('a start that the host asks for', () => {
     const after = { files, pause, own: down, disk: checked, cluster: cluster([0, 1, 2], [0, 1]) };
     expect(stepOf(observed({ ...after, service: refused }))).toEqual({ kind: 'restoreFiles' });
     expect(stepOf(observed({ files, pause }))).toBeUndefined();
-    // Which keeps nothing else from being said.
+    // Later rules are still reported.
     const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
     waits(observed({ files, pause, cluster: lost }), /restoreFiles: would do.*quorumLost: /s);
   });

@@ -1,6 +1,7 @@
 /**
- * What must hold before a dangerous step, each guard a pure answer with its numbers. n is the number of voters in the list
- * just read, H the number of them through which this agent has just read linearizably, the one in question left out.
+ * Preconditions for dangerous steps. Each guard is a pure function that returns a verdict and the numbers behind it.
+ * `n` is the number of voters, and `healthy` is the number of voters that just served a linearizable read, excluding
+ * the affected member.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import { type GuardView, sizeText, timeText, type WaitCause } from '@etcd-agent/protocol';
@@ -10,19 +11,19 @@ import type { ClusterFacts, ClusterMember, ObservedState } from './observed-stat
 
 export type Known = Extract<ClusterFacts, { kind: 'known' }>;
 
-/** n and H, with respect to one member. */
+/** Counts all voters, and the healthy voters other than `id`. */
 export function countsWithout(cluster: Known, id: MemberId | undefined): { n: number; healthy: number } {
   const voters = cluster.members.filter(({ role }) => role === 'voter');
   const healthy = voters.filter((voter) => voter.id !== id && cluster.healthy.includes(voter.id));
   return { n: voters.length, healthy: healthy.length };
 }
 
-/** This node's entry: the one with its peer URLs, whatever id it has. */
+/** Finds this node's member entry by peer URL, regardless of its ID. */
 export function ownEntry({ members }: Known, { me }: Pick<ObservedState, 'me'>): ClusterMember | undefined {
   return members.find(({ peerURLs }) => peerURLs.some((url) => me.peerURLs.includes(url)));
 }
 
-/** Entries under way, this node's own left out: unstarted members and learners. */
+/** Returns the unstarted members and learners on other nodes. */
 export function othersInFlight(cluster: Known, { me }: Pick<ObservedState, 'me'>): readonly ClusterMember[] {
   return cluster.members.filter(
     ({ started, role, peerURLs }) =>
@@ -30,7 +31,7 @@ export function othersInFlight(cluster: Known, { me }: Pick<ObservedState, 'me'>
   );
 }
 
-/** Before a member that still answers is stopped, and before one is removed: the others are enough, with it and without. */
+/** Checks that a member can be stopped or removed. The other voters must have quorum both before and after the removal. */
 export function guardLosing(cluster: Known, id: MemberId): Guard {
   const entry = cluster.members.find((member) => member.id === id);
   const { n, healthy } = countsWithout(cluster, id);
@@ -42,14 +43,14 @@ export function guardLosing(cluster: Known, id: MemberId): Guard {
     'quorum',
     n >= 3 && healthy >= most,
     n < 3
-      ? `${n} voters: fewer than three cannot lose one`
-      : `${healthy} other voters of ${n} healthy, ${most} needed`,
+      ? `at least three voters are needed to take one out of service, but the cluster has ${n}`
+      : `${healthy} of ${n} voters healthy without this member, ${most} needed`,
   );
 }
 
 /**
- * Before an entry is added. A single voter never has the quorum that a second one takes: with the entry it would have none until
- * that one runs, and a join begins from a list that takes a quorum to read.
+ * Checks that a member can be added. A second voter is never added directly: the cluster would lose quorum until that
+ * voter starts, and starting it requires a quorum read of the member list.
  */
 export function guardAdd(cluster: Known, observed: ObservedState, oldId: MemberId): readonly Guard[] {
   const { n, healthy } = countsWithout(cluster, undefined);
@@ -59,7 +60,7 @@ export function guardAdd(cluster: Known, observed: ObservedState, oldId: MemberI
     view(
       'oldEntryGone',
       !cluster.members.some(({ id }) => id === oldId),
-      `the entry ${oldId} ${cluster.members.some(({ id }) => id === oldId) ? 'is still there' : 'is gone'}`,
+      `member ${oldId} ${cluster.members.some(({ id }) => id === oldId) ? 'is still listed' : 'has been removed'}`,
     ),
     view('quorum', healthy >= needed, `${healthy} of ${n} voters healthy, ${needed} needed`),
     guardFreeSpace(observed, cluster),
@@ -67,7 +68,7 @@ export function guardAdd(cluster: Known, observed: ObservedState, oldId: MemberI
   ];
 }
 
-/** Before a learner becomes a voter. */
+/** Checks that the cluster has quorum both before and after the promotion. */
 export function guardPromote(cluster: Known, id: MemberId): Guard {
   const { n, healthy } = countsWithout(cluster, id);
   return view(
@@ -77,21 +78,21 @@ export function guardPromote(cluster: Known, id: MemberId): Guard {
   );
 }
 
-/** Before a repair begins: everything that is known then to stop it half way. */
+/** Checks up front for every known problem that would block a repair halfway through. */
 export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed: boolean): readonly Guard[] {
   const { me, policy, cluster, watchedMs, service } = observed;
   const guards: Guard[] = [
     view(
       'mode',
       policy.mode === 'heal',
-      policy.mode === 'heal' ? 'healing is on' : 'mode is watch: nothing is done',
+      policy.mode === 'heal' ? 'healing is on' : 'mode is watch, so no action is taken',
     ),
     guardPause(observed),
-    view('wanted', me.unwantedBy === undefined, me.unwantedBy ?? 'wanted in the cluster'),
+    view('wanted', me.unwantedBy === undefined, me.unwantedBy ?? 'this node belongs in the cluster'),
     view(
       'watched',
       watchedMs >= policy.watchMs,
-      `this agent has watched for ${timeText(watchedMs)} of ${timeText(policy.watchMs)}`,
+      `this agent has monitored the cluster for ${timeText(watchedMs)} (${timeText(policy.watchMs)} required)`,
     ),
     guardFlapping(observed),
     view('certificate', me.certificate.usable, me.certificate.why),
@@ -99,7 +100,7 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     view(
       'address',
       me.addressHere,
-      `${me.peerURLs.join(', ')} is ${me.addressHere ? 'an' : 'no'} address of this host`,
+      `${me.peerURLs.join(', ')} is ${me.addressHere ? 'an' : 'not an'} address of this host`,
     ),
     view(
       'service',
@@ -109,7 +110,7 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     view(
       'files',
       observed.files.kind !== 'lost',
-      observed.files.kind === 'lost' ? observed.files.why : 'the files of etcd can be written',
+      observed.files.kind === 'lost' ? observed.files.why : 'the etcd files can be written',
     ),
   ];
   guards.push(
@@ -130,8 +131,9 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
 }
 
 /**
- * Before a join: what failed tries have left is on the same disk. Every etcd from 3.3 to 3.7 sends the leader's file whole, gaps
- * included, and it is received once: the file becomes the new member's database by a rename.
+ * Checks the disk space before each join, since data from failed attempts stays on the same disk. etcd 3.3 to 3.7 sends
+ * the leader's entire database file, including free pages. Space for one copy is enough, because the received file is
+ * renamed into place.
  */
 export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: Known): Guard {
   const room = leaderDbBytes + freeSpaceBytesMin;
@@ -142,9 +144,9 @@ export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: Known):
   );
 }
 
-/** The journal, the events and what is remembered are written all through a repair, each whole and anew. */
+/** Space for the journal, events and healing state, which are rewritten in full throughout a repair. */
 const journalBytesMin = 4 * 1024 * 1024;
-/** A WAL segment is 64 MiB, and there are two from the beginning. */
+/** A new member allocates two WAL segments of 64 MiB each. */
 const freeSpaceBytesMin = 160 * 1024 * 1024;
 
 export function guardPause({ pause }: ObservedState): Guard {
@@ -156,12 +158,13 @@ export function guardPause({ pause }: ObservedState): Guard {
 }
 
 /**
- * Whether an entry could be added again after the removal. Older servers accept one only while every voter is connected; a
- * voter that cannot be reached is no obstacle where its own agent is about to replace it too: then both are removed first.
+ * Predicts whether the member can be added back after its removal. Older etcd versions add a member only if every voter
+ * is connected. An unreachable voter does not block the repair if its agent is about to replace it too, because both
+ * are then removed first.
  */
 export function guardForecast({ me, peers }: ObservedState, cluster: Known, oldId: MemberId): Guard {
-  if (me.addNeeds === 'quorum') return view('forecast', true, 'this etcd adds members by quorum');
-  // An entry of this node's own, which somebody added for it, is what the repair will start.
+  if (me.addNeeds === 'quorum') return view('forecast', true, 'this etcd version only needs quorum to add a member');
+  // Ignore an entry that was added manually for this node, because the repair will start it.
   const missing = cluster.members.filter(
     ({ role, id, node }) =>
       role === 'voter' && id !== oldId && node !== me.node && !cluster.healthy.includes(id),
@@ -171,7 +174,7 @@ export function guardForecast({ me, peers }: ObservedState, cluster: Known, oldI
     return !(peer?.kind === 'up' && peer.view.intent !== 'none' && !peer.view.paused);
   });
   const names = obstacles.map(({ node, id }) => node || id).join(', ');
-  // Each a command of its own; the coordinator knows members by their nodes, and etcdctl all of them.
+  // Suggest one command per member. The coordinator identifies members by node name, so unknown nodes require etcdctl.
   const commands = obstacles.map(({ node, id }) =>
     node === ''
       ? `eval "$(coordinator env)"; etcdctl member remove ${id}`
@@ -181,27 +184,27 @@ export function guardForecast({ me, peers }: ObservedState, cluster: Known, oldI
     'forecast',
     obstacles.length === 0,
     obstacles.length === 0
-      ? 'an entry can be added again'
-      : `this etcd adds no member while ${names} is not connected; if it does not come back: ${commands.join('; ')}`,
+      ? 'the member can be added back'
+      : `this etcd version cannot add a member while ${names} is not connected; if the outage is permanent, run: ${commands.join('; ')}`,
   );
 }
 
-/** The first cool-down after a repair that did not hold; each further one doubles it. */
+/** Initial cooldown after a repair that did not last. It doubles with each recurrence. */
 const coolDownMs = 60_000;
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** Repairs that had to be made again soon after mean a cause that repairing does not remove. */
+/** Limits repeated repairs. A fault that recurs quickly has a cause that repairing does not fix. */
 export function guardFlapping(observed: ObservedState): Guard {
   const { policy, wallMs } = observed;
   const { recent, broken } = pastRepairs(observed);
   const last = recent.at(-1);
   if (last === undefined || broken === 0)
-    return view('notFlapping', true, `${recent.length} repairs within a day`);
+    return view('notFlapping', true, `${recent.length} repairs in the last 24 hours`);
   if (broken >= policy.repairsPerDayMax) {
     return view(
       'notFlapping',
       false,
-      `${broken} repairs of a day did not hold for ${timeText(policy.holdMs)}: a person must look`,
+      `the fault recurred within ${timeText(policy.holdMs)} after ${broken} repairs in the last 24 hours; an operator must investigate`,
     );
   }
   const waitMs = coolDownMs * 2 ** (broken - 1) - (wallMs - last.endedMs);
@@ -209,14 +212,14 @@ export function guardFlapping(observed: ObservedState): Guard {
     'notFlapping',
     waitMs <= 0,
     waitMs <= 0
-      ? `${broken} repairs of a day did not hold`
-      : `the last repair did not hold; the next one in ${timeText(waitMs)}`,
+      ? `the fault recurred after ${broken} repairs in the last 24 hours`
+      : `the fault recurred after the last repair; next repair in ${timeText(waitMs)}`,
   );
 }
 
-/** Those of the last day, and how many of them did not hold. */
+/** Returns the repairs of the last 24 hours, and how many lasted less than `holdMs`. */
 function pastRepairs({ history, policy, wallMs }: ObservedState) {
-  // What ended in the future was written down by a clock that was wrong.
+  // Ignore timestamps in the future, which come from an incorrect clock.
   const recent = history.filter(({ endedMs }) => endedMs <= wallMs && wallMs - endedMs < dayMs);
   const broken = recent.filter(
     ({ endedMs }, at) => (recent[at + 1]?.startedMs ?? wallMs) - endedMs < policy.holdMs,
@@ -224,15 +227,15 @@ function pastRepairs({ history, policy, wallMs }: ObservedState) {
   return { recent, broken };
 }
 
-/** Guards that the cluster itself comes to fulfil. */
+/** Guards whose failures normally clear without intervention. */
 const passing: readonly WaitCause[] = ['quorum', 'forecast', 'nothingInFlight', 'watched'];
 
-/** Whether none of these needs a person. */
+/** Whether all of these failures can clear without an operator. */
 export function passByThemselves(failed: readonly Guard[]): boolean {
   return failed.every(({ guard }) => passing.includes(guard));
 }
 
-/** Of several guards that hold a step back, the one that a person is told to do something about. */
+/** Selects the failed guard to report, preferring one that needs operator action. */
 export function causeOf(failed: readonly Guard[], observed: ObservedState): WaitCause {
   const cause = (failed.find(({ guard }) => !passing.includes(guard)) ?? failed[0])?.guard ?? 'quorum';
   const coolsDown = pastRepairs(observed).broken < observed.policy.repairsPerDayMax;

@@ -1,4 +1,4 @@
-/** Which etcd a repaired member joins with while the cluster is between two minor versions. */
+/** Selects the etcd binary for a member that rejoins during a minor version upgrade. */
 import { compareVersions, type EtcdVersion, isOlderMinor } from '@etcd-agent/etcd';
 
 /**

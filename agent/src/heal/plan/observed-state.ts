@@ -1,15 +1,15 @@
 /**
- * Everything that healing is decided from, as plain values: this node, its etcd, the cluster as etcd tells it, the other
- * agents' views, and what is remembered. What could not be seen says so; durations are by the monotonic clock.
+ * The input to healing decisions, as plain values: this node, its etcd, the cluster, the peer agents' views and the
+ * persisted state. Unknown values are modeled explicitly. Durations use the monotonic clock.
  */
 import type { Alarm, ClusterId, Member, MemberId } from '@etcd-agent/etcd';
 import type { HealingPolicy, Pause, PeerView, Position } from '@etcd-agent/protocol';
 import type { Journal } from '../../host/journal.js';
 
 export interface ObservedState {
-  /** Wall time in milliseconds: for pauses, certificates and the dates of former repairs only. */
+  /** Wall-clock time in milliseconds. Used only for pauses, certificates and the repair history. */
   readonly wallMs: number;
-  /** How long this agent has been looking. */
+  /** How long this agent has been observing without a gap. */
   readonly watchedMs: number;
   readonly policy: HealingPolicy;
   readonly pause: Pause | undefined;
@@ -28,47 +28,47 @@ export interface ObservedState {
   readonly crashes: CrashFacts;
   readonly journal: Journal | undefined;
   readonly history: readonly PastRepair[];
-  /** The generation of another cluster that this node was fenced for. */
+  /** The generation of the replacement cluster that caused this node to be fenced. */
   readonly fencedBy: number | undefined;
-  /** An operator asked for a repair of this node. */
+  /** Set if an operator has requested a repair of this node. */
   readonly order: { readonly by: string } | undefined;
-  /** How long nothing has moved in the repair under way: no stage, no applied index, no byte of data. */
+  /** Time since the current repair last made progress in its stage, applied index or data size. */
   readonly stalledMs: number;
-  /** How long each condition of conditions.ts has held without a break, milliseconds; absent: it does not hold. */
+  /** How long each condition in conditions.ts has been continuously true, in milliseconds. False conditions are omitted. */
   readonly durations: Readonly<Record<string, number>>;
 }
 
-/** What this node is to be. */
+/** This node's desired identity and host facts. */
 export interface Me {
   readonly node: string;
   readonly generation: number;
   readonly clusterId: ClusterId;
-  /** Clusters that this one was before an operator restored it. */
+  /** The IDs that this cluster had before it was restored. */
   readonly former: readonly ClusterId[];
-  /** An operation over the whole cluster is under way: nothing is done here but what it asks for. */
+  /** Set while a cluster-wide operation is in progress, which suspends healing. */
   readonly underOperation: { readonly operation: string; readonly command: string } | undefined;
-  /** What the agent remembers as its member; what counts is the WAL. */
+  /** The member ID that the agent has stored. The ID in the WAL takes precedence. */
   readonly memberId: MemberId;
   readonly peerURLs: readonly string[];
   readonly bootstrapId: string;
-  /** Servers from 3.4 can take a member in that does not vote yet. */
+  /** Whether etcd supports learners (3.4 and later). */
   readonly learners: boolean;
-  /** Whether a server accepts an added member only when every voter is connected. */
+  /** Which voters must be connected for etcd to accept a new member. */
   readonly addNeeds: 'everyVoter' | 'quorum';
-  /** Who says that this node is not wanted in the cluster; undefined: nobody. */
+  /** Why this node is excluded from the cluster, or undefined if it is not. */
   readonly unwantedBy: string | undefined;
-  /** Nodes that an operator has taken out for good. */
+  /** Nodes that an operator has permanently removed. */
   readonly unwanted: readonly string[];
-  /** The member whose place a reinstalled host takes. */
+  /** The member that this reinstalled host replaces. */
   readonly replaces: MemberId | undefined;
   readonly addressHere: boolean;
   readonly certificate: { readonly usable: boolean; readonly why: string };
-  /** On the file systems of the data dir and of the agent's own state. */
+  /** Free space for the data directory. `stateBytes` is the free space for the state directory. */
   readonly freeBytes: number;
   readonly stateBytes: number;
-  /** Percent of the last ten seconds in which something waited for a disk; undefined where the kernel does not say. */
+  /** Percentage of the last 10 s in which a task was stalled on I/O. Undefined if the kernel does not report it. */
   readonly ioPressure: number | undefined;
-  /** Why the etcd that is installed must not start on this node's data: it skips a minor version. */
+  /** Set if starting the installed etcd on this node's data would skip a minor version. */
   readonly versionObjection: string | undefined;
 }
 
@@ -88,85 +88,86 @@ export interface ServiceFacts {
   /** For display only. */
   readonly detail: string;
   readonly stoppedCleanly: boolean;
-  /** Since its start, where it runs. */
+  /** Uptime, if etcd is running. */
   readonly upMs: number;
-  /** How long it has been of this kind. */
+  /** Time spent in the current state. */
   readonly forMs: number;
-  /** Starts by this agent that did not last, in a row. */
+  /** Consecutive starts by this agent after which etcd did not stay up. */
   readonly failedStarts: number;
-  /** Restarts of one that did not answer, in a row, since it last did. */
+  /** Number of restarts for unresponsiveness since etcd last responded. */
   readonly vainRestarts: number;
-  /** An etcd of this node's member has answered since this agent began, the one that runs now or one before it. */
+  /** Whether this member has responded at any time since the agent started. */
   readonly hasAnswered: boolean;
-  /** The command that shows what etcd says, where that is not in the journal. */
+  /** The command that shows the etcd log, if etcd does not log to the systemd journal. */
   readonly logCommand?: string;
 }
 
-/** The data dir as it is on disk. */
+/** The on-disk state of the data directory. */
 export interface DataFacts {
   readonly kind: 'missing' | 'directory' | 'unknown';
   readonly why: string;
-  /** There is something in it that is not a quarantine. */
+  /** Whether the directory contains anything other than quarantined data. */
   readonly content: boolean;
   readonly dir: { readonly dev: number; readonly ino: number } | undefined;
   readonly wal:
     | { readonly kind: 'none' }
     | { readonly kind: 'present'; readonly clusterId: ClusterId; readonly memberId: MemberId }
     | { readonly kind: 'unreadable'; readonly why: string };
-  /** It has had a WAL of this bootstrap, so its member exists: this agent remembers it, or the others know of it. */
+  /** Whether the member has had a WAL since this bootstrap, according to either this agent or the member list. */
   readonly begun: boolean;
-  /** This agent itself remembers it. */
+  /** Like `begun`, but based only on this agent's records. */
   readonly begunHere: boolean;
-  /** It was empty when etcd was started on it for another cluster, which an operator has given up since. */
+  /** Whether etcd was started on this directory, while it was empty, for a cluster that an operator has since replaced. */
   readonly begunForOther: boolean;
-  /** A file that etcd has while it defragments or takes in a snapshot; '' where there is none. */
+  /**
+   * The temporary file or announced maintenance that shows etcd is defragmenting or receiving a snapshot. Empty if
+   * there is none.
+   */
   readonly busy: string;
-  /** A member that joins has its own name from the leader's data, and waits in vain to hear of it from the log. */
+  /** Whether a joining member received its name in a snapshot and is waiting for a raft entry that will not arrive. */
   readonly nameCame: boolean;
   readonly fileSystem: 'same' | 'other' | 'neverSeen';
 }
 
-/** Where the WAL ends, compared with what others remember of this member. Read while etcd does not run. */
+/** The last WAL position compared with the positions that the agents have recorded. Read while etcd is stopped. */
 export type DiskCheck =
   | { readonly kind: 'notChecked' }
   | {
       readonly kind: 'checked';
-      /** Of a damaged WAL: where it ends before the damage. */
+      /** For a damaged WAL, the last position before the damage. */
       readonly position: Position | undefined;
       readonly damaged?: true;
       readonly why: string;
-      /** The highest place that anybody remembers of this member, and who. */
+      /** The highest position recorded for this member, and the agent that recorded it. */
       readonly remembered: (Position & { readonly by: string }) | undefined;
       readonly behind: boolean;
       readonly forMs: number;
     };
 
-/** `/etc/etcd` against the copies that the agent keeps. */
+/** The result of comparing `/etc/etcd` with the agent's copies. */
 export type FilesFacts =
   | { readonly kind: 'intact' }
   | { readonly kind: 'damaged'; readonly which: readonly string[] }
-  /** What is needed to restore them is not here. */
+  /** The agent has no usable copies to restore from. */
   | { readonly kind: 'lost'; readonly why: string };
 
-/**
- * The rows of the member list in this member's own database, where etcd 3.5 runs on it: it goes by them only after an upgrade to 3.6.
- */
+/** The state of the member rows in a local etcd 3.5 database. etcd relies on these rows only after an upgrade to 3.6. */
 export type RowFacts =
   /** Correct, or not applicable. */
   | { readonly kind: 'notWrong' }
-  /** Read again in the next round. */
+  /** The read is retried in the next round. */
   | { readonly kind: 'unreadable' }
   | {
       readonly kind: 'wrong';
-      /** Voters that are learners there. */
+      /** Voters that the database lists as learners. */
       readonly learners: readonly MemberId[];
-      /** Members that are gone from the cluster. */
+      /** Removed members that the database still lists. */
       readonly former: readonly MemberId[];
-      /** This etcd writes them right when it is told to; and has not been told in vain yet. */
+      /** Whether this etcd version corrects the rows on a member update, and the retry limit has not been reached. */
       readonly writes: boolean;
     };
 
-/** What etcd's access control lets this agent do, whose user is the CN of the certificate that it shows. */
+/** Whether etcd authorizes this agent. The user name is the CN of the agent's client certificate. */
 export type AccessFacts =
   | { readonly kind: 'allowed' }
   | { readonly kind: 'refused'; readonly user: string; readonly why: string };
@@ -174,7 +175,7 @@ export type AccessFacts =
 export type OwnEtcd =
   | { readonly kind: 'notAsked' }
   | { readonly kind: 'silent'; readonly why: string }
-  /** It answers, and its access control does not let this agent ask for its status. */
+  /** etcd responds, but denies this agent's status request. */
   | { readonly kind: 'refuses'; readonly healthy: boolean; readonly why: string }
   | {
       readonly kind: 'answers';
@@ -187,33 +188,33 @@ export type OwnEtcd =
       readonly dbSizeBytes: number;
     };
 
-/** A row of the list, with the node that it belongs to by its peer URLs; '' where the spec knows no such node. */
+/** A member with its node name, matched by peer URL. The name is '' if the node is not in the spec. */
 export type ClusterMember = Member & { readonly node: string };
 
-/** The cluster, by linearizable lists of this very look. */
+/** The cluster state according to the linearizable member lists in the current observation. */
 export type ClusterFacts =
   | {
       readonly kind: 'unknown';
       readonly why: string;
       readonly answering: number;
-      /** Endpoints through which a linearizable read went all the same. */
+      /** Number of endpoints that still served a linearizable read. */
       readonly reading?: number;
     }
   | {
       readonly kind: 'known';
       readonly members: readonly ClusterMember[];
-      /** Ids of members through which a linearizable read succeeded, this node's own included. */
+      /** Members that served a linearizable read, including the local member. */
       readonly healthy: readonly MemberId[];
-      /** How many endpoints, this node's own left out, gave such a list. */
+      /** Number of remote endpoints that returned a linearizable member list. */
       readonly lists: number;
-      /** Ids that any of those lists has. */
+      /** IDs that appear in at least one member list. */
       readonly inSomeList: readonly MemberId[];
       readonly leader: MemberId | 'none';
       readonly leaderDbBytes: number;
-      /** The highest index that a member has told. */
+      /** The highest raft index reported by any member. */
       readonly leaderIndex: string;
       readonly alarms: readonly Alarm[];
-      /** Local lists, which may be stale, by the node that gave them: etcd takes its id from such a one when it joins. */
+      /** Each peer's local member list, which may be stale. A joining etcd gets its member ID from one of these. */
       readonly local: readonly { readonly node: string; readonly ids: readonly MemberId[] }[];
     };
 
@@ -222,29 +223,32 @@ export type PeerFacts = { readonly node: string } & (
   | { readonly kind: 'up'; readonly view: PeerView }
 );
 
-/** Comparison of all voters' keys; see key-comparison.ts for when it is made. */
+/** The result of comparing all voters' keys. See key-comparison.ts for the schedule. */
 export type HashFacts =
   | { readonly kind: 'notAsked' }
   | { readonly kind: 'unclear'; readonly why: string }
   | { readonly kind: 'equal'; readonly voters: number }
-  /** A quorum agrees, and these differ from it. */
+  /** A quorum agrees, and the members in `others` differ from it. */
   | { readonly kind: 'differ'; readonly others: readonly MemberId[]; readonly agreeing: number };
 
-/** How the last runs of etcd ended, by its own log. */
+/** The causes of recent etcd exits, according to its log. */
 export interface ExitFacts {
-  /** Runs at the end that ended in a message by which data is known to be unusable. */
+  /** Number of consecutive recent runs that exited with a known corruption error. */
   readonly corruptInARow: number;
-  /** Of the last one, see exit-patterns.ts; `foundDamaged`: in no known words, and this agent found the damage itself; '' where it is not known. */
+  /**
+   * The cause of the last exit (see exit-patterns.ts), or '' if unknown. `foundDamaged` means that the error was not
+   * recognized but the agent's own scan found corruption.
+   */
   readonly code: string;
   readonly text: string;
 }
 
-/** Crashes of etcd since it was last well, as whoever restarts it counts them. */
+/** Crashes since etcd was last healthy, as counted by the service manager. */
 export interface CrashFacts {
   readonly inARow: number;
-  /** Why its program could not even be run; undefined: it ran. */
+  /** Why the binary could not be executed, or undefined if it ran. */
   readonly notStarted: string | undefined;
-  /** Until it is started again; undefined: at once, or it runs. */
+  /** Time until the next start. Undefined if etcd is running or restarts immediately. */
   readonly againInMs: number | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** What a node does while an operator puts another cluster in the place of its own, and afterwards. */
+/** Tests how a node behaves during and after an operation that replaces its cluster. */
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
 import { data, me, stepOf, waits } from './testdata/asking.js';

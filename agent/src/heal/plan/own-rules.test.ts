@@ -1,4 +1,4 @@
-/** What a node does for its own etcd whose data is fine, situation by situation. An observed state that is not named here is the one of testdata/observed-states.ts. */
+/** Tests the rules for a local etcd with intact data. Default values come from testdata/observed-states.ts. */
 import { describe, expect, it } from 'vitest';
 import { conditions } from './conditions.js';
 import type { ObservedState } from './observed-state.js';
@@ -158,7 +158,7 @@ describe('etcd down with its data intact', () => {
       observed({ ...stopped(), disk, cluster: { kind: 'unknown', why: 'no leader', answering: 1 } }),
       /rolled back.*a person must choose/,
     );
-    // Who may put the right one in its place.
+    // The operator may attach the correct disk in the meantime.
     const old = { ...disk, forMs: 61_000 };
     expect(stepOf(observed({ ...stopped(), disk: old, cluster: lost }))).toEqual({ kind: 'checkDisk' });
   });

@@ -1,6 +1,6 @@
 /**
- * The rules over this node's own etcd, its data and its files, but for its replacement: what is started, restarted, restored,
- * and what is not touched.
+ * Rules that start or restart the local etcd and restore its files. Member replacement is handled in
+ * rejoin-evidence.ts.
  */
 import { type Evidence, timeText, type WaitName, type WaitRule } from '@etcd-agent/protocol';
 import { isIsolated, isStopped, myId, runs, stoppedByHand, unasked } from './conditions.js';
@@ -9,41 +9,44 @@ import { guardLosing, guardPromote } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from './step.js';
 
-/** How old a comparison of the disk with what others remember may be. */
+/** Maximum age of a disk check before a start. */
 const comparedMsMax = 10_000;
-/** For how long another agent that answers is waited for where the others have a quorum: what counts is with them. */
+/**
+ * How long to wait for a peer agent if the other members have quorum. It can be short, because they have all committed
+ * writes.
+ */
 const askMsMax = 5_000;
 /**
- * The same where nobody has one. This etcd could be what makes it: on an older disk, with a member that lacks the last writes,
- * it would take them back. Hosts that lost power together come back minutes apart; that agents are not heard any more at all must
- * not keep a cluster down for good.
+ * How long to wait for peer agents if there is no quorum. A member with a stale disk could form a quorum with a lagging
+ * member and lose committed writes. Hosts can boot minutes apart after a power failure, but unreachable agents must not
+ * keep the cluster down forever.
  */
 const unaskedMsMax = 5 * 60_000;
-/** Where some answer, which may all have been away when the last writes were made, it is waited no longer than this for the rest. */
+/** How long to wait for the remaining agents if some respond. The reachable ones may all have missed the latest writes. */
 const someUnaskedMsMax = 60_000;
 const backoffMsMax = 60_000;
-/** Disks that are waited for most of the time explain an etcd that does not answer. */
+/** Above this I/O pressure (in percent), an unresponsive etcd is attributed to the disk. */
 const ioPressureMax = 60;
-/** An etcd that was killed comes back by itself: only one that goes on crashing has a cause that is worth a word. */
+/** A killed etcd restarts automatically, so unexplained crashes are reported only if they repeat. */
 const unknownCrashesMin = 3;
-/** One that cannot start ends sooner than this, on a busy host too. */
+/** A failed start exits within this time, even on a busy host. */
 const crashMsMax = 5_000;
-/** How often the uptime that a hanging etcd is given doubles: half an hour where it is a minute. */
+/** How many times the grace period for a hung etcd can double. One minute grows to about half an hour. */
 const hangDoublingsMax = 5;
 
-/** The WAL is of another cluster: whatever it is, it is not ours to start or to move. */
+/** Blocks healing if the WAL belongs to another cluster. The agent must neither use nor move that data. */
 export function foreignData({ data, me }: ObservedState): HealOutcome {
   if (data.wal.kind !== 'present' || data.wal.clusterId === me.clusterId) return nothing;
   if (me.former.includes(data.wal.clusterId)) return nothing;
   return block(
     'foreignData',
-    `the WAL is of cluster ${data.wal.clusterId}, this node belongs to ${me.clusterId}: look at it, then move it away yourself`,
+    `the WAL belongs to cluster ${data.wal.clusterId}, but this node belongs to ${me.clusterId}; inspect the data, then move it aside manually`,
   );
 }
 
 /**
- * Preconditions: the WAL's member is in a linearizable list with exactly this node's peer URLs, though another is
- * remembered: somebody has replaced the member by hand. A copy of another node's data has that node's URLs.
+ * Adopts a member that was replaced manually. Preconditions: the ID in the WAL differs from the stored ID, and a
+ * linearizable list shows it with exactly this node's peer URLs. The URL check rules out data copied from another node.
  */
 export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
   if (data.wal.kind !== 'present' || data.wal.memberId === me.memberId) return nothing;
@@ -52,7 +55,7 @@ export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
   if (cluster.kind === 'unknown')
     return block(
       'adoptMember',
-      `the WAL is of member ${memberId}, remembered is ${me.memberId}; ${cluster.why}`,
+      `the WAL belongs to member ${memberId}, but the agent expects ${me.memberId}; ${cluster.why}`,
     );
   const entry = cluster.members.find(({ id }) => id === memberId);
   if (entry === undefined) return nothing;
@@ -61,53 +64,54 @@ export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
     ? step(
         'adoptMember',
         { kind: 'adoptMember', id: memberId },
-        `member ${memberId} has this node's peer URLs in the list`,
+        `member ${memberId} is listed with this node's peer URLs`,
       )
     : block(
         'adoptMember',
-        `the WAL is of member ${memberId}, which is ${entry.node || entry.name}: a copy of that node's data is not started here`,
+        `the WAL belongs to member ${memberId} (${entry.node || entry.name}); refusing to start etcd on a copy of that node's data`,
       );
 }
 
-/** The address that the cluster knows this node by is not on this host: it may be a clone. */
+/** Detects that this host does not have the node's advertised address, which may mean that it is a clone. */
 export function wrongAddress(observed: ObservedState): HealOutcome {
   if (observed.me.addressHere) return nothing;
-  const reason = `${observed.me.peerURLs.join(', ')} is no address of this host: it may be a clone, or its address has changed`;
+  const reason = `${observed.me.peerURLs.join(', ')} is not an address of this host; the host may be a clone, or its address may have changed`;
   return runs(observed) ? report('wrongAddress', reason) : block('wrongAddress', reason);
 }
 
-/** Preconditions: the agent's copies are whole, and etcd.conf or a PEM file under /etc/etcd is not what they say. */
+/** Preconditions: the agent's copies are complete, and etcd.conf or a PEM file under /etc/etcd differs from them. */
 export function restoreFiles(observed: ObservedState): HealOutcome {
   const { files } = observed;
   if (files.kind === 'damaged')
     return step(
       'restoreFiles',
       { kind: 'restoreFiles' },
-      `${files.which.join(', ')} differ from what the agent keeps`,
+      `files differ from the agent's copies: ${files.which.join(', ')}`,
     );
   if (files.kind === 'intact') return nothing;
   return runs(observed) ? report('restoreFiles', files.why) : block('restoreFiles', files.why);
 }
 
 /**
- * Preconditions: a WAL of this node's member; etcd is down and nobody starts it; its disk was compared with what others
- * remember and is not behind; enough others were asked, or waited for. Stopped by hand: after the waiting time; disabled or masked: never.
+ * Preconditions: the WAL belongs to this member, etcd is down with no restart pending, the disk is not behind any
+ * recorded position, and enough peers have responded or timed out. A manually stopped service is started after
+ * `stoppedMs`. A disabled or masked service is never started.
  */
 export function startEtcd(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;
   if (data.kind === 'unknown' && data.begun) {
-    const reason = `the data dir cannot be looked at, which does not mean that it is empty: ${data.why}`;
+    const reason = `cannot inspect the data directory, which may still contain data: ${data.why}`;
     return runs(observed)
       ? report('startEtcd/dataDirUnseen', reason)
       : block('startEtcd/dataDirUnseen', reason);
   }
-  // A WAL whose head cannot be read is etcd's to judge: it says so as it ends, and that is evidence.
+  // If the WAL header is unreadable, let etcd try it. Its exit message provides the evidence for a repair.
   const damaged = data.wal.kind === 'unreadable' && data.begunHere;
   if (!isStopped(observed) || (data.wal.kind !== 'present' && !damaged)) return nothing;
   if (data.wal.kind === 'present' && data.wal.memberId !== observed.me.memberId)
     return block(
       'startEtcd',
-      `the WAL is of member ${data.wal.memberId}, which is in no list of the cluster`,
+      `the WAL belongs to member ${data.wal.memberId}, which is not in the member list`,
     );
   if (service.kind === 'missing')
     return block('startEtcd/noService', 'there is no etcd service on this host');
@@ -116,7 +120,7 @@ export function startEtcd(observed: ObservedState): HealOutcome {
   if (stoppedByHand(observed) && service.forMs < policy.stoppedMs)
     return block(
       'startEtcd/stoppedByHand',
-      `stopped by hand; started again in ${timeText(policy.stoppedMs - service.forMs)}`,
+      `etcd was stopped manually; starting it again in ${timeText(policy.stoppedMs - service.forMs)}`,
       {
         forMs: service.forMs,
       },
@@ -125,8 +129,8 @@ export function startEtcd(observed: ObservedState): HealOutcome {
 }
 
 /**
- * A start after the waiting time of former ones that did not last, and after the disk was compared, a moment ago, with what
- * others remember, or they were waited for. Preconditions: etcd is down, and its data is of this node's member.
+ * Starts etcd once the backoff has elapsed, a recent disk check has passed, and the peers have responded or timed out.
+ * Preconditions: etcd is down, and the data belongs to this member.
  */
 export function startChecked(rule: WaitRule, observed: ObservedState): HealOutcome {
   const { service, disk, peers, me } = observed;
@@ -136,54 +140,57 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
   if (service.forMs < waitMs)
     return block(
       `${rule}/${crashCause(observed)}`,
-      `start ${service.failedStarts + 1} in ${timeText(waitMs - service.forMs)}: ${observed.exits.text.slice(0, 200)}`,
+      `start attempt ${service.failedStarts + 1} in ${timeText(waitMs - service.forMs)}: ${observed.exits.text.slice(0, 200)}`,
       whereItSays(observed),
     );
   if (disk.kind === 'notChecked' || disk.forMs > comparedMsMax)
-    return step(rule, { kind: 'checkDisk' }, 'where its WAL ends is compared with what others remember');
-  if (disk.behind) return block(`${rule}/diskBehind`, `${disk.why}, which is behind what others remember`);
+    return step(rule, { kind: 'checkDisk' }, "comparing the WAL with this member's last recorded position");
+  if (disk.behind) return block(`${rule}/diskBehind`, `${disk.why}, which is behind this member's last recorded position`);
   const asks = asksOn(observed);
   if (asks !== undefined)
     return block(
       `${rule}/askingOthers`,
-      `asking the other agents where this member was: ${asks.why}; started all the same in ${timeText(asks.forMs)}; ${disk.why}`,
+      `asking the other agents for this member's last position: ${asks.why}; starting anyway in ${timeText(asks.forMs)}; ${disk.why}`,
       Object.fromEntries(
         peers.flatMap((peer) => (peer.kind === 'silent' ? [[peer.node, peer.why.slice(0, 200)]] : [])),
       ),
     );
-  return step(rule, { kind: 'startEtcd' }, `${disk.why}, and no agent remembers more${notAsked(observed)}`, {
+  return step(rule, { kind: 'startEtcd' }, `${disk.why}, and no agent recorded a later position${notAsked(observed)}`, {
     asked: peers.filter(({ kind }) => kind === 'up').length,
   });
 }
 
-/** For how long other agents are waited for yet that could say where this member was, and why; undefined: enough were asked. */
+/**
+ * Returns how much longer to wait for peers to report this member's position, and why. Returns undefined if there is no
+ * need to wait.
+ */
 function asksOn(observed: ObservedState): { readonly forMs: number; readonly why: string } | undefined {
   const { cluster, durations } = observed;
   const wait = (forMs: number, why: string) => (forMs > 0 ? { forMs, why } : undefined);
   const alone = isIsolated(observed);
   if (cluster.kind === 'known')
-    return alone ? wait(askMsMax - (durations.alone ?? 0), 'none answers') : undefined;
+    return alone ? wait(askMsMax - (durations.alone ?? 0), 'no agent is responding') : undefined;
   const silent = unasked(observed);
   if (silent.length === 0) return undefined;
-  // In all, so that agents that come and go do not begin it anew.
+  // Use an overall deadline, so that flapping agents cannot keep resetting the wait.
   const inAllMs = unaskedMsMax - (durations.unasked ?? 0);
-  if (alone) return wait(inAllMs, 'none answers, and no quorum is seen');
+  if (alone) return wait(inAllMs, 'no agent is responding, and no quorum is reachable');
   return wait(
     Math.min(someUnaskedMsMax - (durations.someUnasked ?? 0), inAllMs),
-    `no quorum is seen; the last one may have been this node with ${namesOf(silent)}, not heard yet`,
+    `no quorum is reachable; still waiting for ${namesOf(silent)}, which may have formed the last quorum with this node`,
   );
 }
 
-/** Who could not be asked, for the record. */
+/** Describes the unreachable agents for the event log. */
 function notAsked(observed: ObservedState): string {
   const { cluster, durations } = observed;
   const seesQuorum = cluster.kind === 'known';
   if (isIsolated(observed))
-    return `; no other agent could be asked for ${timeText((seesQuorum ? durations.alone : durations.unasked) ?? 0)}`;
+    return `; no other agent could be reached for ${timeText((seesQuorum ? durations.alone : durations.unasked) ?? 0)}`;
   const silent = seesQuorum ? [] : unasked(observed);
   return silent.length === 0
     ? ''
-    : `; ${namesOf(silent)} could not be asked for ${timeText(durations.unasked ?? 0)}`;
+    : `; ${namesOf(silent)} could not be reached for ${timeText(durations.unasked ?? 0)}`;
 }
 
 function namesOf(peers: ObservedState['peers']): string {
@@ -191,14 +198,13 @@ function namesOf(peers: ObservedState['peers']): string {
 }
 
 /**
- * Preconditions: etcd runs, for long enough, twice as long after each restart that was in vain, and has not answered for long
- * enough; the disk does not explain it; the others
- * have a quorum without it.
+ * Restarts a hung etcd. Preconditions: it has run for `hangUptimeMs` (doubled after each ineffective restart), it has
+ * been unresponsive for `hangMs`, disk activity is not the cause, and the other voters have quorum without it.
  */
 export function unhang(observed: ObservedState): HealOutcome {
   const { durations, policy, service, cluster, me } = observed;
   const silentMs = durations.silent ?? 0;
-  // One that reads a long log back at its start must get to the end of it some day.
+  // Back off so that an etcd that is replaying a long WAL eventually has time to finish.
   const uptimeMs = policy.hangUptimeMs * 2 ** Math.min(service.vainRestarts, hangDoublingsMax);
   if (silentMs === 0 || service.upMs < policy.hangUptimeMs) return nothing;
   const seesIt = observed.peers.find(
@@ -212,32 +218,32 @@ export function unhang(observed: ObservedState): HealOutcome {
     ...whereItSays(observed),
   };
   const waits = (why: string, name: WaitName = 'unhang') =>
-    report(name, `etcd runs and does not answer, for ${timeText(silentMs)}; ${why}`, evidence);
-  // A restart would change nothing.
+    report(name, `etcd is running but has not responded for ${timeText(silentMs)}; ${why}`, evidence);
+  // A restart would not help.
   if (!me.certificate.usable) return waits(me.certificate.why, 'unhang/certificate');
-  if (silentMs < policy.hangMs) return waits(`restarted after ${timeText(policy.hangMs)}`);
+  if (silentMs < policy.hangMs) return waits(`it will be restarted after ${timeText(policy.hangMs)}`);
   if (service.upMs < uptimeMs)
     return waits(
-      `it has not answered since it was restarted: left alone until it has run for ${timeText(uptimeMs)}`,
+      `the last restart did not help, so the next is delayed until etcd has run for ${timeText(uptimeMs)}`,
     );
-  if (seesIt !== undefined) return waits(`${seesIt.node} sees it healthy: look at the way from here to it`);
+  if (seesIt !== undefined) return waits(`${seesIt.node} reports it as healthy, so check the connection from this agent to etcd`);
   if (observed.data.busy !== '')
-    return waits(`${observed.data.busy} says that it is at work on its database`);
+    return waits(`its database is busy (${observed.data.busy})`);
   if ((me.ioPressure ?? 0) > ioPressureMax)
-    return waits(`its disk is waited for ${me.ioPressure} % of the time`);
+    return waits(`the host is stalled on disk I/O ${me.ioPressure}% of the time`);
   if (cluster.kind === 'unknown') return waits(cluster.why, 'unhang/quorum');
   const guard = guardLosing(cluster, myId(observed));
   if (!guard.ok) return waits(guard.reason);
-  return step('unhang', { kind: 'restartEtcd' }, `etcd has not answered for ${timeText(silentMs)}`, evidence);
+  return step('unhang', { kind: 'restartEtcd' }, `etcd has not responded for ${timeText(silentMs)}`, evidence);
 }
 
 /**
- * Nothing is done: whoever restarts etcd goes on. Said where it crashes again and again, or once in words that are known. Damaged
- * data has a rule of its own.
+ * Reports repeated crashes, or a single crash with a known cause. Restarts are left to the service manager. Data
+ * corruption has its own rule.
  */
 export function etcdCrashes(observed: ObservedState): HealOutcome {
   const { crashes, exits, own, service } = observed;
-  // It got further this time, and may only lack the others.
+  // etcd survived startup this time and may just be waiting for its peers.
   if (service.kind === 'active' && service.upMs > crashMsMax) return nothing;
   const cause = crashCause(observed);
   if (crashes.inARow === 0 || exits.corruptInARow > 0 || (own.kind === 'answers' && own.healthy))
@@ -247,19 +253,19 @@ export function etcdCrashes(observed: ObservedState): HealOutcome {
   const words = (crashes.notStarted ?? exits.text).slice(0, 300);
   return report(
     `etcdCrashes/${cause}`,
-    `etcd has ended ${times}; next start in ${timeText(crashes.againInMs ?? 0)}; ${words === '' ? 'no reason found in its log yet' : `its last words: ${words}`}`,
+    `etcd exited ${times}; next start in ${timeText(crashes.againInMs ?? 0)}; ${words === '' ? 'no reason found in its log yet' : `last log line: ${words}`}`,
     { ends: crashes.inARow, ...whereItSays(observed) },
   );
 }
 
-/** For the advice that the coordinator gives; it knows of the journal. */
+/** Provides the log command for the coordinator's advice, which defaults to the systemd journal. */
 function whereItSays({ service }: ObservedState): Evidence {
   return service.logCommand === undefined ? {} : { log: service.logCommand };
 }
 
 /**
- * Preconditions: no repair is under way, and this node's own member has been a learner for the waiting time of a removal:
- * whoever added it, by hand perhaps, does not promote it.
+ * Promotes a learner that was added, perhaps manually, but never promoted. Preconditions: no repair is in progress, and
+ * the local member has been a learner for `removedMs`.
  */
 export function promoteLearner({ cluster, own, durations, policy }: ObservedState): HealOutcome {
   const learnerMs = durations.ownLearner ?? 0;
@@ -268,7 +274,7 @@ export function promoteLearner({ cluster, own, durations, policy }: ObservedStat
   if (learnerMs < policy.removedMs || !guard.ok)
     return report(
       'promoteLearner',
-      `this member is a learner; promoted after ${timeText(policy.removedMs)}; ${guard.reason}`,
+      `this member is a learner and will be promoted after ${timeText(policy.removedMs)}; ${guard.reason}`,
       { learnerMs },
     );
   return step('promoteLearner', { kind: 'promote', id: own.memberId }, guard.reason, { learnerMs });

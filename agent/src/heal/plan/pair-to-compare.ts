@@ -1,10 +1,13 @@
-/** Whose keys are compared while there is no alarm, and when. Pure. */
+/** Decides which members' keys to compare, and when, while no alarm is active. */
 import type { MemberId, MemberStatus } from '@etcd-agent/etcd';
 import { comparedBytesMax } from '@etcd-agent/protocol';
 import type { ObservedState } from './observed-state.js';
 
 const hourMs = 60 * 60_000;
-/** After a start, times the place of this agent among all: one after the other asks the member that has started. */
+/**
+ * Delay after a member starts. It is multiplied by this agent's rank, so that agents do not all query that member at
+ * once.
+ */
 const settledMs = 10_000;
 
 export type ComparedMembers = Pick<
@@ -13,8 +16,9 @@ export type ComparedMembers = Pick<
 >;
 
 /**
- * This node's member and, of the others, the one that was started last: where either has been started since the last comparison,
- * `sinceMs` ago, or that was an hour ago. Members of different versions may hash the same keys differently, of patch versions too.
+ * Returns the local member and the most recently started peer if a comparison is due: either has started since the last
+ * one (`sinceMs` ago), or an hour has passed. Both must run the same version, because even patch releases can hash the
+ * same keys differently.
  */
 export function pairToCompare(
   { access, cluster, own, service, peers, me, journal }: ComparedMembers,

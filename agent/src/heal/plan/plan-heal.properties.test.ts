@@ -1,6 +1,6 @@
 /**
- * What must hold for every observed state there is, the contradictory ones included: whatever is seen, healing does not take what
- * cannot be given back.
+ * Safety properties for every observed state, including contradictory ones: healing must never cause an irreversible
+ * loss.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { waitCauses, waitRules } from '@etcd-agent/protocol';
@@ -31,7 +31,7 @@ const rarely = fc.oneof(
   { weight: 6, arbitrary: fc.constant(false) },
   { weight: 1, arbitrary: fc.constant(true) },
 );
-/** Mostly not held at all, so that one fault at a time is the common case. */
+/** Usually zero, so that most cases have only one fault. */
 const ms = fc.oneof(
   { weight: 5, arbitrary: fc.constant(0) },
   { weight: 2, arbitrary: fc.constantFrom(1, 500, 6_000, 61_000, 1_000_000) },
@@ -185,7 +185,7 @@ const observedStates: fc.Arbitrary<ObservedState> = fc
     });
   });
 
-/** What a host, an operator or the cluster can have against going on, beside what is in `observed states`. */
+/** Additional blockers from the host, an operator or the cluster that `observedStates` does not generate. */
 const hindrances: readonly ((seen: ObservedState) => Partial<ObservedState>)[] = [
   ...Object.keys(crashCauses).map((code) => ({ service }: ObservedState) => ({
     service: { ...service, kind: 'restarting' as const },
@@ -263,7 +263,7 @@ const hindered: fc.Arbitrary<ObservedState> = fc
     return seen;
   });
 
-/** Many observed states with what is done next. The seed is fixed, so that even a rare kind of step is among them every time. */
+/** Sampled states with their planned steps. The seed is fixed so that rare step kinds are always covered. */
 let planned: readonly { readonly seen: ObservedState; readonly step: HealStep }[] | undefined;
 function allPlanned() {
   planned ??= fc.sample(observedStates, { numRuns: 60_000, seed: 20261125 }).flatMap((seen) => {
@@ -273,7 +273,7 @@ function allPlanned() {
   return planned;
 }
 
-/** Every step of this kind that any observed state leads to. */
+/** Asserts a property for every sampled step of the given kind. */
 function always(
   kind: HealStep['kind'],
   blocks: (seen: ObservedState, step: HealStep & { id?: MemberId }) => boolean,
@@ -305,7 +305,7 @@ describe('for every picture', () => {
       .flatMap((each) =>
         planHeal(each).waiting.flatMap(({ rule, cause }) => [rule, ...(cause ? [cause] : [])]),
       );
-    // The first one only ever leads to a step; the others are found under the lock, after the plan, or by the rollback.
+    // `stopFormer` never waits. The others are reported outside the planner, under the lock or by a rollback.
     const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack'];
     const names = [...waitRules, ...waitCauses].filter((name) => !notPlanned.includes(name));
     expect([...new Set(seen)].sort()).toEqual([...new Set<string>(names)].sort());
@@ -331,7 +331,7 @@ describe('for every picture', () => {
         if (kind === undefined || kind === 'checkDisk') return true;
         const asked =
           service.kind === 'conditionFailed' || (service.kind === 'inactive' && !service.stoppedCleanly);
-        // Without these two there is no start.
+        // These two steps are prerequisites for a start.
         if (kind === 'adoptMember' || kind === 'restoreFiles') return asked;
         return kind === 'startEtcd' && asked && disk.kind === 'checked' && !disk.behind;
       }),
@@ -391,7 +391,7 @@ describe('for every picture', () => {
     always('startEtcd', (seen) => {
       const { wal } = seen.data;
       const mine = wal.kind === 'present' && wal.clusterId === clusterId && wal.memberId === seen.me.memberId;
-      // A head that cannot be read is etcd's to judge; it is this agent's own memory that says whose it is.
+      // etcd may try a WAL with an unreadable header if the agent's records show that it belongs to this member.
       const damaged = wal.kind === 'unreadable' && seen.data.begunHere;
       return (mine || damaged) && seen.disk.kind === 'checked' && !seen.disk.behind && askedLong(seen);
     });
@@ -406,7 +406,7 @@ describe('for every picture', () => {
   });
 });
 
-/** Counted from the quorums: each one with this node in it has an agent that was asked, or the waiting is over. */
+/** Whether every possible quorum with this node includes a peer that responded, or the wait has timed out. */
 function askedLong({ peers, cluster: { kind }, durations, me }: ObservedState): boolean {
   const others = peers.filter(({ node }) => !me.unwanted.includes(node));
   const up = others.filter((each) => each.kind === 'up').length;

@@ -1,6 +1,6 @@
 /**
- * What healing does next on this node: at most one step, and why everything else waits. Pure: the same observed state gives the
- * same plan. Rules are asked in order; the first step, or the first rule that holds the others back, ends the round.
+ * Plans the next healing action on this node: at most one step, plus any reasons for waiting. The plan is a pure
+ * function of the observed state. Rules are evaluated in order until one returns a step or blocks.
  */
 import type { Waiting, WaitRule } from '@etcd-agent/protocol';
 import { accessDenied, unlessRefused } from './access-rules.js';
@@ -32,7 +32,7 @@ export interface HealPlan {
 
 type Rule = (observed: ObservedState) => HealOutcome;
 
-/** Every rule by its name, in the order in which they are asked. */
+/** All rules by name, in evaluation order. */
 export const healRules: Readonly<Record<string, Rule>> = {
   fence,
   operation,
@@ -94,18 +94,21 @@ function intentOf({ journal }: ObservedState, wantsRejoin: boolean): HealPlan['i
   return wantsRejoin ? 'rejoin' : 'none';
 }
 
-/** No repairs: an operator has put another cluster in the place of this one, and two must not serve beside each other. */
+/**
+ * These rules apply even while healing is paused, because a replaced cluster must never serve alongside its
+ * replacement.
+ */
 const servesAbandoned = ['fence', 'stopFormer'];
 
 /**
- * A start, and what must come before it: a newer agent or etcd wants another etcd.conf than the one that is there, and somebody may
- * have replaced the member by hand.
+ * The start step and its prerequisites. A newer agent or etcd may need a different etcd.conf, and the member may have
+ * been replaced manually.
  */
 const startsIt: readonly HealStep['kind'][] = ['adoptMember', 'restoreFiles', 'startEtcd'];
 
 /**
- * Paused, or told to watch: said instead of done. What a repair has begun by removing its entry goes on all the same, and a
- * start that the host itself asked for, by its boot or by a person, is granted.
+ * Reports a step instead of running it if healing is paused or in watch mode. A repair that has already removed its
+ * member still continues, and a start requested at boot or by an operator is still allowed.
  */
 function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutcome {
   if (outcome.kind !== 'step' || observed.journal !== undefined || outcome.step.kind === 'checkDisk')
@@ -115,11 +118,11 @@ function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutco
   const pause = guardPause(observed);
   const why = pause.ok ? (observed.policy.mode === 'watch' ? 'mode is watch' : undefined) : pause.reason;
   if (why === undefined) return outcome;
-  // An etcd.conf that waits for its turn does not keep the rest from being explained.
+  // A pending etcd.conf update must not hide the reports of later rules.
   const say = outcome.step.kind === 'restoreFiles' ? report : block;
   return say(
     `${outcome.rule}/${pause.ok ? 'mode' : 'notPaused'}`,
-    `would do ${outcome.step.kind} (${outcome.why}); ${why}`,
+    `would run ${outcome.step.kind} (${outcome.why}); ${why}`,
     outcome.evidence,
   );
 }
@@ -132,7 +135,7 @@ function begin(
   const failed = failing(guardsToBegin(observed, oldId, alarmed));
   if (failed.length === 0) return step(rule, { kind: 'beginRepair', oldId }, why, evidence);
   const runsOn = rule === 'rejoinHashDiffers' || rule === 'replaceMember';
-  // Others may count on a rejoin only where nothing holds it back that does not pass by itself.
+  // Announce the rejoin to peers only if every blocker is transient.
   const wants = passByThemselves(failed);
   const waits = block(`${rule}/${causeOf(failed, observed)}`, `${why}; ${sentence(failed)}`, evidence, wants);
   return waits.kind === 'waiting' && runsOn ? { ...waits, blocks: false } : waits;

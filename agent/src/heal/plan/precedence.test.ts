@@ -1,4 +1,7 @@
-/** Without a lock no two voters are stopped at once, and nobody waits for one that does not go on. */
+/**
+ * Tests that, without the lock, two voters are never stopped at once and no agent waits for a peer that will not
+ * proceed.
+ */
 import { describe, expect, it } from 'vitest';
 import { LockRefusals, ReportedClaim } from '../reported-claim.js';
 import type { ObservedState } from './observed-state.js';
@@ -10,7 +13,7 @@ const old: OwnClaim = { claim: 'ofServing', forMs: 10_000 };
 const fresh: OwnClaim = { claim: 'ofServing', forMs: 9_999 };
 const repairing = { intent: 'repairing' } as const;
 
-/** Of etcd1. */
+/** Whether etcd1 may stop its member. */
 const turn = (peers: ObservedState['peers'], own = old, known = running) =>
   guardPrecedence({ me: { ...observed().me, node: 'etcd1' }, peers, cluster: known }, own).ok;
 

@@ -1,32 +1,32 @@
 /**
- * Whose turn it is to stop a voter while etcd takes no writes, so that there is no lock: never that of two at once.
+ * Ensures that only one agent at a time stops a voter while etcd rejects writes and the lock is unavailable.
  *
- * An agent that means to stop its member claims that in the view that the others read of it, and looks at theirs after that. Of two,
- * one at least sees the other:
- * - An agent that sees no other claim goes at once. A later claimant sees its claim.
- * - Among several claims, a member that does not serve goes first, then the first by name. It waits until its own claim is so old that an
- *   agent which had not seen it has stopped its member by now, or must look again.
+ * An agent that intends to stop its member first publishes a claim in its peer view, then reads the other agents'
+ * views. If two agents do this, at least one sees the other's claim:
+ * - An agent that sees no other claim proceeds immediately. Any later claimant will see its claim.
+ * - If there are several claims, members that are not serving go first, and ties are broken by name. The winner waits
+ *   until any agent that missed its claim has either stopped its own member or must observe again.
  *
- * A claim stands until the repair is over: an agent that is in the midst of a stop shows the view of before.
+ * A claim lasts until the repair finishes, because an agent does not update its view while it is stopping etcd.
  */
 import type { PeerView } from '@etcd-agent/protocol';
 import type { Guard } from './guard.js';
 import type { ObservedState, PeerFacts } from './observed-state.js';
 
-/** In the order in which they go. */
+/** Listed in order of precedence. */
 export type Claim = 'ofSilent' | 'ofServing' | 'none';
 const order: readonly Claim[] = ['ofSilent', 'ofServing', 'none'];
 
-/** This node's own claim as the others can read it, and for how long they could read this one or one that comes later. */
+/** This node's published claim, and how long peers have been able to see a claim of at least this precedence. */
 export interface OwnClaim {
   readonly claim: Claim;
   readonly forMs: number;
 }
 
-/** An operator's restart is not told to anybody before: it gives way to every claim. */
+/** Used for operator restarts, which are not announced in advance and therefore yield to every claim. */
 export const noClaim: OwnClaim = { claim: 'none', forMs: 0 };
 
-/** As long as a lock lives: what is decided from an observation is begun within 4.5 s of it, and etcd has ended 2 s later. */
+/** Equal to the lock TTL. A step starts within 4.5 s of its observation, and etcd exits within another 2 s. */
 export const claimMsMin = 10_000;
 
 export function claimOf({ intent, paused, etcd }: Pick<PeerView, 'intent' | 'paused' | 'etcd'>): Claim {
@@ -44,19 +44,19 @@ export function guardPrecedence(
   const serves = ({ node }: PeerFacts) =>
     cluster.kind === 'unknown' ||
     cluster.members.some((member) => member.node === node && cluster.healthy.includes(member.id));
-  // Nobody counts on a member that is not read through, so of a silent agent only the others matter.
+  // An unreachable agent matters only if its member is healthy, since unhealthy members are not counted toward quorum.
   const unheard = peers.filter((peer) => !hasLooked(peer) && serves(peer));
   const claiming = peers.filter((peer) => hasLooked(peer) && claimOf(peer.view) !== 'none' && votes(peer));
   const before = [...unheard, ...claiming.filter((peer) => !goesBefore(me.node, own.claim, peer))];
   if (before.length > 0) return turn(false, `${namesOf(before)} may be about to stop its member too`);
   if (claiming.length > 0 && own.forMs < claimMsMin)
-    return turn(false, `${namesOf(claiming)} may not have heard yet that this member is about to stop`);
+    return turn(false, `${namesOf(claiming)} may not have seen yet that this member is about to stop`);
   return turn(true, 'no other member is about to stop');
 }
 
 type Heard = Extract<PeerFacts, { kind: 'up' }>;
 
-/** An agent that began a moment ago does not know yet what it was at. */
+/** An agent that has just started cannot report its intent until its first observation. */
 function hasLooked(peer: PeerFacts): peer is Heard {
   return peer.kind === 'up' && peer.view.bootstrapId !== null;
 }
@@ -68,7 +68,7 @@ function goesBefore(node: string, claim: Claim, peer: PeerFacts): boolean {
 }
 
 function turn(ok: boolean, reason: string): Guard {
-  return { guard: 'turn', ok, reason: ok ? reason : `etcd takes no writes, so there is no lock: ${reason}` };
+  return { guard: 'turn', ok, reason: ok ? reason : `the lock is unavailable because etcd is rejecting writes; ${reason}` };
 }
 
 function namesOf(peers: readonly PeerFacts[]): string {

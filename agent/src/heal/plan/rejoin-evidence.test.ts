@@ -1,4 +1,4 @@
-/** When a member is taken out and in again, situation by situation. An observed state that is not named here is the one of testdata/observed-states.ts. */
+/** Tests the situations that trigger a rejoin. Default values come from testdata/observed-states.ts. */
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';

@@ -1,6 +1,6 @@
 /**
- * Why a node's member would have to be replaced: one function per situation, each with its evidence. Whether it may begin is
- * for the guards; what cannot be evidence (silence, an alarm, an unknown message) is in no function here.
+ * Detects when this node's member must be replaced, with one function per situation. The guards decide whether the
+ * repair may start. Unresponsiveness, an alarm or an unrecognized error is never sufficient evidence by itself.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import { type Evidence, timeText, type WaitRule } from '@etcd-agent/protocol';
@@ -14,19 +14,22 @@ export interface RejoinEvidence {
   readonly oldId: MemberId;
   readonly why: string;
   readonly evidence: Evidence;
-  /** A CORRUPT alarm refuses writes, so there is no lock, and the forecast does not count: nothing works until it is healed. */
+  /**
+   * True if a CORRUPT alarm is blocking writes. The lock is unavailable, and the forecast guard is skipped because the
+   * cluster is unusable until it is repaired.
+   */
   readonly alarmed: boolean;
 }
 export type Found = RejoinEvidence | HealOutcome;
 
-/** How many starts must end in a message of damaged data before it is believed. */
+/** Number of starts that must fail with a corruption error before the data is considered corrupt. */
 export const corruptExitsMin = 3;
-/** While an older disk waits for a person, who may put the right one in its place. */
+/** Recheck interval for a stale disk, in case an operator attaches the correct one. */
 const readAgainMs = 60_000;
 
 type RejoinRule = Extract<WaitRule, `rejoin${string}` | 'replaceMember'>;
 
-/** In the order in which they are asked; the name is the rule's. */
+/** The rejoin rules by name, in evaluation order. */
 export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) => Found>> = {
   rejoinFormer,
   rejoinMisled,
@@ -40,14 +43,14 @@ export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) 
 };
 
 /**
- * Preconditions: etcd does not run, and its WAL is of a cluster that the spec itself names as a former one: this node was away
- * while an operator restored the others.
+ * Rejoins a node that missed a restore. Preconditions: etcd is stopped, and the WAL belongs to a previous cluster
+ * listed in the spec.
  */
 function rejoinFormer(observed: ObservedState): Found {
   if (!hasFormerData(observed)) return nothing;
   const why = formerWords(observed);
   const { me, cluster } = observed;
-  if (!isStopped(observed)) return block('rejoinFormer', `${why}: waiting for its etcd to end`);
+  if (!isStopped(observed)) return block('rejoinFormer', `${why}; waiting for etcd to exit`);
   if (me.unwantedBy !== undefined) return block('rejoinFormer/wanted', `${why}; ${me.unwantedBy}`);
   if (cluster.kind === 'unknown') return block('rejoinFormer/quorum', `${why}; ${cluster.why}`, {}, true);
   const oldId = memberToReplace(observed);
@@ -55,24 +58,28 @@ function rejoinFormer(observed: ObservedState): Found {
 }
 
 /**
- * Preconditions: etcd was started on this empty directory to join another cluster, and its WAL is of this one: its peers had changed
- * over to it just then, and gave it the id of a member that has forgotten what it had.
+ * Preconditions: etcd was started on an empty directory to join another cluster, but its WAL belongs to the current
+ * one. This happens if the peers switch clusters at that moment, leaving etcd with an existing member's ID but none of
+ * its data.
  */
 function rejoinMisled({ data, me }: ObservedState): Found {
   const { wal } = data;
   if (!data.begunForOther || wal.kind !== 'present' || wal.clusterId !== me.clusterId) return nothing;
-  const why = `etcd began here on nothing, for another cluster, and took the id of member ${wal.memberId} from its peers`;
+  const why = `etcd started with an empty data directory to join another cluster, but received member ID ${wal.memberId} from its peers`;
   return found(wal.memberId, why, {});
 }
 
-/** Preconditions: the spec names a member whose place this node takes; nothing was ever begun here; nobody sees it alive. */
+/**
+ * Preconditions: the spec names a member for this node to replace, that member is inactive, and etcd has never started
+ * on this host.
+ */
 function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState): Found {
   const id = me.replaces;
   if (id === undefined || data.begunHere || data.wal.kind !== 'none') return nothing;
   if (data.content || data.kind === 'unknown')
     return block(
       'rejoinReplaced',
-      `the data dir is not empty: ${data.why || 'it holds things this agent did not make'}`,
+      `the data directory is not empty: ${data.why || 'it contains files that this agent did not create'}`,
     );
   if (cluster.kind === 'unknown') return block('rejoinReplaced/quorum', cluster.why, {}, true);
   const inList = cluster.members.some((member) => member.id === id);
@@ -80,15 +87,15 @@ function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState)
   if (inList && inactiveMs < policy.replaceMs) {
     return block(
       'rejoinReplaced',
-      `member ${id}, whose place this host takes, must have been inactive for ${timeText(policy.replaceMs)}; an etcd that still answers means two hosts under one name`,
+      `member ${id} must be inactive for ${timeText(policy.replaceMs)} before this host can replace it; if it still responds, check for two hosts with the same name`,
       { inactiveMs },
       true,
     );
   }
-  return found(id, `this host takes the place of member ${id}`, { inactiveMs });
+  return found(id, `this host replaces member ${id}`, { inactiveMs });
 }
 
-/** Preconditions: a WAL has been there and is not, for the evidence time, on the file system that was there before. */
+/** Preconditions: the WAL has been missing for `evidenceMs`, and the data directory is still on the same file system. */
 function rejoinDataGone(observed: ObservedState): Found {
   const { durations, policy, data, service } = observed;
   const goneMs = durations.dataGone ?? 0;
@@ -97,8 +104,8 @@ function rejoinDataGone(observed: ObservedState): Found {
     return block(
       'newDisk',
       data.fileSystem === 'other'
-        ? 'another file system is in the place of the data dir and holds no data: it may be an unmounted volume; if it is right: coordinator node accept-disk NODE'
-        : 'it was never seen which file system the data was on; if this is the right one: coordinator node accept-disk NODE',
+        ? 'the data directory has no data and is on a different file system, so a volume may be unmounted; if this is the correct disk, run: coordinator node accept-disk NODE'
+        : 'the agent has no record of which file system held the data; if this is the correct disk, run: coordinator node accept-disk NODE',
     );
   }
   const oldId = memberToReplace(observed);
@@ -106,17 +113,19 @@ function rejoinDataGone(observed: ObservedState): Found {
   if (stoppedByHand(observed) && service.forMs < policy.stoppedMs)
     return block(
       'rejoinDataGone',
-      `etcd was stopped by hand, and its WAL is gone; looked at again in ${timeText(policy.stoppedMs - service.forMs)}`,
+      `etcd was stopped manually and its WAL is missing; checking again in ${timeText(policy.stoppedMs - service.forMs)}`,
     );
   if (goneMs < policy.evidenceMs)
-    return block('rejoinDataGone', `no WAL for ${timeText(goneMs)}`, { goneMs }, true);
-  return found(oldId, 'the WAL that was in the data dir is gone', { goneMs, service: service.kind });
+    return block('rejoinDataGone', `the WAL has been missing for ${timeText(goneMs)}`, { goneMs }, true);
+  return found(oldId, 'the WAL is missing from the data directory', { goneMs, service: service.kind });
 }
 
 /**
- * Preconditions: three starts in a row, or one in the panic of a forgotten log, ended in a message known to mean damage; or three
- * ended in unknown words, and the files were read and are damaged. Or: etcd does not run, its WAL is damaged, and an agent remembers
- * more of this member than is left before the damage, where etcd may cut it off.
+ * Requires one of the following:
+ * - Three consecutive starts failed with a known corruption error, or one failed with the `tocommit` panic (lost log
+ *   entries).
+ * - Three starts failed with an unrecognized error, and a scan found corruption.
+ * - etcd is stopped, its WAL is damaged, and an agent recorded a position beyond the point where etcd may truncate it.
  */
 function rejoinCorrupt(observed: ObservedState): Found {
   const { disk, exits, service } = observed;
@@ -135,21 +144,21 @@ function rejoinCorrupt(observed: ObservedState): Found {
   if (exits.corruptInARow < enough)
     return report(
       'rejoinCorrupt',
-      `${exits.corruptInARow} of ${enough} starts ended in: ${exits.text.slice(0, 200)}`,
+      `${exits.corruptInARow} of ${enough} starts failed with: ${exits.text.slice(0, 200)}`,
       evidence,
     );
   return found(
     oldId,
     exits.code === 'foundDamaged'
-      ? `${exits.corruptInARow} starts ended in words that are not known, and ${exits.text}`
-      : `${exits.corruptInARow} starts ended in a message of damaged data (${exits.code})`,
+      ? `etcd failed to start ${exits.corruptInARow} times with an unrecognized error, and ${exits.text}`
+      : `${exits.corruptInARow} starts failed with a data corruption error (${exits.code})`,
     evidence,
   );
 }
 
 /**
- * Preconditions: the end of its WAL, at which etcd does not run or has just started, is below what an agent remembers of this member;
- * the others have a quorum. Or: the WAL is of a member that was replaced before.
+ * Preconditions: etcd is stopped or has just started, its WAL is behind a position that an agent recorded, and the
+ * other voters have quorum. Also applies if the WAL belongs to a member that has already been replaced.
  */
 function rejoinRolledBack(observed: ObservedState): Found {
   const { disk, cluster, data, me } = observed;
@@ -161,12 +170,15 @@ function rejoinRolledBack(observed: ObservedState): Found {
     !cluster.inSomeList.includes(data.wal.memberId) &&
     cluster.members.some(({ id }) => id === me.memberId);
   if (stale)
-    return found(me.memberId, 'the data is of a member that this node was before its last repair', {});
+    return found(me.memberId, "the data belongs to this node's previous member, from before the last repair", {});
   if (disk.kind !== 'checked' || !disk.behind) return nothing;
   return rejoinBehind('rejoinRolledBack', observed, disk);
 }
 
-/** Its disk lacks what this member has had: it joins anew where the others have a quorum, and a person must choose where not. */
+/**
+ * Handles a disk that has lost entries. The member rejoins if the other voters have quorum; otherwise an operator must
+ * decide.
+ */
 function rejoinBehind(
   rule: 'rejoinCorrupt' | 'rejoinRolledBack',
   observed: ObservedState,
@@ -174,7 +186,7 @@ function rejoinBehind(
 ): Found {
   const { cluster } = observed;
   if (isStopped(observed) && forMs > readAgainMs)
-    return step(rule, { kind: 'checkDisk' }, 'where its WAL ends is read again');
+    return step(rule, { kind: 'checkDisk' }, 'rechecking the last WAL position');
   const evidence = {
     term: position?.term ?? '',
     index: position?.index ?? '',
@@ -182,43 +194,49 @@ function rejoinBehind(
     rememberedIndex: remembered?.index ?? '',
     by: remembered?.by ?? '',
   };
-  const others = remembered === undefined ? '' : `, ${remembered.by} remembers index ${remembered.index}`;
-  const why = `${end}${others}: ${damaged ? 'etcd would forget the rest' : 'the disk was rolled back'}`;
+  const others = remembered === undefined ? '' : `, but ${remembered.by} recorded index ${remembered.index}`;
+  const why = `${end}${others}: ${damaged ? 'etcd would discard the remaining entries' : 'the disk was rolled back'}`;
   const id = myId(observed);
   if (cluster.kind === 'unknown')
     return block(
       `${rule}/diskBehind`,
-      `${why}; without a quorum of the others it is not started: a person must choose`,
+      `${why}; etcd will not be started while the other members lack quorum, so an operator must decide how to recover`,
       evidence,
       true,
     );
   const { n, healthy } = countsWithout(cluster, id);
   if (healthy < quorum(n))
-    return block(`${rule}/diskBehind`, `${why}; ${healthy} of ${n} others are healthy`, evidence, true);
+    return block(`${rule}/diskBehind`, `${why}; only ${healthy} of ${n} voters are healthy without this member`, evidence, true);
   return found(id, why, evidence);
 }
 
-/** Preconditions: for the waiting time no linearizable list of two other endpoints has this node; it is still wanted. */
+/**
+ * Preconditions: the member has been missing from two other endpoints' linearizable lists for `removedMs`, and the node
+ * still belongs in the cluster.
+ */
 function rejoinRemoved(observed: ObservedState): Found {
   const { durations, policy, me } = observed;
   const removedMs = durations.removed ?? 0;
   if (removedMs === 0 && !isDropped(observed)) return nothing;
   const id = myId(observed);
   if (me.unwantedBy !== undefined) {
-    // etcd ends by itself here, and would be started again and again.
+    // A removed member exits on its own, so stop the service to avoid a restart loop.
     if (!isStopped(observed)) return step('rejoinRemoved', { kind: 'stopEtcd' }, me.unwantedBy);
-    return block('rejoinRemoved/wanted', `member ${id} was removed, and that is wanted: ${me.unwantedBy}`);
+    return block('rejoinRemoved/wanted', `member ${id} was removed intentionally: ${me.unwantedBy}`);
   }
   if (removedMs < policy.removedMs) {
     const inMs = policy.removedMs - removedMs;
-    return report('rejoinRemoved', `member ${id} is in no list any more; it rejoins in ${timeText(inMs)}`, {
+    return report('rejoinRemoved', `member ${id} is no longer in the member list; it rejoins in ${timeText(inMs)}`, {
       removedMs,
     });
   }
   return found(id, `member ${id} was removed manually`, { removedMs });
 }
 
-/** The node has left the topology of its peers. Its certificates are revoked then, so etcd cannot report the removal to it. */
+/**
+ * Whether the peers have dropped this node from their topology. That revokes its certificates, so it cannot learn of
+ * the removal from etcd.
+ */
 function isDropped({ me, cluster, peers }: ObservedState): boolean {
   if (me.unwantedBy === undefined || cluster.kind !== 'unknown') return false;
   return peers.some(
@@ -230,47 +248,47 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
 }
 
 /**
- * Preconditions: a quorum of equal hashes, and this node's alone differs, for the evidence time. They are compared while a CORRUPT
- * alarm is active, and now and then without one.
+ * Preconditions: a quorum of voters has the same hash, and only this member has differed from it for `evidenceMs`.
+ * Hashes are compared continuously during a CORRUPT alarm and periodically otherwise.
  */
 function rejoinHashDiffers(observed: ObservedState): Found {
   const { hashes, durations, policy, cluster } = observed;
   const alarmed = hasCorruptAlarm(cluster);
-  // Without an alarm they were found to differ before all were compared.
+  // Without an alarm, a full comparison runs only after two members were found to differ.
   if (hashes.kind === 'unclear' && !alarmed)
-    return report('corruptAlarm', `the keys of the members differ; ${hashes.why}`);
+    return report('corruptAlarm', `the members have different keys; ${hashes.why}`);
   if (hashes.kind !== 'differ') return nothing;
   const id = myId(observed);
   const [other, ...more] = hashes.others;
   if (other !== id || more.length > 0)
     return report(
       'corruptAlarm',
-      `the keys of ${hashes.others.join(', ')} differ from those of ${hashes.agreeing} others`,
+      `the keys on ${hashes.others.join(', ')} differ from those on ${hashes.agreeing} other members`,
     );
   const differsMs = durations.hashDiffers ?? 0;
   const evidence = { agreeing: hashes.agreeing, differsMs };
   if (differsMs < policy.evidenceMs)
-    return report('rejoinHashDiffers', `its keys differ from those of ${hashes.agreeing} others`, evidence);
-  return { ...found(id, `its keys alone differ from those of ${hashes.agreeing} others`, evidence), alarmed };
+    return report('rejoinHashDiffers', `this member's keys differ from those on ${hashes.agreeing} other members`, evidence);
+  return { ...found(id, `only this member's keys differ; the other ${hashes.agreeing} members agree`, evidence), alarmed };
 }
 
-/** Preconditions: an operator has asked for it. */
+/** Precondition: an operator has requested the replacement. */
 function replaceMember(observed: ObservedState): Found {
   const { order } = observed;
   if (order === undefined) return nothing;
-  return found(myId(observed), `asked for by ${order.by}`, {});
+  return found(myId(observed), `requested by ${order.by}`, {});
 }
 
 /**
- * The entry of this node that a repair removes: what it remembers, which need not be in the list any more. Where the list
- * has another started voter with this node's peer URL, that one, where this node's own etcd runs as it, or once nobody
- * has seen it alive for long enough; undefined until then.
+ * Returns the member that a repair should remove. This is normally the node's known ID, even if it is no longer listed.
+ * If a different started voter has this node's peer URL, returns that voter once it is known to be the local etcd or
+ * has been inactive for `replaceMs`, and undefined until then.
  */
 function memberToReplace(observed: ObservedState): MemberId | undefined {
   const id = myId(observed);
   const entry = observed.cluster.kind === 'known' ? ownEntry(observed.cluster, observed) : undefined;
   if (entry === undefined || entry.id === id || !entry.started || entry.role === 'learner') return id;
-  // This node's own etcd runs as that member: somebody had replaced it by hand before its data went.
+  // The local etcd is running as that member, so it was replaced manually before the data was lost.
   if (observed.own.kind === 'answers' && observed.own.memberId === entry.id) return entry.id;
   return (observed.durations[`inactive:${entry.id}`] ?? 0) >= observed.policy.replaceMs
     ? entry.id
@@ -280,7 +298,7 @@ function memberToReplace(observed: ObservedState): MemberId | undefined {
 function twoHosts(observed: ObservedState, rule: WaitRule): HealOutcome {
   return block(
     `${rule}/twoHosts`,
-    `a started member with this node's peer URL is not ${myId(observed)}: two hosts under one name?`,
+    `a member other than ${myId(observed)} has started with this node's peer URL; check for two hosts with the same name`,
   );
 }
 

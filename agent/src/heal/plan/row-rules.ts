@@ -1,30 +1,33 @@
 /**
- * The member list in etcd's database, which etcd 3.5 keeps beside the one that it goes by. 3.5.1 to 3.5.19 never write a promotion there,
- * and what a restore of 3.3 or 3.4 left there stays. etcd 3.6 goes by it: it does not start where two are learners, and lists members
- * that are gone.
+ * Repairs the member rows that etcd 3.5 keeps in its database alongside the authoritative member list. Versions 3.5.1
+ * to 3.5.19 never write promotions to these rows, and a restore with 3.3 or 3.4 leaves stale rows behind. etcd 3.6
+ * relies on the rows: it fails to start if two are learners, and it lists removed members again.
  */
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
-/** etcd writes a change into its database within a tenth of a second. */
+/** Well above the 100 ms that etcd takes to commit a change to its database. */
 const wrongMsMin = 3_000;
 
-/** Preconditions: the database has been wrong for a while; the member whose row is written is a voter by the cluster's own list. */
+/**
+ * Preconditions: the rows have been incorrect for `wrongMsMin`, and the member to update is a voter in the cluster's
+ * member list.
+ */
 export function memberRows({ rows, cluster, durations, journal }: ObservedState): HealOutcome {
   if (rows.kind !== 'wrong' || cluster.kind === 'unknown' || journal !== undefined) return nothing;
   if ((durations.rowsWrong ?? 0) < wrongMsMin) return nothing;
   const { learners, former, writes } = rows;
   const what = [
-    ...(learners.length === 0 ? [] : [`${learners.join(', ')} as learners, which vote`]),
-    ...(former.length === 0 ? [] : [`${former.join(', ')}, which are no members any more`]),
-  ].join('; and ');
-  const why = `the database of this member lists ${what}`;
+    ...(learners.length === 0 ? [] : [`voters ${learners.join(', ')} as learners`]),
+    ...(former.length === 0 ? [] : [`removed members ${former.join(', ')}`]),
+  ].join(' and ');
+  const why = `this member's database lists ${what}`;
   const evidence = { learners: learners.length, former: former.length };
-  // Any update takes the rows of former members away.
+  // Any member update also deletes the rows of removed members.
   const voter =
     cluster.members.find(({ id, role }) => role === 'voter' && learners.includes(id)) ??
     cluster.members.find(({ role }) => role === 'voter');
   return writes && voter !== undefined
     ? step('memberRows', { kind: 'writeRow', id: voter.id }, why, evidence)
-    : report('memberRows', `${why}: an upgrade to etcd 3.6 would fail, or bring them back`, evidence);
+    : report('memberRows', `${why}; an upgrade to etcd 3.6 would fail or bring back these stale entries`, evidence);
 }

@@ -1,43 +1,46 @@
-/** What healing does, one step at a time, as plain JSON: it can be printed, stored and compared. */
+/** Healing steps. Each is plain JSON, so it can be printed, stored and compared. */
 import type { Alarm, MemberId } from '@etcd-agent/etcd';
 import type { Evidence, WaitCause, Waiting, WaitName, WaitRule } from '@etcd-agent/protocol';
 
 export type HealStep =
-  /** Write down that this node's member is to be replaced, and what of it is condemned. */
+  /** Record in the journal which member to replace and which directory to quarantine. */
   | { readonly kind: 'beginRepair'; readonly oldId: MemberId }
-  /** The reason for the repair is gone before anything was removed. */
+  /** Close the journal of a repair that is no longer needed. */
   | { readonly kind: 'abandonRepair' }
   | { readonly kind: 'moveLeader'; readonly to: MemberId }
   | { readonly kind: 'stopEtcd' }
-  /** The same to a member that is still in the list and may still serve: under the lock, so that two are never stopped at once. */
+  /**
+   * Stop a member that is still listed and may be serving. Runs under the lock, so that two voters are never stopped at
+   * once.
+   */
   | { readonly kind: 'stopVoter' }
   | { readonly kind: 'removeMember'; readonly id: MemberId }
   | { readonly kind: 'quarantineData' }
   | { readonly kind: 'addMember'; readonly role: 'voter' | 'learner' }
-  /** An unstarted entry of this node is in the list: it becomes the repair's own. */
+  /** Reuse this node's unstarted member entry for the repair. */
   | { readonly kind: 'adoptEntry'; readonly id: MemberId }
   | { readonly kind: 'startJoin'; readonly id: MemberId }
-  /** Remove this node's own unstarted or learning entry, to add another. */
+  /** Remove this node's unstarted member or learner, so that the join can be retried. */
   | { readonly kind: 'takeBack'; readonly id: MemberId }
-  /** The entry that was added is gone: forget it, and what was written under it. */
+  /** Forget the added member and its data, because it is no longer in the member list. */
   | { readonly kind: 'forgetEntry'; readonly id: MemberId }
-  /** A learner is about to be taken back, and what it has received of the leader's data takes the room that the next one needs. */
+  /** Delete the data that a failed learner received, to free disk space for the next attempt. */
   | { readonly kind: 'removeReceived'; readonly id: MemberId }
   | { readonly kind: 'promote'; readonly id: MemberId }
   | { readonly kind: 'finishRepair'; readonly id: MemberId }
-  /** The WAL names another member than the one remembered, and the cluster agrees with the WAL. */
+  /** Replace the stored member ID with the ID in the WAL, which the cluster has confirmed. */
   | { readonly kind: 'adoptMember'; readonly id: MemberId }
-  /** Read where the WAL ends, and compare it with what the others remember. */
+  /** Compare the last WAL position with the positions that the agents have recorded. */
   | { readonly kind: 'checkDisk' }
   | { readonly kind: 'startEtcd' }
   | { readonly kind: 'restartEtcd' }
   | { readonly kind: 'restoreFiles' }
   | { readonly kind: 'disarm'; readonly alarms: readonly Alarm[] }
   | { readonly kind: 'removeOrphan'; readonly id: MemberId }
-  /** Have every member write its row of this voter anew; with it go the rows of members that are gone. */
+  /** Make every member rewrite its database row for this voter, which also deletes the rows of removed members. */
   | { readonly kind: 'writeRow'; readonly id: MemberId };
 
-/** A step with the rule it comes from and why, in a sentence and in numbers. */
+/** A step, with the rule that produced it, the reason and the supporting evidence. */
 export interface Decision {
   readonly rule: WaitRule;
   readonly step: HealStep;
@@ -47,7 +50,7 @@ export interface Decision {
 
 export type HealOutcome =
   | ({ readonly kind: 'step' } & Decision)
-  /** `wantsRejoin`: there is evidence for a repair, and only guards hold it back. */
+  /** `wantsRejoin` is true if there is evidence for a repair and only guards are blocking it. */
   | {
       readonly kind: 'waiting';
       readonly waiting: Waiting;
@@ -62,12 +65,12 @@ export function step(rule: WaitRule, act: HealStep, why: string, evidence: Evide
   return { kind: 'step', rule, step: act, why, evidence };
 }
 
-/** Says why nothing is done; later rules still have their turn. A new name goes into `waits.ts` of packages/protocol. */
+/** Reports a wait reason and lets later rules run. Add new names to `waits.ts` in packages/protocol. */
 export function report(name: WaitName, reason: string, evidence: Evidence = {}): HealOutcome {
   return { kind: 'waiting', waiting: waitingOf(name, reason, evidence), wantsRejoin: false, blocks: false };
 }
 
-/** The same, and nothing of the rules after it may be done. */
+/** Reports a wait reason and blocks all later rules. */
 export function block(
   name: WaitName,
   reason: string,

@@ -1,4 +1,4 @@
-/** Agents that observe, wait and stop in every order and with every delay that the healer allows: no two are ever at it at once. */
+/** Tests that two agents never stop their members at once, under any ordering and delay that the healer allows. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ReportedClaim } from '../reported-claim.js';
@@ -7,7 +7,7 @@ import { claimOf, guardPrecedence, type OwnClaim } from './precedence.js';
 import { cluster, id, observed, peer } from './testdata/observed-states.js';
 
 const nodes = [0, 1, 2];
-/** One observation, from its decision until etcd has ended at the latest: see `actWithinMs` and `orderlyMsMax`. */
+/** Time limits for observing, acting and stopping etcd. See `actWithinMs` and `orderlyMsMax`. */
 const observeMsMax = 2_000;
 const actMsMax = 4_500;
 const stopMsMax = 2_000;
@@ -17,7 +17,7 @@ interface Stop {
   readonly endedMs: number;
 }
 
-/** Numbers from 0 to 1 (mulberry32). */
+/** Generates pseudorandom numbers between 0 and 1 (mulberry32). */
 function drawFrom(seed: number): () => number {
   let state = seed;
   return () => {
@@ -28,7 +28,7 @@ function drawFrom(seed: number): () => number {
   };
 }
 
-/** What was stopped, in the order in which it ended. */
+/** Runs one simulation and returns the stops in order of completion. */
 function play(draw: () => number): readonly Stop[] {
   const events: { readonly atMs: number; readonly run: () => void }[] = [];
   let nowMs = 0;

@@ -9,7 +9,7 @@ import type { ObservedState } from '../../heal/plan/observed-state.js';
 export interface TrialFacts {
   /** Observed after etcd was started with the configuration on trial. */
   readonly observed: ObservedState;
-  /** How long etcd has run without serving a write while `canServe` held. */
+  /** How long etcd has run without serving a write while `canServe` was true. */
   readonly failingMs: number;
   readonly databaseBytes: number;
   readonly lowersQuota: boolean;
@@ -23,13 +23,13 @@ interface Versions {
   readonly installed: string | undefined;
   /** The cluster version in the local database. */
   readonly cluster: string | undefined;
-  /** One entry per other member; undefined if it does not answer. */
+  /** The version of each other member, or undefined if it is unreachable. */
   readonly others: readonly (string | undefined)[];
 }
 
-/** A single exit may be a kill from outside. */
+/** A single exit may just mean that the process was killed. */
 const crashesMin = 2;
-/** Several elections, even with a very short `hangUptime`. */
+/** Allows time for several elections, even with a very short `hangUptime`. */
 const servesMsMin = 20_000;
 const clusterCauses: readonly WaitCause[] = ['wanted', 'noPeer', 'otherMembers'];
 
@@ -43,7 +43,10 @@ export function planRollback(facts: TrialFacts): string | undefined {
   return crashReason(facts) ?? quotaReason(facts) ?? stallReason(facts);
 }
 
-/** Whether a correctly configured etcd would serve now. If not, its silence says nothing about its configuration. */
+/**
+ * Whether a correctly configured etcd could serve now. If not, a failure to serve cannot be blamed on the
+ * configuration.
+ */
 export function canServe(observed: ObservedState): boolean {
   const { cluster, peers, me, data, journal } = observed;
   if (!runs(observed) || data.busy !== '' || journal !== undefined || !me.certificate.usable) return false;
@@ -55,7 +58,7 @@ export function canServe(observed: ObservedState): boolean {
   );
 }
 
-/** Whether the change has filled the database. */
+/** Returns a reason to roll back if a lower quota has triggered the NOSPACE alarm. */
 export function quotaReason({
   observed: { cluster },
   lowersQuota,
@@ -74,17 +77,23 @@ function crashReason({ observed, versions }: TrialFacts): string | undefined {
   return `etcd exits on startup: ${crashes.notStarted ?? (exits.text || 'see its log')}`;
 }
 
-/** Until then the restore itself stops etcd, and nothing else may start it. */
+/**
+ * Only crashes on the restored data count. Until that data is in place, the restore keeps etcd stopped and nothing else
+ * may start it.
+ */
 function crashesOnRestoredData({ data: { wal }, me, crashes }: ObservedState): boolean {
   return wal.kind === 'present' && wal.clusterId === me.clusterId && crashes.inARow >= crashesMin;
 }
 
 function stallReason({ observed: { policy }, failingMs, databaseBytes }: TrialFacts): string | undefined {
   const limitMs = Math.max(servesMsMin, policy.hangUptimeMs) + databaseBytes * loadMsPerByte;
-  return failingMs > limitMs ? `etcd has served no write for ${timeText(failingMs)}` : undefined;
+  return failingMs > limitMs ? `etcd has not served a write for ${timeText(failingMs)}` : undefined;
 }
 
-/** etcd raises the cluster version as soon as every member has shown the new minor version, and older binaries exit from then on. */
+/**
+ * etcd raises the cluster version as soon as every member reports the new minor version. Older binaries cannot start
+ * after that.
+ */
 function isReversible({ previous, installed, cluster, others }: Versions): boolean {
   const target = parseEtcdVersion(previous);
   const fits = (text: string | undefined) => {

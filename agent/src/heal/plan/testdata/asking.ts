@@ -1,4 +1,4 @@
-/** What healing decides on an observed state, as tests ask for it. An observed state that is not named is the one of observed-states.ts. */
+/** Test helpers for checking healing plans. Default values come from observed-states.ts. */
 import { expect } from 'vitest';
 import type { ObservedState } from '../observed-state.js';
 import { planHeal } from '../plan-heal.js';

@@ -1,4 +1,4 @@
-/** Pictures to start a test from: three voters of 3.5, all well, seen by the agent of etcd2. */
+/** Observed state fixtures. The default is three healthy etcd 3.5 voters, as seen by the agent on etcd2. */
 import type { MemberId } from '@etcd-agent/etcd';
 import { healingPolicySchema, type PeerView } from '@etcd-agent/protocol';
 import type { Journal } from '../../../host/journal.js';
@@ -23,7 +23,7 @@ export function member(node: number, change: Partial<ClusterMember> = {}): Clust
 
 export type Known = Extract<ClusterFacts, { kind: 'known' }>;
 
-/** A cluster of these nodes, of which `healthy` answer; this node is etcd2. */
+/** A cluster of `nodes` in which only the `healthy` ones respond. The local node is etcd2. */
 export function cluster(
   nodes: readonly number[],
   healthy: readonly number[],
@@ -154,7 +154,6 @@ export function observed(change: Partial<ObservedState> = {}): ObservedState {
   };
 }
 
-/** etcd is down. */
 export const stopped = (
   change: Partial<ObservedState['service']> = {},
 ): Pick<ObservedState, 'service' | 'own' | 'cluster'> => ({
@@ -174,7 +173,7 @@ export const stopped = (
   cluster: cluster([0, 1, 2], [0, 1]),
 });
 
-/** etcd was killed and its data dir is gone, for long enough. */
+/** etcd was killed, and its data directory has been missing long enough to trigger a repair. */
 export const wiped = (change: Partial<ObservedState> = {}): ObservedState =>
   observed({
     ...stopped({ kind: 'conditionFailed' }),
