@@ -1,4 +1,4 @@
-/** `coordinator apply` as a change. `quota set` is the same change with an edit of the stored topology. */
+/** Implements `coordinator apply`. `quota set` reuses it with an edited copy of the stored topology. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
 import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
@@ -33,15 +33,15 @@ export interface ApplyObserved extends ApplyFacts {
   readonly cluster: Cluster;
   readonly reading: TopologyReading;
   readonly reached: Reached;
-  /** The etcd archive, if the edit names another one. */
+  /** The etcd archive, if the new topology specifies a different one. */
   readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
-  /** Who is connected to endpoints that will go away, and the new endpoints. */
+  /** Lists the clients connected to endpoints that will be removed, and the new endpoints. */
   readonly clientNotes: readonly string[];
-  /** Dropped nodes whose certificates cannot all be revoked. */
+  /** Warnings about removed nodes whose certificates cannot all be revoked. */
   readonly revocationNotes?: readonly string[];
 }
 
-/** Nothing is published before the bootstrap. */
+/** The result is undefined before bootstrap, because nothing is published to the agents yet. */
 export type ApplyChange = Change<ApplyObserved, ApplyPlan, Published | undefined>;
 
 export function applyChange(

@@ -1,4 +1,7 @@
-/** Executes the plan of `apply` on a running cluster. The topology is stored last, so an interrupted run still differs from the file. */
+/**
+ * Executes an `apply` plan on a running cluster. The topology is stored last, so that a rerun after an interruption
+ * still detects the changes.
+ */
 import type { CommandContext } from '../../base/context.js';
 import type { Silent } from '../../cluster/core/ask-agents.js';
 import { keepRecord } from '../../cluster/core/cluster-record.js';
@@ -30,7 +33,7 @@ import { learnBeforeDropping, revokeDropped } from './revoke-dropped.js';
 
 interface Execution {
   readonly plan: LivePlan;
-  /** From `certifyMoves`. */
+  /** The certificates returned by `certifyMoves`. */
   readonly issued: readonly IssuedNode[];
   readonly reading: TopologyReading;
   readonly reached: Reached;
@@ -93,7 +96,7 @@ export async function commitTopology(
     'cluster.yaml',
     kept.length === 0 ? text : withNodesOf(before.topology, kept, text),
   );
-  // The record first: it must have an entry for every node of either topology.
+  // Write the cluster record first, because it must cover every node in both the old and the new topology.
   const both = {
     ...withPeerURLs(withNodes(record, targets, joining), targets),
     leaving: leaving.length === 0 ? undefined : [...leaving],
@@ -106,7 +109,7 @@ export async function commitTopology(
   const after = { ...withoutNodes(both, dropped), rollout: undefined };
   await keepRecord(state, after, 'next');
   const stays = ({ nodeAddress }: { readonly nodeAddress: NodeAddress }) => names.includes(nodeAddress.name);
-  // The host of a removed node may be gone for good.
+  // The host of a removed node may be permanently offline.
   const mayBeAway = [...after.unwanted, ...after.replaces.map(({ node }) => node)];
   const isExpected = (silent: Silent) => stays(silent) && !mayBeAway.includes(silent.nodeAddress.name);
   const remaining = { links: reached.links.filter(stays), failures: reached.failures.filter(isExpected) };
@@ -115,7 +118,10 @@ export async function commitTopology(
   return published;
 }
 
-/** Issues and rehearses certificates. While a node moves, members and clients may connect to either address. */
+/**
+ * Issues and rehearses certificates. They cover both the old and the new address, because members and clients may use
+ * either during a move.
+ */
 export function certifyMoves(
   { progress }: CommandContext,
   cluster: Cluster,

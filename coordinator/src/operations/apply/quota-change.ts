@@ -1,4 +1,4 @@
-/** `coordinator quota set`: applies the stored topology with another quota. */
+/** Implements `coordinator quota set` by applying the stored topology with a new quota. */
 import { isDeepStrictEqual } from 'node:util';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
@@ -56,7 +56,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
   };
 }
 
-/** Applying the stored topology would silently revert the members that have had their turn. */
+/** Applying the stored topology would silently revert the members that an interrupted `apply` has already updated. */
 function refuseUnfinishedApply({ record, cluster }: ApplyObserved): void {
   const withoutQuota = (settings: Tuning) =>
     JSON.parse(JSON.stringify({ ...settings, quotaBackendBytes: undefined }));
@@ -73,7 +73,7 @@ function refuseSize(bytes: number): void {
   if (bytes < quotaBytesMin || bytes > quotaBytesMax)
     throw new Failure({
       exit: 'usage',
-      what: `a quota is between ${sizeText(quotaBytesMin)} and ${sizeText(quotaBytesMax)}`,
+      what: `the quota must be between ${sizeText(quotaBytesMin)} and ${sizeText(quotaBytesMax)}`,
       ...refusals.noSuchQuota(),
     });
 }

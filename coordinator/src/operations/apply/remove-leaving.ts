@@ -1,4 +1,7 @@
-/** The last step of a bootstrap that replaces hosts: the members that `apply` kept until the new ones had joined leave now. */
+/**
+ * Removes the members that `apply` kept until their replacements had joined. This is the last step of a bootstrap that
+ * replaces hosts.
+ */
 import type { CommandContext } from '../../base/context.js';
 import { withAgents } from '../../cluster/core/ask-agents.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
@@ -10,7 +13,7 @@ import { removeMembers } from '../members/remove-change.js';
 import { commitTopology } from './execute-apply.js';
 import { learnBeforeDropping } from './revoke-dropped.js';
 
-/** Returns the nodes that left, and the notes for their clients. */
+/** Returns the removed nodes, and notes about the affected clients. */
 export async function removeLeaving(
   context: CommandContext,
   operation: Pick<Operation, 'step'>,

@@ -1,4 +1,4 @@
-/** Revokes the certificates of the nodes that an edit drops from the topology. */
+/** Revokes the certificates of nodes that are removed from the topology. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { silentNotes, withAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -9,7 +9,10 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import { isRecorded, learnCertificates, revokeDeparted } from '../certificates/node-ledger.js';
 import { enforceRevocations, syncRevocations } from '../certificates/revocation.js';
 
-/** For the plan, while the operator can still upgrade these agents. */
+/**
+ * Warns about agents that are too old to report their certificates. Shown with the plan, while there is still time to
+ * upgrade them.
+ */
 export async function unreportedWarnings(
   state: StateDir,
   dropped: readonly string[],
@@ -24,7 +27,10 @@ export async function unreportedWarnings(
     );
 }
 
-/** Call before the members are removed. The other nodes are asked too, so that a certificate they also hold is not revoked. */
+/**
+ * Records the installed certificates; call it before removing the members. The remaining nodes are queried too, so that
+ * a certificate they share is not revoked.
+ */
 export async function learnBeforeDropping(
   cluster: Cluster,
   dropped: readonly string[],
@@ -41,7 +47,7 @@ export async function learnBeforeDropping(
   await withAgents(cluster, others, (reached) => learnCertificates(state, reached.links));
 }
 
-/** Call after the topology is stored. `reached` has the remaining nodes. Returns warnings. */
+/** Call after the topology is stored, with the links to the remaining nodes. Returns warnings. */
 export async function revokeDropped(
   state: StateDir,
   dropped: readonly string[],
@@ -57,7 +63,7 @@ export async function revokeDropped(
   const missed = [...failures, ...(await enforceRevocations(state, links))];
   const ledger = await readLedger(state);
   const incomplete = enrolled.flatMap((name) => {
-    if (!isRecorded(ledger, name)) return [`not all certificates of ${name} are known`];
+    if (!isRecorded(ledger, name)) return [`some certificates of ${name} were never recorded`];
     const entries = shared.filter(({ node }) => node === name);
     return entries.map(({ serial }) => `the serial number ${serial} of ${name} is also in use elsewhere`);
   });

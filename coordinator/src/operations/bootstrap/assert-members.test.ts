@@ -1,4 +1,7 @@
-/** A cluster that has come up is the recorded one: to the id at first, by name and peer URL once it may have healed. */
+/**
+ * The cluster must match its record: by member ID on first start, and by name and peer URL once members may have been
+ * repaired.
+ */
 import type { Member } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
 import type { ClusterView } from '../../cluster/core/probe-members.js';

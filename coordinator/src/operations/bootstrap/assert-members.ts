@@ -1,4 +1,4 @@
-/** Whether the cluster that has come up is the one on record. Pure. */
+/** Checks that the running cluster matches the cluster record. Performs no I/O. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
@@ -8,8 +8,8 @@ type Expected = Pick<ClusterRecord, 'clusterId' | 'members' | 'unwanted' | 'comp
 type Entry = NonNullable<ClusterView['members']>[number];
 
 /**
- * Throws Failure where another cluster answers, or the list has other members than the record. A first start gives exactly
- * the ids that were expected. After that a member may have been repaired: the same name and peer URLs under another id.
+ * Throws Failure if the cluster ID or the member list differs from the record. Member IDs must match only on first
+ * start, because a repaired member keeps its name and peer URLs but gets a new ID.
  */
 export function assertMembers({ endpoints, members }: ClusterView, record: Expected): void {
   const hasHealed = record.completedAt !== undefined;
@@ -28,27 +28,27 @@ export function assertMembers({ endpoints, members }: ClusterView, record: Expec
   if (found.join('\n') === expected.join('\n') && others.length === 0) return;
   throw new Failure({
     exit: 'failed',
-    what: 'the cluster has come up, but it is not the one that was to begin',
+    what: 'the cluster is running but does not match the cluster record',
     where: [
-      ...others.map(({ name, status }) => `${name} answers for cluster ${status?.clusterId ?? 'unknown'}`),
+      ...others.map(({ name, status }) => `${name} reports cluster ID ${status?.clusterId ?? 'unknown'}`),
       `found members: ${found.join('; ') || 'none'}`,
       `expected cluster ${record.clusterId}: ${expected.join('; ')}`,
     ],
     cause: hasHealed
-      ? 'a member is joining just now, members were changed by hand, or another cluster answers at these addresses'
-      : 'members were changed by hand meanwhile, or another cluster answers at these addresses',
+      ? 'a member is still joining, the membership was changed manually, or another cluster is running at these addresses'
+      : 'the membership was changed manually during bootstrap, or another cluster is running at these addresses',
     ...refusals.otherMembers(),
   });
 }
 
-/** Throws Failure where another cluster answers. */
+/** Throws Failure if an endpoint reports a different cluster ID. */
 export function assertCluster({ endpoints }: ClusterView, { clusterId }: Pick<Expected, 'clusterId'>): void {
   const others = endpoints.filter(({ status }) => status?.clusterId !== clusterId);
   if (others.length === 0) return;
   throw new Failure({
     exit: 'failed',
-    what: `not every member is of cluster ${clusterId}`,
-    where: others.map(({ name, status }) => `${name} answers for cluster ${status?.clusterId ?? 'unknown'}`),
+    what: `some members do not belong to cluster ${clusterId}`,
+    where: others.map(({ name, status }) => `${name} reports cluster ID ${status?.clusterId ?? 'unknown'}`),
     ...refusals.otherMembers(),
   });
 }
@@ -61,10 +61,10 @@ function describe(
   }: { readonly id: string; readonly name: string; readonly peerURLs: readonly string[] },
   hasHealed: boolean,
 ): string {
-  return `${hasHealed ? '' : `${id} `}${name || 'without a name'} ${[...peerURLs].sort().join(',')}`;
+  return `${hasHealed ? '' : `${id} `}${name || 'unnamed'} ${[...peerURLs].sort().join(',')}`;
 }
 
-/** An entry that is no voter at work is never one that was expected. */
+/** The suffix ensures that learners and unstarted members never match an expected entry. */
 function stateOf({ started, role }: Entry): string {
   if (!started) return ' (unstarted)';
   return role === 'learner' ? ' (learner)' : '';

@@ -1,4 +1,4 @@
-/** The checks that precede the start of any member: the preflight and the rehearsal. */
+/** Runs the preflight checks and the rehearsal before any member starts. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -15,7 +15,7 @@ export class BootstrapChecks {
 
   constructor(private readonly context: CommandContext) {}
 
-  /** Runs the checks that depend on no earlier step. Returns warnings. */
+  /** Runs the checks that do not depend on an earlier step. Returns warnings. */
   async inAdvance(steps: readonly BootstrapStep[], observed: Observed): Promise<string[]> {
     const [first] = steps;
     if (first?.kind === 'preflight') await this.preflight(first.nodes, observed);
@@ -51,7 +51,10 @@ export class BootstrapChecks {
     });
   }
 
-  /** Rehearses once on each node that gets a new member. A member that merely resumes keeps its settings. Returns warnings. */
+  /**
+   * Rehearses once on each node that gets a new member. Existing members are skipped because they keep their settings.
+   * Returns warnings.
+   */
   async rehearse(
     { cluster: { topology }, links, situation }: Observed,
     unready: readonly string[] = [],

@@ -1,6 +1,7 @@
 /**
- * What the members themselves tell a bootstrap: whether they have a quorum, and which of them have run before. A member publishes its client URLs when it first serves; one
- * that has done so and has no data now must never start empty.
+ * Queries etcd during bootstrap to find out whether it has a quorum and which members have run before. A member
+ * publishes its client URLs when it first serves requests. From then on, it must never start with an empty data
+ * directory.
  */
 import { hasQuorum } from '@etcd-agent/etcd';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -8,10 +9,13 @@ import { viewCluster } from '../../cluster/core/probe-members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { NodeSituation } from './plan/situation.js';
 
-/** Running members answer at once; one that hangs must not hold a resume up for long. */
+/** Kept short so that a hung member does not delay a resumed bootstrap. Healthy members respond immediately. */
 const answerMsMax = 2_000;
 
-/** Names of started members. Asked only where some nodes run and others have no data; empty where nobody can tell. */
+/**
+ * Returns the names of members that have started before. Queries etcd only if some but not all nodes are running. Empty
+ * if the member list is unavailable.
+ */
 export async function everStarted(
   cluster: Cluster,
   nodes: readonly NodeSituation[],
@@ -24,7 +28,7 @@ export async function everStarted(
     credentials,
     answerMsMax,
   );
-  // The members of a first start have names from the beginning; client URLs come when a member first serves.
+  // Initial members have names before they start, so check the client URLs instead.
   return (members ?? []).filter(({ clientURLs }) => clientURLs.length > 0).map(({ name }) => name);
 }
 

@@ -1,6 +1,6 @@
 /**
- * Carries out the steps of a bootstrap. Each is idempotent, and what must be remembered is on disk before any node hears of it: the run
- * can be killed anywhere and begun again.
+ * Executes the bootstrap steps. Each step is idempotent, and state is persisted before it is sent to any node, so the
+ * command can be killed at any point and rerun.
  */
 import type { CommandContext } from '../../base/context.js';
 import type { PhaseReport } from '../../base/progress.js';
@@ -26,14 +26,14 @@ import { verify } from './verify.js';
 export interface ExecutionParts extends Observed {
   readonly context: CommandContext;
   readonly checks: BootstrapChecks;
-  /** How long the members may take to become healthy after their start. */
+  /** How long to wait for the started members to become healthy. */
   readonly timeoutMs: number;
 }
 
 export class BootstrapExecution {
   record: ClusterRecord | undefined;
   warnings: readonly Finding[] = [];
-  /** The cluster as the last check saw it. */
+  /** The cluster state from the most recent verification. */
   seen: ClusterView | undefined;
   private issued: Promise<readonly IssuedNode[]> | undefined;
   private etcdVersion = '';
@@ -43,15 +43,16 @@ export class BootstrapExecution {
   }
 
   /**
-   * Certificates are made while the checks wait for disks and the network; they are installed when the checks have passed.
-   * Not with RSA: its keys keep every CPU of a small host busy, and the latency of its disk would be measured under that.
+   * Issues certificates while the preflight checks wait on disk and network I/O. They are installed only after the
+   * checks pass. Skipped for RSA, because key generation saturates the CPUs of a small host and would distort the disk
+   * latency measurement.
    */
   issueEarly(steps: readonly BootstrapStep[]): void {
     const { cluster, links } = this.parts;
     const step = steps.find(({ kind }) => kind === 'certify');
     if (step?.kind !== 'certify' || cluster.topology.pkiSettings.leaf.key.algo !== 'ecdsa') return;
     this.issued = issue(cluster, links.named(step.nodes), { note: () => {} });
-    // Awaited by the certify step; after a failed check nobody asks any more.
+    // Avoid an unhandled rejection: if a check fails, the certify step never awaits this promise.
     this.issued.catch(() => {});
   }
 
@@ -62,7 +63,7 @@ export class BootstrapExecution {
       case 'enrol':
         return Promise.resolve();
       case 'quarantine':
-        return progress.phase('Move the data of the former bootstrap aside', async () => {
+        return progress.phase('Quarantine the data from the previous bootstrap', async () => {
           this.record = { ...this.record!, resetting: true };
           await keepRecord(cluster.state, this.record, 'next');
           await links.onNodes(step.nodes, (link) =>
@@ -76,7 +77,7 @@ export class BootstrapExecution {
       case 'preflight':
         return this.preflight(step.nodes);
       case 'certify':
-        return progress.phase(`Certify ${list(step.nodes)}`, async (report) => {
+        return progress.phase(`Issue certificates for ${list(step.nodes)}`, async (report) => {
           const certified = links.named(step.nodes);
           await rehearseAndInstall(
             cluster,
@@ -84,7 +85,7 @@ export class BootstrapExecution {
             certified,
           );
           const missed = await syncRevocations(cluster.state, links.all, step.nodes);
-          // A new member must not start without the lists.
+          // A new member must not start without the revocation lists.
           const added = links.named(step.nodes).filter(({ hello }) => hello.generation === 0);
           const failures = missed.filter(({ nodeAddress }) =>
             added.some((link) => link.nodeAddress === nodeAddress),
@@ -135,7 +136,7 @@ export class BootstrapExecution {
     for (const warning of await checks.rehearse(this.parts)) context.terminal.show(warning);
   }
 
-  /** Written before any node hears of it: every later resume starts from here. */
+  /** The record is stored before it is sent to any node, because a resumed bootstrap starts from it. */
   private async keepNextRecord(what: 'new' | 'next'): Promise<void> {
     const { cluster, links } = this.parts;
     const base = what === 'new' ? newRecord(cluster, this.etcdVersion) : this.record!;
@@ -173,7 +174,10 @@ export class BootstrapExecution {
     }
   }
 
-  /** The reinstalled hosts are members of their own now: were one reinstalled again, it must not take that old place. */
+  /**
+   * Clears the replacement markers once the hosts have joined, so that a host that is reinstalled again cannot reuse
+   * its marker.
+   */
   private async endReplacements(record: ClusterRecord): Promise<void> {
     const { cluster, links, context } = this.parts;
     const nodes = record.replaces.map(({ node }) => node);

@@ -1,4 +1,7 @@
-/** The nodes of a bootstrap as it reaches them: all at once, enrolled on the way where that was agreed to. */
+/**
+ * Manages the agent connections during bootstrap. Connects to all nodes in parallel, and enrols new nodes once the
+ * operator has confirmed.
+ */
 import { type Cluster, credentialsOf } from '../../cluster/core/open-cluster.js';
 import { memberSpecs, type SpecInputs, specDigests } from '../../cluster/core/specs.js';
 import { failureOf, onEvery, reachAll } from '../../cluster/link/connect.js';
@@ -9,14 +12,17 @@ import type { ClusterRecord } from '../../store/state/records.js';
 
 export class BootstrapLinks {
   all: readonly NodeLink[] = [];
-  /** Nodes with a join token that is out. */
+  /** Nodes with an outstanding join token. */
   toEnrol: ReadonlySet<string> = new Set();
-  /** Of absent nodes too: the others must go on knowing them. */
+  /** Includes absent nodes, because the other agents must still recognize them. */
   private certificates: SpecInputs['certificates'] = new Map();
 
   constructor(private readonly cluster: Cluster) {}
 
-  /** Reaches every enrolled node, and with `mayEnrol` the others too. Throws Failure where one is missing that the cluster wants. */
+  /**
+   * Connects to every enrolled node, and enrols the others if `mayEnrol` is set. Throws Failure if a required node is
+   * unreachable.
+   */
   async connect(record: ClusterRecord | undefined, mayEnrol: boolean): Promise<void> {
     const { state, topology, nodeAddresses } = this.cluster;
     this.close();
@@ -26,7 +32,7 @@ export class BootstrapLinks {
       { state, cluster: topology.name, credentials: await credentialsOf(this.cluster), mayEnrol },
     );
     this.all = links;
-    // A host whose member was removed on purpose may be gone for good.
+    // The host of a deliberately removed member may be permanently offline.
     const missing = failures.filter(
       ({ nodeAddress }) => record?.unwanted.includes(nodeAddress.name) !== true,
     );

@@ -1,4 +1,4 @@
-/** What is true on the nodes now, and the steps that follow from it. Nothing is changed. */
+/** Observes the nodes and derives the bootstrap steps from their current state. Read-only. */
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
@@ -25,9 +25,9 @@ export async function observeNodes(observed: Connected): Promise<Observed> {
   const { cluster, links, record, reset } = observed;
   const before = await situations(observed);
   const started = record === undefined || reset ? [] : await everStarted(cluster, before);
-  // A start that was under way shows in the members' word sooner than in a look from before it.
+  // Observe again, because a member may have finished starting since the first observation.
   const nodes = started.length === 0 ? before : await situations(observed);
-  // Digests need every node's certificate: before everybody is enrolled nothing can have been sent to everybody.
+  // Digests require every node's certificate, so the specs cannot be compared until all nodes are enrolled.
   const digests = record === undefined || links.toEnrol.size > 0 ? undefined : links.digests(record);
   const situation = {
     nodes,
@@ -45,13 +45,13 @@ export async function observeNodes(observed: Connected): Promise<Observed> {
   return { ...observed, situation };
 }
 
-/** Throws Failure with every reason against this bootstrap. */
+/** Throws a Failure that lists every reason why the bootstrap cannot proceed. */
 export function stepsFor({ situation }: Observed): readonly BootstrapStep[] {
   const plan = planBootstrap(situation);
   if (plan.kind === 'steps') return plan.steps;
   throw new Failure({
     exit: 'refused',
-    what: 'this bootstrap must not go on',
+    what: 'the bootstrap cannot proceed',
     where: plan.refusals.map(({ node, what }) => (node === undefined ? what : `${node} ${what}`)),
     next: [...new Set(plan.refusals.map(({ next }) => next))].join('\n'),
   });
@@ -74,7 +74,10 @@ async function situations({ cluster, links, record }: Connected): Promise<NodeSi
   );
 }
 
-/** A reset ends what holds a node now, so there they count as well: each is looked at again before anything is done. */
+/**
+ * A reset stops etcd and quarantines its data, so `held` nodes are included in that case. Each node is checked again
+ * before installation.
+ */
 async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {
   const source = cluster.topology.etcd.install;
   if (source === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** `coordinator bootstrap` as a change for the runner. */
+/** Implements `coordinator bootstrap`. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
@@ -21,15 +21,15 @@ type Plan = readonly BootstrapStep[];
 
 export interface BootstrapRequest extends RunOptions<Observed, Plan> {
   readonly reset: boolean;
-  /** How long the members may take to become healthy after their start. */
+  /** How long to wait for the started members to become healthy. */
   readonly timeoutMs: number;
 }
 
 interface Result extends Awaited<ReturnType<typeof removeLeaving>> {
   readonly record: ClusterRecord;
-  /** Warnings of the preflight. */
+  /** Preflight warnings. */
   readonly findings: readonly Finding[];
-  /** The cluster at the final verification. */
+  /** The cluster state at the final verification. */
   readonly seen: ClusterView;
 }
 
@@ -40,7 +40,7 @@ export function bootstrap(
   const checks = new BootstrapChecks(context);
   const change: Change<Observed, Plan, Result> = {
     action: 'bootstrap',
-    observe: (scope) => context.progress.phase('Look at the nodes', () => observe(context, request, scope)),
+    observe: (scope) => context.progress.phase('Inspect the nodes', () => observe(context, request, scope)),
     plan: stepsFor,
     outline: (steps, { cluster: { topology, nodeAddresses } }) => ({
       steps: steps.map(wordsOf),
@@ -52,8 +52,8 @@ export function bootstrap(
       execute({ context, checks, timeoutMs: request.timeoutMs }, steps, observed, operation),
     audit: ({ record: { clusterId, generation } }) => ({ after: { clusterId, generation } }),
   };
-  // The preflight step checks and rehearses in any case, once the nodes are enrolled and have etcd. Doing so in advance matters
-  // only for a dry run, before a prompt, and before a reset moves data aside.
+  // The preflight step always runs the checks and the rehearsal once the nodes are enrolled and have etcd. Running them
+  // early is useful only in a dry run, before a prompt, or before a reset moves data aside.
   if (request.dryRun === true || request.yes !== true || request.reset)
     change.rehearse = (steps, observed) => checks.inAdvance(steps, observed);
   return runChange(context, change, request);
@@ -98,13 +98,13 @@ async function execute(
   const { state, nodeAddresses } = observed.cluster;
   const { left, notes } = await removeLeaving(parts.context, operation);
   const staying = nodeAddresses.filter(({ name }) => !left.includes(name));
-  // Every plan ends with the verification, whose view is current unless members have left since.
+  // Every plan ends with a verification. Reuse its result unless members were removed afterwards.
   const seen =
     left.length === 0 ? execution.seen! : await viewCluster(staying, await readAdminCredentials(state));
   return { record: execution.record!, findings: execution.warnings, seen, left, notes };
 }
 
-/** A step in the audit log: `start n0, n1, n2`. */
+/** Formats a step for the audit log, such as `start n0, n1, n2`. */
 function wordsOf(step: BootstrapStep): string {
   return 'nodes' in step ? `${step.kind} ${list(step.nodes)}` : step.kind;
 }

@@ -4,10 +4,10 @@ import { beforeAll, expect, it } from 'vitest';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { startMembers } from './start.js';
 
-// On a busy machine that takes longer than anybody waits for a log.
+// Preload the client, because on a busy machine loading it takes longer than the timeout for the WAL.
 beforeAll(loadEtcdClient);
 
-/** Agents whose etcd has a log at the second look; `calls` is what they were asked, in order. */
+/** Fake agents that report a WAL on the second poll. `calls` records their requests in order. */
 function agents(names: readonly string[], refusing?: string) {
   const calls: string[] = [];
   const links = names.map((name) => {

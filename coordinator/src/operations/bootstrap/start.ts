@@ -1,29 +1,33 @@
 /**
- * Starting the members of a bootstrap, so that none waits for another.
+ * Starts the initial members in an order that avoids startup delays.
  *
- * An etcd that has no data yet asks its peers whether it was a member before, one after the other in the order of their URLs, until one
- * answers. One that listens and is still asking itself does not, and is given a second: started all at once, each waits for the others.
- * So the first in that order begins alone. It is refused by all at once, and when its log is there it answers everybody else.
+ * An etcd without data asks its peers, in URL order, whether it has been a member before, and stops at the first
+ * response. A peer that is listening but still running the same check does not respond, which costs a one-second
+ * timeout. Members started together would therefore all wait for each other. Instead, the first member starts alone:
+ * its connections are refused immediately, and once it has a WAL it can respond to the others.
  */
 import { loadEtcdClient } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { onEvery } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 
-/** Between two looks for the log of the first. */
+/** Polling interval for the first member's WAL. */
 const logMs = 20;
-/** One that has no log by then is slow or fails: the others are not held up any longer. */
+/** If the first member has no WAL after this long, it is slow or failing, and the others start anyway. */
 const logMsMax = 2_000;
 
-/** Returns when every service manager has accepted its start. Throws Failure where one has refused; the others are started all the same. */
+/**
+ * Resolves once every service manager has accepted the start request. If any refuses, starts the remaining members and
+ * throws Failure.
+ */
 export async function startMembers(links: readonly NodeLink[], bootstrapId: string): Promise<void> {
   const start = (link: NodeLink) => link.call('etcd.start', { bootstrapId });
   const [first] = [...links].sort((a, b) => (a.nodeAddress.peerURL < b.nodeAddress.peerURL ? -1 : 1));
   if (first === undefined) return;
   const begun = start(first);
-  // What the verification needs next is loaded while there is nothing else to do here.
+  // Use the idle time to load the etcd client, which the verification needs next.
   const hasLog = begun.then(() => Promise.all([waitForLog(first), loadEtcdClient()])).catch(() => {});
-  // Its agent may hang, too.
+  // The timeout also covers a hung agent.
   const answers = Promise.race([hasLog, systemClock.sleep(logMsMax)]);
   await onEvery(links, (link) => (link === first ? begun : answers.then(() => start(link))));
 }

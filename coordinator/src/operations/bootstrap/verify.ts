@@ -1,6 +1,6 @@
 /**
- * The proof that a bootstrap has worked: a linearizable write through every endpoint, the member list equal to the record
- * with the ids that were expected, and every node's etcd.conf on `existing`.
+ * Verifies a bootstrap: a linearizable write succeeds through every endpoint, the member list and IDs match the record,
+ * and every node's etcd.conf has switched to `existing`.
  */
 import { connectEtcd, type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
@@ -16,13 +16,13 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { assertCluster, assertMembers } from './assert-members.js';
 
-/** One try of one endpoint. An etcd that is electing answers late; a new try is cheap. */
+/** Timeout for a single request. etcd responds slowly during an election, and retrying is cheap. */
 const tryMsMax = 2_000;
-/** Between two looks at a port that is not open yet. */
+/** Port polling interval. */
 const portMs = 25;
-/** Between two tries of an endpoint. */
+/** Delay between retries on an endpoint. */
 const retryMs = 50;
-/** Between two looks at an etcd.conf that is not flipped yet: each takes CPU of a host on which etcd is starting. */
+/** Polling interval for etcd.conf. Longer than the others, because each poll competes for CPU with the starting etcd. */
 const confMs = 150;
 
 export interface VerifyOptions {
@@ -34,13 +34,13 @@ export interface VerifyOptions {
   readonly timeoutMs: number;
   readonly report: PhaseReport;
   /**
-   * Whatever its members are, they serve the cluster on record, and it is enough that a quorum does: the others are as they were,
-   * for their agents to repair. Left out: they must be those on record, all healthy.
+   * Require only the recorded cluster ID and a healthy quorum, and leave unhealthy members for their agents to repair.
+   * By default, the members must match the record and all be healthy.
    */
   readonly anyMembers?: true;
-  /** Where an alarm refuses writes, it is enough that a quorum tells of it: what to do about it comes after. */
+  /** If an alarm blocks writes, accept a successful alarm query as proof of quorum. The alarm is handled later. */
   readonly underAlarm?: true;
-  /** The command that goes on from here; left out: the bootstrap. */
+  /** The command to suggest for resuming. Defaults to `coordinator bootstrap`. */
   readonly again?: string;
 }
 
@@ -51,13 +51,13 @@ interface MemberClient {
 }
 
 /**
- * Resolves when everything holds, with the cluster as it was then. Throws Failure: who is not healthy and what its agent
- * says, or what does not match.
+ * Returns the cluster state once all checks pass. Otherwise throws a Failure that describes the mismatch, or lists the
+ * unhealthy members and their service status.
  */
 export async function verify(options: VerifyOptions): Promise<ClusterView> {
   const { nodeAddresses, links, record, credentials } = options;
   const untilMs = systemClock.monotonicMs() + options.timeoutMs;
-  // Agents flip when they see a WAL, which is long before there is a leader: both are waited for at once.
+  // Agents switch etcd.conf as soon as a WAL exists, long before a leader is elected, so wait for both concurrently.
   const flips = Promise.allSettled(links.map((link) => waitFlipped(link, untilMs)));
   const clients = await Promise.all(
     nodeAddresses.map(async (nodeAddress): Promise<MemberClient> => {
@@ -81,7 +81,10 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
   }
 }
 
-/** Those through which a write goes: all, or where any members will do, a quorum at least, since it takes one to write. */
+/**
+ * Returns the members that accept a write. All must do so unless `anyMembers` is set, in which case one successful
+ * write proves a quorum.
+ */
 async function healthyOf(
   clients: readonly MemberClient[],
   { nodeAddresses, links, record, report, timeoutMs, again, anyMembers, underAlarm }: VerifyOptions,
@@ -92,7 +95,7 @@ async function healthyOf(
     clients.map(async (client) => {
       await waitHealthy(client, record, untilMs, underAlarm === true);
       pending.delete(client.name);
-      report.note(pending.size === 0 ? 'all answer' : `waiting for ${[...pending].join(', ')}`);
+      report.note(pending.size === 0 ? 'all members are responding' : `waiting for ${[...pending].join(', ')}`);
     }),
   );
   const failed = outcomes.flatMap((outcome, index) =>
@@ -126,7 +129,7 @@ async function waitHealthy(
   if (failure !== undefined) throw failure;
 }
 
-/** Undefined where it succeeds. Rejects with an error that no second call can mend. */
+/** Returns undefined on success, or the error if it is retryable. Rethrows any other error. */
 async function retryableFailureOf(call: () => Promise<void>): Promise<EtcdError | undefined> {
   try {
     await call();
@@ -137,26 +140,26 @@ async function retryableFailureOf(call: () => Promise<void>): Promise<EtcdError 
   }
 }
 
-/** A write of its own through this endpoint, read back and deleted. */
+/** Writes a test key through this endpoint, reads it back and deletes it. */
 async function proveWrite(admin: EtcdAdmin, key: string, name: string): Promise<void> {
   await admin.put(key, name);
   const read = await admin.get(key);
   if (read.kind !== 'found' || read.value !== name)
-    throw new Error(`wrote a key through ${name} and did not read it back`);
+    throw new Error(`wrote a key through ${name} but could not read it back`);
   await admin.delete(key);
 }
 
-// gRPC waits longer and longer between its dials; a bare look at the port does not.
+// Poll the port directly to avoid gRPC's reconnect backoff.
 async function waitPort({ address, clientPort, name }: NodeAddress, untilMs: number): Promise<void> {
   const listens = await observeUntil(
     () => acceptsConnections(address, clientPort, tryMsMax),
     (answer) => answer,
     { clock: systemClock, everyMs: portMs, untilMs },
   );
-  if (!listens) throw new Error(`etcd of ${name} does not listen on ${address} port ${clientPort}`);
+  if (!listens) throw new Error(`etcd on ${name} is not listening on ${address} port ${clientPort}`);
 }
 
-// A leader may change between a member's last write and this look.
+// Retry, because the leader may have changed since the test writes.
 async function viewSettled(clients: readonly MemberClient[], untilMs: number): Promise<ClusterView> {
   return observeUntil(
     () => viewThrough(clients),
@@ -178,8 +181,8 @@ async function waitFlipped(link: NodeLink, untilMs: number): Promise<void> {
   if (hasFlipped(observed)) return;
   throw new Failure({
     exit: 'failed',
-    what: `${link.nodeAddress.name} has not changed its etcd.conf to existing`,
-    cause: observed.conf.kind === 'unreadable' ? observed.conf.why : 'its agent does not see a WAL',
+    what: `${link.nodeAddress.name} has not switched the initial cluster state in etcd.conf to "existing"`,
+    cause: observed.conf.kind === 'unreadable' ? observed.conf.why : 'the agent found no WAL',
     ...refusals.agentFails({ node: link.nodeAddress.name }),
   });
 }
@@ -195,7 +198,7 @@ async function notHealthy(
       const link = links.find((each) => each.nodeAddress === nodeAddress);
       const seen = await link?.call('node.observe', {}).then(
         ({ service }) =>
-          `its agent says: etcd is ${service.kind}${service.detail === undefined ? '' : `, ${service.detail}`}`,
+          `the agent reports that etcd is ${service.kind}${service.detail === undefined ? '' : `, ${service.detail}`}`,
         (error: unknown) => nodeFailure(nodeAddress, error).parts.what,
       );
       return `${nodeAddress.name}: ${(reason as Error).message}${seen === undefined ? '' : `; ${seen}`}`;

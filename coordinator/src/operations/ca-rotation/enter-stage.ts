@@ -1,4 +1,7 @@
-/** The changes to the state directory with which each stage of a rotation begins. The state is always a draft, and a stage can be entered again. */
+/**
+ * Updates the state directory at the start of each rotation stage. All changes go to a draft, and re-entering a stage
+ * is safe.
+ */
 import type { Authority, Subject } from '@etcd-agent/pki';
 import { createAuthority, crossCertify, readCertificate, splitCertificates } from '@etcd-agent/pki';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -26,7 +29,7 @@ import { followAuthorities, replaceLinkKey, replaceOperatorKey } from '../certif
 
 type Draft = Pick<Cluster, 'topology'> & { readonly state: StateDraft };
 
-/** Changes the CAs and the record. `reissueOwn` completes it. */
+/** Updates the CAs and the rotation record. Call `reissueOwn` afterwards. */
 export async function enterStage(draft: Draft, record: RotationRecord, stage: RotationStage): Promise<void> {
   const { state } = draft;
   const standby = await readStandby(state);
@@ -39,14 +42,14 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
       if (name !== 'agent') await recordAbandoned(state, name, current);
       await promote(state, name, standby[name]!, current, '');
     } else if (stage === 'trusting') {
-      // Agents need no restart, and accept only a cross-signed CA.
+      // The agent CA skips this stage, because agents need no restart and accept only a cross-signed CA.
       if (name === 'agent') continue;
       standby[name] ??= await successorOf(draft, name, current);
       await keepKnown(state, name, current.known + rootOf(standby[name].certificate));
     } else if (isPrevious) {
       const trusted = standby[name];
       const next = trusted ?? (await successorOf(draft, name, current));
-      // The root, because OpenSSL tries only one issuer for each certificate and prefers a trusted one.
+      // Cross-sign the root, because OpenSSL tries only one issuer per certificate and prefers a trusted one.
       const cross = trusted
         ? ''
         : (await crossCertify(current, rootOf(next.certificate), new Date())) + current.chain;
@@ -59,7 +62,10 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
   await keepRotation(state, atStage(record, stage));
 }
 
-/** Updates the operator's and the coordinator's certificates. Their keys were stored next to a stolen CA key, so `newKeys` replaces them. */
+/**
+ * Updates the operator and coordinator certificates. `newKeys` also replaces their keys, which is necessary if they
+ * were stored alongside a compromised CA key.
+ */
 export async function reissueOwn(draft: Draft, newKeys: boolean): Promise<void> {
   if (!newKeys) return followAuthorities(draft);
   await replaceLinkKey(draft);
@@ -67,7 +73,7 @@ export async function reissueOwn(draft: Draft, newKeys: boolean): Promise<void> 
   await revokePreviousOperatorKeys(draft.state);
 }
 
-/** Leaves only the signing CA and its issuers. */
+/** Removes all CAs except the signing CA and its issuers. */
 export async function dropOthers(
   state: StateDraft,
   name: AuthorityName,
@@ -93,7 +99,7 @@ async function promote(
   cross: string,
 ): Promise<void> {
   await keepAuthority(state, name, { key: next.key, certificate: next.certificate + current.known }, cross);
-  // A join token names the agent CA.
+  // Join tokens pin the agent CA, so the existing tokens are no longer valid.
   if (name === 'agent') for (const file of await state.names('tokens')) await state.remove('tokens', file);
 }
 
@@ -105,7 +111,7 @@ async function successorOf(
   const { own, ca } = topology.pkiSettings;
   const named = name === 'agent' ? undefined : own?.[name];
   if (named !== undefined) return readOwnCa(state, named);
-  // A generated CA must not pass for the company's.
+  // A generated CA must not reuse the subject of a user-supplied CA.
   const isOwn = await isOwnCa(state, current.certificate);
   const subject = isOwn
     ? { ...ca.subject, CN: ca.subject.CN + (name === 'peer' ? '-peer' : '') }
@@ -114,7 +120,10 @@ async function successorOf(
   return createAuthority({ ...settings, subject: nextSubject(subject), now: new Date() });
 }
 
-/** People see two CAs side by side for a while: `etcd-root-ca` is followed by `etcd-root-ca G2`. */
+/**
+ * Adds a generation suffix so that operators can tell the CAs apart during the overlap: `etcd-root-ca` becomes
+ * `etcd-root-ca G2`.
+ */
 export function nextSubject({ CN, names }: Subject): Subject {
   const [, base = CN, number = '1'] = /^(.*) G(\d+)$/s.exec(CN) ?? [];
   const end = ` G${Number(number) + 1}`;

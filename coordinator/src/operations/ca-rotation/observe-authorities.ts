@@ -1,4 +1,4 @@
-/** The facts about the stored CAs that the plan of a rotation needs. */
+/** Inspects the stored CAs for the rotation planner. */
 import { pathToRoot, readCertificate } from '@etcd-agent/pki';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { haveOneRoot, isOwnCa } from '../../store/ca/own-ca.js';
@@ -38,7 +38,7 @@ async function observeOne(
     isOwn: await isOwnCa(state, certificate),
     isRoot: path.length === 1,
     hasKey: signer === undefined,
-    obstacle: signer === undefined ? pathLengthObstacle(path, named) : 'its key is elsewhere',
+    obstacle: signer === undefined ? pathLengthObstacle(path, named) : 'its key is held by an external signer',
     target: relation(known, named),
   };
 }
@@ -55,7 +55,7 @@ function pathLengthObstacle(path: readonly string[], named: OwnCa | undefined): 
   for (const [below, pem] of path.entries()) {
     const { subject, pathLength } = readCertificate(pem);
     if (pathLength !== undefined && pathLength < below + added)
-      return `${JSON.stringify(subject.CN)} has the path length constraint ${pathLength}, and ${below + added} is needed`;
+      return `${JSON.stringify(subject.CN)} has a path length constraint of ${pathLength}, but ${below + added} is required`;
   }
   return undefined;
 }

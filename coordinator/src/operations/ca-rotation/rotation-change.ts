@@ -1,4 +1,4 @@
-/** `coordinator certs rotate-ca`, with `--finish` and `--abort`, as a change. */
+/** Implements `coordinator certs rotate-ca`, including `--finish` and `--abort`. */
 import { isIssuedBy } from '@etcd-agent/pki';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -88,10 +88,10 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     const outage = plan.stages.some((stage) => restartsMembers(plan.record, stage)) ? outageText(nodes) : '';
     const cutOff =
       plan.record.stolen && plan.record.former.etcd
-        ? 'Applications are rejected until they have new files. '
+        ? 'Applications will be rejected until they have new certificates. '
         : '';
     const questions = {
-      rotate: `${outage}${cutOff}Rotate the CAs ${authoritiesOf(plan.record).join(', ')} of ${name}?`,
+      rotate: `${outage}${cutOff}Rotate the CAs (${authoritiesOf(plan.record).join(', ')}) of ${name}?`,
       finish: `${behind.length > 0 ? `${behind.join(', ')} will be rejected. ` : ''}Clients that trust only the previous CA will fail. Finish the rotation of ${name}?`,
       abort: `Clients that trust only the new CA will fail. Abort the rotation of ${name}?`,
     };
@@ -131,7 +131,7 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
           operation,
         );
       };
-      // New connections, because the previous stage may have replaced the certificates of both sides.
+      // Reconnect, because the previous stage may have replaced the certificates on both sides.
       await withAgents(cluster, nodeAddresses, run, true).catch(async (error: unknown) => {
         throw await withWayBack(error, cluster);
       });
@@ -139,7 +139,7 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     if (record.former.etcd === undefined) return [];
     const now = new Date();
     const { certificate: signing, known } = await readAuthority(cluster.state, 'etcd', now);
-    // A certificate from an abandoned CA works through its cross-certificate, and should be replaced all the same.
+    // A certificate from an abandoned CA still works through the cross-certificate, but should be replaced anyway.
     const isCurrent = ({ certificate }: Issued) =>
       isIssuedBy(certificate, this.request.action === 'abort' ? known : signing);
     return stillValid(await readIssued(cluster.state), now).filter((each) => !isCurrent(each));

@@ -1,4 +1,4 @@
-/** Prepares and rehearses one stage of a rotation in memory, then stores it and brings the nodes in line with it. */
+/** Prepares and rehearses a rotation stage in memory, then stores it and applies it to the nodes. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -47,13 +47,13 @@ export interface PreparedStage {
   readonly warnings: readonly string[];
 }
 
-/** Changes nothing. Throws Failure if a chain would be rejected. */
+/** Makes no changes. Throws Failure if a certificate chain would be rejected. */
 export function prepareStage(parts: StageContext, stage: RotationStage): Promise<PreparedStage> {
   const { context, cluster, reached, record } = parts;
   if (stage === 'restarting' || stage === 'overlapping') return draftStage(parts, stage, { note() {} });
   return context.progress.phase('Issue and rehearse the certificates', async (report) => {
     const prepared = await draftStage(parts, stage, report);
-    // `trusting` keeps the installed chains; those of the next stage decide whether it should begin.
+    // The `trusting` stage keeps the installed chains, so rehearse the next stage's chains before starting it.
     const { draft, issued } =
       stage === 'trusting'
         ? await draftStage({ ...parts, cluster: { ...cluster, state: prepared.draft } }, 'issuing', report)
@@ -89,7 +89,7 @@ export async function executeStage(
       await endRotation(draft);
       await draft.commit();
     }
-    // Revokes the cross-certificates, which no node presents any more.
+    // Revoke the cross-certificates now that no node presents them.
     if (stage === 'aborting') await distribute(parts, [], false);
   });
   if (restartsMembers(record, stage)) await restartForTrust(parts, operation);
@@ -116,7 +116,7 @@ async function draftStage(
   const isResumed = (await readRotation(cluster.state))?.stage === stage;
   const next = { ...cluster, state: cluster.state.draft() };
   await enterStage(next, record, stage);
-  // Together, so that all requests that are signed by hand are written at once.
+  // Issue everything together, so that all CSRs for manual signing are written in one run.
   const members = stage === 'overlapping' ? [] : issueForMembers({ ...parts, cluster: next }, report);
   await allOf<unknown>([
     reissueOwn(next, record.stolen === true && stage === 'issuing' && !isResumed),
@@ -160,7 +160,7 @@ async function distribute(
   for (const note of silentNotes(missed, 'lacks the current revocation lists')) terminal.show(note);
 }
 
-/** Only after every node has returned to the previous CAs may the others stop trusting the new ones. */
+/** Removes trust in the new CAs. Call only after every node has rolled back to the previous CAs. */
 async function dropAbandoned(parts: StageContext): Promise<void> {
   const draft = parts.cluster.state.draft();
   for (const name of authoritiesOf(parts.record)) await dropOthers(draft, name, parts.record);

@@ -1,6 +1,6 @@
 /**
- * Keys made on the nodes, all at once; certificates issued here; installed there. The CA keys stay in this process. Issuing
- * and installing are two, because nothing may be put in place for etcd before the checks have passed.
+ * Generates keys on all nodes in parallel and issues their certificates on the coordinator, so the CA keys never leave
+ * this process. Installation is a separate step, because it must wait until the checks have passed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
@@ -18,16 +18,16 @@ import { readAuthority, rebundled } from '../../store/ca/signing-authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { renewOwn } from './renew-own.js';
 
-/** RSA 4096 takes seconds of CPU a key, and a small host makes two. */
+/** Generating an RSA 4096 key takes seconds of CPU time, and even a small host needs several keys. */
 const keysMsMax = 180_000;
 
-/** Certificates for the keys of one node, not installed yet. */
+/** A node's certificates, issued but not yet installed. */
 export interface IssuedNode {
   readonly nodeAddress: NodeAddress;
   readonly certificates: Params<AgentMethods, 'pki.install'>;
 }
 
-/** Rejects with the Failure of the first node that could not make its keys. */
+/** Rejects with the Failure of the first node that could not generate its keys. */
 export async function issue(
   { state, topology, nodeAddresses }: Cluster,
   links: readonly NodeLink[],
@@ -39,18 +39,18 @@ export async function issue(
     readAuthority(state, 'peer', now),
   ]);
   const { pkiSettings } = topology;
-  // False while the operator has a placeholder (authority.ts).
+  // False while the operator certificate is a placeholder (see authority.ts).
   const isKnown = isIssuedBy((await state.text('admin', 'etcd-client.pem'))!, etcdCa.known);
   const { algo, size } = pkiSettings.leaf.key;
   const pending = new Set(links.map(({ nodeAddress }) => nodeAddress.name));
-  report.note(`${algo} ${size} keys on ${[...pending].join(', ')}`);
+  report.note(`generating ${algo} ${size} keys on ${[...pending].join(', ')}`);
   const nodes = links.map(async (link): Promise<IssuedNode> => {
     const { nodeAddress } = link;
     try {
       const { key } = pkiSettings.leaf;
       const first = await link.call('pki.request', { key }, keysMsMax);
       const node = withKept(nodeAddress, nodeAddresses, first.present, peerCa.known);
-      // Another CA takes names from the request.
+      // An external CA takes the subject and SANs from the CSR.
       const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
       const { etcd, peer, client } = isElsewhere
         ? await link.call('pki.request', { key, names: namesOf(pkiSettings, node) }, keysMsMax)
@@ -66,7 +66,7 @@ export async function issue(
       await refuseRevoked(state, 'etcd', forEtcd! + (forAgent ?? ''), node.name);
       await refuseRevoked(state, 'peer', forPeer!, node.name);
       pending.delete(nodeAddress.name);
-      if (pending.size > 0) report.note(`${algo} ${size} keys on ${[...pending].join(', ')}`);
+      if (pending.size > 0) report.note(`generating ${algo} ${size} keys on ${[...pending].join(', ')}`);
       return {
         nodeAddress,
         certificates: {
@@ -83,7 +83,7 @@ export async function issue(
   return Promise.all(nodes);
 }
 
-/** Waits for all of them. People who sign are told of all requests at once. */
+/** Waits for all promises to settle, so that every CSR that needs manual signing is reported in a single error. */
 export async function allOf<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(issuing);
   const failures = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason as unknown] : []));
@@ -100,13 +100,16 @@ function withKept(
   present: ResultOf<AgentMethods, 'pki.request'>['present'],
   trusted: string,
 ): NodeAddress {
-  // What an agent claims counts only where this cluster's CA has said so before.
+  // Trust the addresses that an agent reports only if this cluster's CA has already certified them.
   if (present === undefined || !isIssuedBy(present.peer, trusted)) return nodeAddress;
   const kept = keptAddresses(nodeAddress, all, readCertificate(present.peer), present.addresses);
   return { ...nodeAddress, ips: [...new Set([...nodeAddress.ips, ...kept])] };
 }
 
-/** The certificates that these nodes need in order to match the state. Leaves from the current CAs are kept, so no signer is involved for them. */
+/**
+ * Returns the certificates that these nodes need to match the state directory. Leaf certificates from the current CAs
+ * are reused without being signed again.
+ */
 export async function issueMissing(
   cluster: Cluster,
   links: readonly NodeLink[],
@@ -135,7 +138,7 @@ export async function issueMissing(
   return (await allOf(perNode)).flat();
 }
 
-/** Undefined if the node has none, or its agent is too old to report them. */
+/** Returns undefined if the node has no certificates or its agent is too old to report them. */
 export async function installedOn(link: NodeLink): Promise<IssuedNode['certificates'] | undefined> {
   try {
     return (await unlessUnknown(link.call('pki.installed', {})))?.certificates ?? undefined;

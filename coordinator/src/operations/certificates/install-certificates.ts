@@ -23,7 +23,10 @@ export async function rehearseAndInstall(
   await installInTurn(cluster.state, issued, links);
 }
 
-/** Each running member is verified before the next. Throws Failure at the first one that fails, which keeps its previous files if `rollBack` is set. */
+/**
+ * Installs on one node at a time, verifying each running member. Throws Failure at the first node that fails. If
+ * `rollBack` is set, that node reverts to its previous files.
+ */
 export async function installInTurn(
   state: StateDir,
   issued: readonly IssuedNode[],
@@ -44,7 +47,7 @@ export async function installInTurn(
     if (problem !== null)
       throw new Failure({
         exit: 'degraded',
-        what: `${nodeAddress.name} failed with its new certificates${rollBack ? ' and was rolled back' : ''}; no further node gets new ones`,
+        what: `${nodeAddress.name} failed with its new certificates${rollBack ? ' and was rolled back' : ''}; the remaining nodes were not updated`,
         where: [problem],
         ...refusals.onlyWhenHealthy(),
       });

@@ -1,4 +1,7 @@
-/** Keeps the ledger in step with the nodes: records certificates that it lacks, and revokes those of hosts that have left. */
+/**
+ * Keeps the certificate ledger in sync with the nodes by recording missing certificates and revoking those of removed
+ * hosts.
+ */
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
@@ -22,13 +25,16 @@ type Installed = { readonly list: ListName; readonly pem: string }[];
 
 const handshakeMsMax = 3_000;
 
-/** Whether the ledger has both the server certificate of the node and the client certificate of its agent. */
+/** Whether the ledger has both the node's server certificate and its agent's client certificate. */
 export function isRecorded({ certificates }: LedgerRecord, name: string): boolean {
   const entries = certificates.filter(({ node, list }) => node === name && list === 'etcd');
   return new Set(entries.map(({ publicKeySha256 }) => publicKeySha256)).size >= 2;
 }
 
-/** Records the installed certificates, which an earlier release or another copy of the state may have issued. Skips silent agents. */
+/**
+ * Records the installed certificates, which may have been issued by an earlier release or from another copy of the
+ * state directory. Skips unreachable agents.
+ */
 export async function learnCertificates(state: StateDir, links: readonly NodeLink[]): Promise<void> {
   const { answered } = await askAgents({ links, failures: [] }, async (link) => {
     const verified: Installed = [];
@@ -43,8 +49,8 @@ export async function learnCertificates(state: StateDir, links: readonly NodeLin
 }
 
 /**
- * Revokes the certificates of nodes that are in neither the cluster record nor the topology. This follows from the state alone, so any
- * later command completes an interrupted removal. Returns the entries that stay valid.
+ * Revokes the certificates of nodes that are in neither the cluster record nor the topology. This depends only on the
+ * state directory, so any later command can complete an interrupted removal. Returns the entries that remain valid.
  */
 export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
   const [record, { certificates, revoked }] = await Promise.all([
@@ -62,7 +68,7 @@ export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
   );
 }
 
-/** For reinstalled hosts: revokes the node's certificates for keys that its present host does not have. */
+/** Revokes a reinstalled node's certificates for keys that are no longer on its host. */
 export async function revokePreviousHosts(state: StateDir, links: readonly NodeLink[]): Promise<void> {
   const { answered } = await askAgents({ links, failures: [] }, installedOn);
   for (const { nodeAddress, value = [] } of answered) {
@@ -75,13 +81,16 @@ export async function revokePreviousHosts(state: StateDir, links: readonly NodeL
   }
 }
 
-/** Undefined if the agent is too old to report them. */
+/** Returns undefined if the agent is too old to report its certificates. */
 async function installedOn(link: NodeLink): Promise<Installed | undefined> {
   const answer = await unlessUnknown(link.call('pki.installed', {}));
   return answer && byList(answer.certificates ?? {});
 }
 
-/** An older agent reports only its peer certificate, and etcd presents the server certificate. The agent's own stays unknown. */
+/**
+ * Older agents report only the peer certificate, so the server certificate is read from a TLS handshake with etcd. The
+ * agent's client certificate remains unknown.
+ */
 async function visibleOn(state: StateDir, link: NodeLink): Promise<Installed> {
   const { key } = (await openCluster(state.path)).topology.pkiSettings.leaf;
   const { present } = await link.call('pki.request', { key });

@@ -1,4 +1,4 @@
-/** Has the agents try new certificates in real handshakes before any of them is installed. */
+/** Tests new certificates with real TLS handshakes on the nodes before any are installed. */
 import { requestRejection } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { unlessUnknown } from '../../cluster/core/agent-level.js';
@@ -16,18 +16,18 @@ import { type IssuedNode, linkFor } from './certify-nodes.js';
 import type { Trust } from './rehearse-locally.js';
 import { chainRejected, currentTrust, ownCaNotes, rehearseClientChain } from './rehearse-locally.js';
 
-/** Up to three throwaway etcds, each with a deadline of its own. */
+/** Allows for up to three throwaway etcd instances, each with its own deadline. */
 const answerMsMax = 240_000;
 const memberMsMax = 2_000;
 
 interface ExtraTrust {
-  /** The roots before a rotation, which applications may have alone. */
+  /** The roots from before a rotation, which may be the only ones that applications trust. */
   readonly previous?: Trust | undefined;
-  /** The CAs that each running member has loaded. */
+  /** Also test against the CAs that each running member has loaded. */
   readonly running?: boolean;
 }
 
-/** Always tries the current roots of `cluster.state` alone. Never rejects for a node. */
+/** Always includes a test that trusts only the current roots in `cluster.state`. Node failures are returned, not thrown. */
 export async function rehearseOnNodes(
   { state, topology }: Cluster,
   issued: readonly IssuedNode[],
@@ -51,7 +51,7 @@ export async function rehearseOnNodes(
       ]);
     if (result?.kind === 'served') return [];
     return [
-      `warning: the certificates are not rehearsed with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
+      `warning: the certificates were not rehearsed with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
     ];
   });
   return { warnings: answered.flatMap(({ value }) => value), rejected: silent };
@@ -86,7 +86,10 @@ export async function rehearseOperator(
   ]);
 }
 
-/** Throws Failure if the handshake with most of these members fails, as it does for a certificate from an outdated state. Members that are down do not count. */
+/**
+ * Throws Failure if the handshake fails with a majority of these members, as happens with a certificate from an
+ * outdated state directory. Members that are down are ignored.
+ */
 export async function rehearseOnMembers(
   members: readonly NodeAddress[],
   credentials: AdminCredentials,

@@ -1,4 +1,4 @@
-/** The part of a chain rehearsal that needs no agent: OpenSSL handshakes on the coordinator's host. */
+/** Tests certificate chains with OpenSSL handshakes on the coordinator host. No agent is required. */
 import { authorityProblems, createRequest, generateKey, pathToRoot, readCertificate } from '@etcd-agent/pki';
 import type { TlsIdentity, TlsRole } from '@etcd-agent/platform';
 import { opensslRejection } from '@etcd-agent/platform';
@@ -21,7 +21,10 @@ export async function currentTrust(state: StateDir): Promise<Trust> {
   return { etcd: await root('etcd'), peer: await root('peer') };
 }
 
-/** Issues each node's certificates for a throwaway key, and returns the first rejection. Skips CAs whose key is elsewhere. */
+/**
+ * Issues each node's certificates for a throwaway key and returns the first rejection. Skips CAs with an external
+ * signer.
+ */
 export async function probeRejection(
   { state, topology }: Pick<Cluster, 'state' | 'topology'>,
   trust: Trust,

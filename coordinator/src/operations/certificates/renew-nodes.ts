@@ -1,4 +1,4 @@
-/** Other certificates for the keys on the nodes, beside everything that runs. A node that fails keeps the others waiting for nothing. */
+/** Renews node certificates, keeping their keys and without restarts. A failure on one node does not block the others. */
 import type { NodeObservation } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';
 import { type Answers, askAgents } from '../../cluster/core/ask-agents.js';
@@ -38,7 +38,7 @@ export function factsOf(node: string, certificates: Views): NodeFacts {
   };
 }
 
-/** Whether an agent can take another certificate, and knows others by their keys. */
+/** Whether the agent supports certificate renewal and identifies other agents by public key. */
 export function knowsKeys(certificates: Views): boolean {
   return certificates.some(({ notBefore }) => notBefore !== undefined);
 }
@@ -46,8 +46,9 @@ export function knowsKeys(certificates: Views): boolean {
 type Renewing = Promise<Answers<readonly CertificateRow[]>>;
 
 /**
- * Agents know each other by their certificates: all have to know the keys first, or one that misses the renewal would turn the others away.
- * `reached`: the agents of all wanted nodes. Throws Failure where one does not hear of it.
+ * Switches all agents from certificate pinning to key pinning before renewing. Otherwise an agent that missed the
+ * renewal would reject the others. `reached` must cover all wanted nodes. Throws Failure if an agent cannot be
+ * switched.
  */
 export async function renewAgents(
   cluster: Cluster,

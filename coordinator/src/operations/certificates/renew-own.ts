@@ -1,4 +1,4 @@
-/** Makes CAs, the operator's certificate and the coordinator's own anew in the state. The keys stay. */
+/** Renews the CA, operator and coordinator certificates in the state directory, keeping their keys. */
 import { X509Certificate } from 'node:crypto';
 import {
   certificateSha256,
@@ -40,7 +40,7 @@ export async function ownFacts({ state, topology }: Parts, now: Date): Promise<O
       life: readCertificate(trusted),
       known: [first!, ...others],
       follower: chain === '' ? undefined : certificateSha256(chain),
-      // Users renew their own CAs.
+      // The coordinator never renews a user-supplied CA.
       signsForMs: isOwn ? -Infinity : signsForMs,
     };
   };
@@ -52,7 +52,7 @@ export async function ownFacts({ state, topology }: Parts, now: Date): Promise<O
   };
 }
 
-/** Returns what was made. The CAs come first: they sign the others. */
+/** Returns the renewed certificates. The CAs are renewed first because they sign the others. */
 export async function renewOwn(
   { state, topology }: Parts,
   plan: Pick<Renewal, 'authorities' | 'operator' | 'coordinator'>,
@@ -68,7 +68,7 @@ export async function renewOwn(
       name === 'agent' ? agentCaExpiry : pkiSettings.ca.expiry,
       now,
     );
-    // Former CAs stay beside it.
+    // Keep the previous CAs in the bundle.
     const others = splitCertificates(former.known).slice(1);
     await keepKnown(state, name, [renewed.certificate, ...others].join(''));
     row(`${name} CA`, renewed.certificate);
@@ -91,7 +91,10 @@ export async function renewOwn(
   return rows;
 }
 
-/** A state from an old export may hold a key that was revoked since. That key is replaced, not certified again. */
+/**
+ * A state directory imported from an old export may contain a key that has since been revoked. Such a key is replaced
+ * rather than certified again.
+ */
 export async function storeRenewedOperator({ state, topology }: Parts, certificate: string): Promise<void> {
   const revoked = await revokedSerialIn(state, 'etcd', (await state.text(...operatorFile))!);
   if (revoked === undefined) return keepOperator(state, certificate);
@@ -110,7 +113,7 @@ async function keepOperator(state: StateDir, certificate: string): Promise<void>
   await state.write(certificate, ...operatorFile);
 }
 
-/** Makes the operator's and the coordinator's certificates match the current CAs. */
+/** Updates the operator and coordinator certificates to match the current CAs. */
 export async function followAuthorities(cluster: Parts): Promise<void> {
   const { state } = cluster;
   const now = new Date();
@@ -136,7 +139,7 @@ export async function replaceOperatorKey(cluster: Parts): Promise<void> {
   const pendingFile = ['admin', 'etcd-client-next-key.pem'];
   const key = (await state.text(...pendingFile)) ?? (await generateKey(topology.pkiSettings.leaf.key));
   const { signer } = await readAuthority(state, 'etcd', new Date());
-  // A request that is signed by hand outlives this command, and so must its key.
+  // A CSR for manual signing outlives this command, so its key must be persisted outside the draft.
   if (signer !== undefined && 'requests' in signer)
     await (await StateDir.open(state.path)).write(key, ...pendingFile);
   await state.remove(...pendingFile);

@@ -1,4 +1,7 @@
-/** `coordinator certs renew` as a change. Keys stay, and etcd reads the new files at its next connection. A node that is away does not delay the others. */
+/**
+ * Implements `coordinator certs renew`. Keys are kept, and etcd reads the new files on its next connection. An
+ * unreachable node does not block the others.
+ */
 import { isDue, readCertificate, standingOf } from '@etcd-agent/pki';
 import type { CommandContext } from '../../base/context.js';
 import type { Silent } from '../../cluster/core/ask-agents.js';
@@ -32,14 +35,14 @@ export interface Renewed {
   readonly certificates: readonly CertificateRow[];
   /** Renewed CAs, which members load at their next restart. */
   readonly authorities: readonly AuthorityName[];
-  /** Nodes that keep some of their previous certificates. */
+  /** Nodes on which some certificates were not renewed. */
   readonly missed: readonly Silent[];
   readonly agentsWait: string | undefined;
 }
 
 interface Observed extends RenewFacts {
   readonly cluster: Cluster;
-  /** The state with the `replaced` CAs. */
+  /** A draft of the state directory with the CA replacements applied. */
   readonly draft: StateDraft;
   readonly record: ClusterRecord | undefined;
   readonly reached: Reached;
@@ -56,7 +59,7 @@ interface Rehearsed {
 
 export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
   readonly action = 'certs renew';
-  /** Fixed, so that no certificate becomes due between the two plans. */
+  /** Captured once, so that no certificate becomes due between planning and replanning. */
   private readonly now = new Date();
   private rehearsed!: Rehearsed;
 
@@ -75,7 +78,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     const replaced = await followOwnCas(draft, topology.pkiSettings.own);
     const own = await ownFacts({ state: draft, topology }, this.now);
 
-    // The coordinator's certificate may have expired, so it connects with a temporary one if that is due.
+    // The coordinator certificate may have expired, so connect with a temporary one if it is due for renewal.
     const dialing = { ...cluster, state: draft.draft() };
     await renewOwn(
       dialing,
@@ -131,7 +134,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       new Date(),
     );
     await rehearseOperator(cluster, withOperator.state);
-    // A CA replaces the working one only if it suits every node.
+    // Replace a working CA only if every node accepts the new one.
     const refusal = missed.find(
       ({ failure }) => replaced.length > 0 || (issued.length === 0 && failure.parts.exit === 'refused'),
     );
@@ -162,7 +165,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       ...observed.silent.filter(({ nodeAddress }) => nodes.length === 0 || nodes.includes(nodeAddress.name)),
       ...this.rehearsed.missed,
     ];
-    await step('update the state', () => draft.commit());
+    await step('update the state directory', () => draft.commit());
     if (issued.length > 0)
       await phase('Install the etcd certificates', () => installInTurn(state, issued, reached.links));
     const certified = only(
@@ -179,7 +182,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       certificates.push(...renewed.answered.flatMap(({ value }) => value));
       missed.push(...renewed.silent);
     }
-    // Last, and postponed if a node was missed: other commands renew for as long as this certificate is due.
+    // Renew the operator certificate last, and postpone it if a node was missed. Other commands keep retrying the
+    // renewal while this certificate is due.
     if (
       plan.operator &&
       (!due || missed.length === 0 || standingOf(observed.operator, this.now) !== 'good')
@@ -209,7 +213,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
   }
 }
 
-/** Checks only the operator's certificate, which is as old as those on the nodes. */
+/** Checks only the operator certificate, which is the same age as the node certificates. */
 export async function isRenewalDue({ stateDir }: CommandContext): Promise<boolean> {
   const operator = await (await StateDir.open(stateDir)).text('admin', 'etcd-client.pem');
   return operator !== undefined && isDue(readCertificate(operator), new Date());

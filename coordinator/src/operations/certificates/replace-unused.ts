@@ -1,4 +1,4 @@
-/** Before the first bootstrap no member trusts a CA, so the topology may name another one without a rotation. */
+/** Replaces CAs before the first bootstrap. No member trusts them yet, so no rotation is needed. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { firstAuthority } from '../../store/ca/authority.js';

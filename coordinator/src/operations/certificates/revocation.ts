@@ -1,4 +1,7 @@
-/** Merges the revocations of the state and of the agents. Either side may have missed some, and neither ever drops one. */
+/**
+ * Merges revocations between the state directory and the agents. Either side may be missing entries, and entries are
+ * never removed.
+ */
 import type { Revocations } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -12,8 +15,8 @@ import { isRecorded, learnCertificates, revokeDeparted } from './node-ledger.js'
 import { sendSignedLists } from './signed-lists.js';
 
 /**
- * Returns the agents that may lack a revocation, and never rejects for a node. Writes nothing if all agree.
- * etcd checks the lists only if it started with them, so the `starting` nodes get them even if they are empty.
+ * Returns the agents that may be missing a revocation; node failures are not thrown. Writes nothing if all lists match.
+ * etcd enforces revocation lists only if it started with them, so `starting` nodes receive even empty lists.
  */
 export async function syncRevocations(
   state: StateDir,
@@ -26,7 +29,8 @@ export async function syncRevocations(
   await revokeDeparted(state);
   await revokeAbandoned(state);
   const { revoked, agents, silent } = await learnRevocations(state, members);
-  // A host that fails for good can no longer report the certificates that an earlier release issued.
+  // Record certificates issued by earlier releases now, because they cannot be read after a host has failed
+  // permanently.
   const ledger = await readLedger(state);
   const unrecorded = agents.filter(
     ({ link, lists }) => lists !== undefined && !isRecorded(ledger, link.nodeAddress.name),

@@ -1,6 +1,7 @@
 /**
- * Revocation lists for agents of version 0.1.0. They cannot report their lists, and replace them with any that their CA has signed. So
- * they get lists only if there is a new entry, and never from a state that may have missed one.
+ * Sends revocation lists to 0.1.0 agents. These agents cannot report their lists, and overwrite them with any list
+ * signed by their CA. Lists are therefore sent only if there is a new entry, and never from a state directory that may
+ * be missing entries.
  */
 import { createRevocationList } from '@etcd-agent/pki';
 import type { Revocations } from '@etcd-agent/protocol';
@@ -29,19 +30,19 @@ export async function sendSignedLists(
     const lists = await sign(state, revoked);
     const result = lists && (await unlessUnknown(link.call('pki.revoked', lists)));
     if (result === undefined && count > 0)
-      throw needsNewerAgents([link.nodeAddress.name], 'it cannot install the list');
+      throw needsNewerAgents([link.nodeAddress.name], 'the agent cannot install the revocation list');
   });
   const updated = Object.fromEntries(answered.map(({ nodeAddress }) => [nodeAddress.name, count]));
   await updateLedger(state, () => ({ delivered: { ...delivered, ...updated } }));
   return silent;
 }
 
-/** Why this state cannot update the lists of an older agent. Undefined if it can. */
+/** Returns the reason why this state directory cannot update an older agent's lists, or undefined if it can. */
 export async function signedListsObstacle(state: StateDir): Promise<string | undefined> {
-  if ((await localAuthorities(state)).length === 0) return 'the state has no CA key to sign the list with';
+  if ((await localAuthorities(state)).length === 0) return 'the state directory has no CA key to sign the revocation list';
   const { records } = await readAuditLog(state);
   return records.some(({ action, outcome }) => /^state (import|refresh)$/.test(action) && outcome === 'ok')
-    ? 'this state was imported or refreshed, so its list could undo a revocation'
+    ? 'this state directory was imported or refreshed, so its list could undo a revocation'
     : undefined;
 }
 
@@ -53,7 +54,7 @@ function needsNewerAgents(nodes: readonly string[], obstacle: string): Failure {
   });
 }
 
-/** In base64. If the key of one CA is elsewhere, the other CA signs both lists. */
+/** Returns base64-encoded lists. If one CA has an external signer, the other CA signs both. */
 async function sign(state: StateDir, revoked: Revocations) {
   const [first, second] = await localAuthorities(state);
   if (first === undefined) return undefined;

@@ -34,7 +34,7 @@ import {
   type Source,
 } from '../etcd-install/plan/plan-install.js';
 
-/** Stands in the place of a node for what is on this host, and is listed where something is wrong. */
+/** Pseudo node name for findings about the coordinator host. Shown only if there is a problem. */
 const own = 'coordinator';
 
 interface CheckResult {
@@ -52,7 +52,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
   const credentials = await credentialsOf(cluster);
   const lock = await state.lock('coordinator check');
   const reached = await progress
-    .phase('Reach the agents', () =>
+    .phase('Connect to the agents', () =>
       reachAll(nodeAddresses, { state, cluster: topology.name, credentials, mayEnrol: true }),
     )
     .finally(() => lock.release());
@@ -141,7 +141,7 @@ function agentFindings(reached: Reached): Finding[] {
   ];
 }
 
-/** What keeps the agent of a cluster that was made from its work, and what it waits for. */
+/** Reports the conditions that block an agent's automatic repairs on a bootstrapped cluster. */
 async function healingFindings(
   cluster: Cluster,
   { nodeAddress, call }: NodeLink,

@@ -36,7 +36,7 @@ export function authChange(stateDir: string, enabled: boolean): Change<ObservedA
       const { name } = maintenance.cluster.topology;
       const question = enabled
         ? `Enable authentication on ${name}?`
-        : `Let every client with a certificate of ${name} read and write all keys?`;
+        : `Allow every client with a certificate for ${name} to read and write all keys?`;
       return {
         steps: steps.map((step) => authSteps[step]),
         confirmation: access.enabled === enabled ? undefined : { question },
@@ -91,7 +91,7 @@ function enableOrRollBack(maintenance: Maintenance): Promise<void> {
     await access.disable();
     throw new Failure({
       exit: 'failed',
-      what: 'not every member accepted the operator; authentication is disabled again',
+      what: 'some members rejected the operator certificate, so authentication was disabled again',
       where: failing.map(({ node, why }) => `${node}: ${why}`),
       ...refusals.clusterUnhealthy(),
     });

@@ -84,13 +84,13 @@ async function issue(
   const { pkiSettings } = cluster.topology;
   const { leaf } = pkiSettings;
   const newKey =
-    plan.key === 'generate' ? await progress.phase('Key', () => generateKey(leaf.key)) : undefined;
+    plan.key === 'generate' ? await progress.phase('Generate a key', () => generateKey(leaf.key)) : undefined;
   const key = plan.key === 'keep' ? toPkcs8(observed.key!) : newKey;
   const writeKey = () =>
     operation.step('write the CA and the key', () =>
       writeClientFiles(directory, { ca: authority.trusted, key: key === observed.key ? undefined : key }),
     );
-  // A request that is signed offline ends this run, and the next run needs the same key.
+  // With offline signing, this run exits after writing the CSR, and the next run needs the same key.
   const isOffline = authority.signer !== undefined && 'requests' in authority.signer;
   if (isOffline) await writeKey();
   const now = new Date();
@@ -98,7 +98,7 @@ async function issue(
   const certificate = await issueClient(authority, pkiSettings, { name, request, expiry, hasCN }, now);
   await refuseRevoked(cluster.state, 'etcd', certificate, name);
   if (key !== undefined) await rehearseClientChain(authority, { cert: certificate, key });
-  // Without the application's key, the operator's certificate stands in.
+  // If the application's key is unavailable, test with the operator certificate instead.
   const identity = key === undefined ? await readAdminCredentials(cluster.state) : { cert: certificate, key };
   await rehearseOnMembers(observed.members, { ...identity, ca: authority.trusted });
   if (!isOffline) await writeKey();
@@ -112,7 +112,7 @@ async function issue(
     expiry,
     keyElsewhere,
   };
-  // Recorded first, so that every certificate in use can be revoked.
+  // Record the certificate first, so that every certificate in use can be revoked.
   await operation.step('record the certificate', () =>
     keepIssued(cluster.state, [...observed.issued, issued]),
   );

@@ -1,11 +1,14 @@
-/** The directory with the three files of an application, on the host of the coordinator. */
+/** Reads and writes an application's CA, certificate and key files on the coordinator host. */
 import { join } from 'node:path';
 import { isLeafKey, PkiError, readCertificate } from '@etcd-agent/pki';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
 import type { Issued } from '../../store/ca/issued.js';
 import { fileNames } from './plan/settings.js';
 
-/** `issued`: the certificates of this application. `ca` identifies a directory that an interrupted run left without a certificate. */
+/**
+ * `issued` lists this application's certificates. `ca` is used to recognize a directory that an interrupted run left
+ * without a certificate.
+ */
 export async function readClientDirectory(
   path: string,
   issued: readonly Issued[],

@@ -1,7 +1,7 @@
 /**
- * The file that an etcd is installed from. `init` and `apply` keep a copy in the state, under its SHA-256: the very file that
- * the cluster began with is there for a host that is replaced a year later. It is read piece by piece, by every sender for
- * itself: what many of them need at once is in the system's cache, once.
+ * Manages the file that etcd is installed from. `init` and `apply` store a copy in the state directory under its
+ * SHA-256, so that a host replaced much later gets exactly the same file. Each upload reads the file in chunks, and
+ * concurrent uploads share the page cache.
  */
 import { constants } from 'node:fs';
 import { copyFile, mkdir, open, rename, rm, stat } from 'node:fs/promises';
@@ -19,7 +19,7 @@ export interface NamedFile {
   readonly sha256: string;
 }
 
-/** Reads the file that the topology names, once. Throws Failure where it is missing, or another one. */
+/** Verifies the file specified in the topology. Throws Failure if it is missing or its checksum does not match. */
 export async function checkEtcdFile(
   topologyFile: string,
   { file, sha256 }: Extract<InstallSource, { from: 'file' }>,
@@ -29,7 +29,7 @@ export async function checkEtcdFile(
   return { path, sha256 };
 }
 
-/** Copies a file that was checked into the state. Nothing happens where it is there, whole. */
+/** Copies a verified file into the state directory, unless an intact copy already exists. */
 export async function keepEtcdFile(state: StateDir, { path, sha256 }: NamedFile): Promise<void> {
   const kept = state.file('etcd', sha256);
   const isWhole = await verify(kept, sha256, kept).then(
@@ -48,15 +48,18 @@ export async function keepEtcdFile(state: StateDir, { path, sha256 }: NamedFile)
   } finally {
     await handle.close();
   }
-  // What was checked a moment ago may be another file by now.
+  // The source file may have changed since it was verified.
   await verify(half, sha256, path);
   await rename(half, kept);
 }
 
-/** The kept file, checked again: it may have lain there for long. Throws Failure where it is not there. */
+/**
+ * Opens the stored file after verifying it again, because it may have been corrupted on disk. Throws Failure if it is
+ * missing or corrupt.
+ */
 export async function openEtcdFile(state: StateDir, sha256: string): Promise<LocalFile> {
   const path = state.file('etcd', sha256);
-  const bytes = await verify(path, sha256, 'the etcd of this cluster').catch((error: unknown) => {
+  const bytes = await verify(path, sha256, 'the stored etcd archive').catch((error: unknown) => {
     if (!(error instanceof Failure)) throw error;
     throw new Failure(
       {
@@ -70,7 +73,7 @@ export async function openEtcdFile(state: StateDir, sha256: string): Promise<Loc
   return openLocalFile(path, { sha256, bytes });
 }
 
-/** Its size. */
+/** Returns the file size in bytes. */
 async function verify(path: string, sha256: string, what: string): Promise<number> {
   const size = await stat(path).then(
     (status) => (status.isFile() ? status.size : undefined),
@@ -78,11 +81,11 @@ async function verify(path: string, sha256: string, what: string): Promise<numbe
   );
   const fail = (why: string, advice: { readonly next?: string } = {}) =>
     new Failure({ exit: 'usage', what: `${what}: ${why}`, ...advice });
-  if (size === undefined) throw fail(`there is no file ${path}`);
+  if (size === undefined) throw fail(`file ${path} not found`);
   if (size === 0 || size > etcdFileBytesMax)
-    throw fail(`${path} has ${size} bytes; an etcd has 1 to ${etcdFileBytesMax}`);
+    throw fail(`${path} is ${size} bytes; expected between 1 and ${etcdFileBytesMax} bytes`);
   const found = await sha256OfFile(path);
   if (found !== sha256)
-    throw fail(`${path} has the SHA-256 ${found}, not ${sha256}`, refusals.etcdFileDiffers());
+    throw fail(`${path} has SHA-256 ${found}, expected ${sha256}`, refusals.etcdFileDiffers());
   return size;
 }

@@ -1,4 +1,4 @@
-/** Installs the etcd that the topology names on hosts that lack it. Starts nothing. */
+/** Installs the etcd specified in the topology on hosts that lack it. Does not start etcd. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { shellWord } from '../../base/advice/shell-word.js';
@@ -14,9 +14,9 @@ import { decideInstalls, type InstallOutcome, installOn } from './install-on.js'
 import { describeDecision, type InstallDecision, isToInstall, type Source } from './plan/plan-install.js';
 
 export interface InstallRequest {
-  /** Empty for all nodes. */
+  /** An empty list selects all nodes. */
   readonly nodes: readonly string[];
-  /** The absolute path of the topology's file, for a state that came from an export. */
+  /** Absolute path of the etcd archive. Needed if the state directory was imported from an export. */
   readonly file: string | undefined;
 }
 
@@ -25,7 +25,7 @@ interface Observed {
   readonly source: Source;
   readonly file: NamedFile | undefined;
   readonly reached: Reached;
-  /** Nodes with a join token. What they need is known only after their enrolment. */
+  /** Nodes with a join token. They cannot be inspected until they are enrolled. */
   readonly toEnrol: readonly NodeAddress[];
   readonly decisions: readonly InstallDecision[];
 }
@@ -52,7 +52,7 @@ export function installEtcdChange(
       return {
         nodes: pending.map(({ node }) => node),
         steps: [
-          ...(file === undefined ? [] : [`copy ${file.path} into the state`]),
+          ...(file === undefined ? [] : [`copy ${file.path} into the state directory`]),
           ...pending.map((decision) => `${decision.node}: ${describeDecision(decision)}`),
         ],
         before: { ...source },
@@ -81,7 +81,7 @@ async function observe(
   if (source === undefined)
     throw new Failure({
       exit: 'usage',
-      what: 'the topology does not say where etcd comes from',
+      what: 'the topology does not specify an installation source for etcd',
       ...refusals.etcdSourceUnnamed(),
     });
   const file = request.file === undefined ? undefined : await checkFile(source, request.file);
@@ -89,7 +89,7 @@ async function observe(
     request.nodes.length === 0
       ? cluster.nodeAddresses
       : [...new Set(request.nodes)].map((name) => nodeAddressOf(cluster, name, 'etcd install'));
-  const all = await progress.phase('Reach the agents', () => scope.agents(cluster, nodeAddresses));
+  const all = await progress.phase('Connect to the agents', () => scope.agents(cluster, nodeAddresses));
   const toEnrol: NodeAddress[] = [];
   for (const { nodeAddress } of all.failures)
     if ((await readToken(cluster.state, nodeAddress.name)) !== undefined) toEnrol.push(nodeAddress);
@@ -99,7 +99,7 @@ async function observe(
   };
   if (reached.failures.length === nodeAddresses.length) throw failureOf(reached.failures);
   const decisions = await decideInstalls(reached.links, source);
-  // A dry run refuses a lost file too.
+  // Check the stored file here, so that a dry run also fails if it is missing.
   if (source.from === 'file' && file === undefined && decisions.some(isToInstall))
     await (await openEtcdFile(cluster.state, source.sha256)).close();
   return { cluster, source, file, reached, toEnrol, decisions };
@@ -109,7 +109,7 @@ function checkFile(source: Source, file: string): Promise<NamedFile> {
   if (source.from === 'file') return checkEtcdFile('the topology', { ...source, file });
   throw new Failure({
     exit: 'usage',
-    what: '--file: the topology says that etcd comes from a package',
+    what: '--file cannot be used because the topology installs etcd from a package',
     ...refusals.etcdNotByPackage(),
   });
 }
@@ -122,7 +122,7 @@ async function execute(
   const { cluster, source, file, reached, toEnrol } = observed;
   const { state, topology } = cluster;
   if (file !== undefined)
-    await operation.step('copy the file into the state', () => keepEtcdFile(state, file));
+    await operation.step('copy the file into the state directory', () => keepEtcdFile(state, file));
   return operation.step('install etcd', async () => {
     const credentials = await credentialsOf(cluster);
     const enrolled = await reachAll(toEnrol, { state, cluster: topology.name, credentials, mayEnrol: true });

@@ -1,4 +1,4 @@
-/** Asks agents which etcd they have, decides, and has it installed: on all of them at once. */
+/** Checks which etcd each host has and installs it as needed, on all hosts in parallel. */
 import { Failure } from '../../base/failure.js';
 import { byPercent, type PhaseReport } from '../../base/progress.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
@@ -9,11 +9,11 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import { openEtcdFile } from './etcd-file.js';
 import { decideInstall, type InstallDecision, isToInstall, type Source } from './plan/plan-install.js';
 
-/** Unpacking 70 MB and syncing them, on a slow disk. */
+/** Allows for unpacking and syncing 70 MB on a slow disk. */
 const fileMsMax = 5 * 60_000;
-/** Above the agent's own deadlines for its package manager. */
+/** Longer than the agent's own package manager timeouts. */
 const packageMsMax = 20 * 60_000;
-/** A note each time that so much more of a file has arrived, in percent. */
+/** Upload progress is reported in steps of this many percent. */
 const percentStep = 25;
 
 export type InstallOutcome = { readonly node: string } & (
@@ -21,7 +21,7 @@ export type InstallOutcome = { readonly node: string } & (
   | { readonly kind: 'failed'; readonly failure: Failure }
 );
 
-/** Rejects with the Failure of the first node that does not answer. */
+/** Rejects with the Failure of the first node that does not respond. */
 export async function decideInstalls(links: readonly NodeLink[], source: Source): Promise<InstallDecision[]> {
   return Promise.all(
     links.map(async (link) => {
@@ -34,7 +34,7 @@ export async function decideInstalls(links: readonly NodeLink[], source: Source)
   );
 }
 
-/** Carries out what is to be done of these decisions; never rejects for a node. */
+/** Performs the installations that these decisions call for. Node failures are returned, not thrown. */
 export async function installOn(
   state: StateDir,
   links: readonly NodeLink[],
@@ -79,7 +79,7 @@ async function installOne(
 }
 
 function byPackage(link: NodeLink, tell: (text: string) => void) {
-  tell('its package manager is at work');
+  tell('running the package manager');
   return link.call('install.package', {}, packageMsMax);
 }
 
@@ -91,8 +91,8 @@ async function byFile(link: NodeLink, file: LocalFile, tell: (text: string) => v
 }
 
 /**
- * Puts the etcd of this file beside the one in use, on all hosts at once; its version is returned. Throws the Failure of the first node
- * where that fails.
+ * Stages this etcd file alongside the active version on all hosts in parallel, and returns its version. Throws the
+ * Failure of the first node that fails.
  */
 export async function sendForLater(
   state: StateDir,
@@ -122,7 +122,7 @@ export async function sendForLater(
   }
 }
 
-/** One Failure for what was refused by the plan; undefined where nothing was. */
+/** Combines all refused installations into one Failure. Returns undefined if there are none. */
 export function refusalOf(decisions: readonly InstallDecision[]): Failure | undefined {
   const refused = decisions.flatMap((decision) => (decision.kind === 'refused' ? [decision] : []));
   if (refused.length === 0) return undefined;

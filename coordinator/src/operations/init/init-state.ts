@@ -19,10 +19,10 @@ export async function initState({ stateDir, progress, cancellation }: CommandCon
   const { state, lock } = await StateDir.create(stateDir, 'coordinator init');
   try {
     const { algo, size } = topology.pkiSettings.ca.key;
-    await progress.phase(`Make the CAs and certificates (${algo} ${size})`, () =>
+    await progress.phase(`Create the CAs and certificates (${algo} ${size})`, () =>
       createUsableAuthorities(state, topology),
     );
-    if (named !== undefined) await progress.phase(`Keep ${named.path}`, () => keepEtcdFile(state, named));
+    if (named !== undefined) await progress.phase(`Store ${named.path}`, () => keepEtcdFile(state, named));
     await audit(state, { action: 'init', outcome: 'ok', detail: { cluster: topology.name } });
     cancellation.beginLastStep();
     await keepTopology(state, reading);
@@ -33,7 +33,7 @@ export async function initState({ stateDir, progress, cancellation }: CommandCon
   return { ...reading, warnings: [...reading.warnings, ...notes] };
 }
 
-/** No key is stored unless the topology's CAs pass the checks that need no agent. */
+/** Stores no keys unless the topology's CAs pass the local checks. */
 async function createUsableAuthorities(state: StateDir, topology: Topology): Promise<void> {
   const { name, pkiSettings } = topology;
   if (pkiSettings.own === undefined) return createAuthorities(state, name, pkiSettings, new Date());

@@ -1,21 +1,24 @@
-/** The agent of a node that was just installed, seen from here: linked to, and enrolled on the way where a token is out. */
+/** Waits for a newly installed agent to accept a connection, and enrols it if it has an outstanding join token. */
 import { DialError, observeUntil, systemClock } from '@etcd-agent/platform';
 import type { Failure } from '../../base/failure.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import { type ReachOptions, reachNode } from '../../cluster/link/reach-node.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** A service that was started has not opened its door yet; the first start on a slow disk takes seconds. */
+/**
+ * The agent does not listen immediately after the service starts. On a slow disk, the first start takes several
+ * seconds.
+ */
 const answerMsMax = 30_000;
 const pauseMs = 500;
 
 export type Answer =
   | { readonly kind: 'answered'; readonly version: string }
-  /** Nothing listens there, or nothing comes through. */
+  /** The connection failed or timed out. */
   | { readonly kind: 'silent'; readonly failure: Failure; readonly refused: boolean }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
-/** Asks until it answers, or the answer is a no, or the time is over. */
+/** Retries until the agent responds, a permanent error occurs or the timeout expires. */
 export async function waitForAnswer(
   nodeAddress: NodeAddress,
   options: ReachOptions,

@@ -1,4 +1,7 @@
-/** What is run for each step, to the letter: nothing of a topology reaches a shell, no secret is an argument. */
+/**
+ * Checks the exact command for each step. Topology values must never reach a shell, and secrets must never be passed as
+ * arguments.
+ */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -69,7 +72,7 @@ it('every call asks nobody, and the options of the operator come before ours', (
   for (const { args } of all) {
     const options = args.flatMap((word, at) => (args[at - 1] === '-o' ? [word] : []));
     expect(options.slice(0, 2)).toEqual(['BatchMode=yes', 'ProxyJump=bastion']);
-    // Whatever the operator's configuration says of it.
+    // This must override the operator's ssh configuration.
     expect(options).toContain('StrictHostKeyChecking=yes');
     expect(args.join(' ')).not.toMatch(/UserKnownHostsFile|Password/i);
     expect(args.indexOf('--')).toBeGreaterThan(args.lastIndexOf('-o'));
@@ -132,7 +135,7 @@ describe.each([
 ])('%s of a host', (by, verb) => {
   const without = `-q -y --disablerepo=* ${verb} FILE`;
   const withThem = `-q -y ${verb} FILE`;
-  // Each says more than anybody reads.
+  // Each attempt prints more lines than the error message can show.
   const fails = (why: string) => `seq 1 30; echo ${why}; exit 1`;
 
   it('whose repositories cannot be read installs the package without them', () => {
@@ -172,7 +175,10 @@ it.each([
   expect(ran).toMatchObject({ status: 0, asked });
 });
 
-/** The script beside a package manager of these lines of shell. `asked`: with what arguments it was run, each time. */
+/**
+ * Runs the script against a fake package manager whose shell source is `text`. `asked` lists the arguments of each
+ * invocation.
+ */
 function installed(by: string, text: string, script = scripts.installScript) {
   const host = mkdtempSync(join(tmpdir(), 'install-script-'));
   try {
@@ -180,7 +186,7 @@ function installed(by: string, text: string, script = scripts.installScript) {
     for (const directory of [bin, room]) mkdirSync(directory);
     const program = (name: string, lines: string) =>
       writeFileSync(join(bin, name), `#!/bin/sh\n${lines}\n`, { mode: 0o755 });
-    // Of the package file; none is installed.
+    // Report the package file's version, but no installed package.
     program('rpm', 'case $* in -q*etcd-agent) exit 1 ;; esac; echo etcd-agent 0.1.0-1');
     program(by, `echo "$*" >>${asked}\n${text}`);
     const file = join(room, 'etcd-agent.rpm');

@@ -1,4 +1,7 @@
-/** What is run for each step, and where: the same for a run and for `--dry-run`, which shows it. Pure. */
+/**
+ * Builds the ssh or scp command for each step. `--dry-run` prints the same commands that a real run executes. Performs
+ * no I/O.
+ */
 import type { InstallStep } from './plan/plan.js';
 import {
   createUploadDirScript,
@@ -13,9 +16,9 @@ import { type Call, type SshHost, type SshSettings, scpCall, scriptCall, sshCall
 
 const observeMsMax = 30_000;
 const shortMsMax = 60_000;
-/** Tens of megabytes over a slow line. */
+/** Allows for tens of megabytes over a slow link. */
 const copyMsMax = 15 * 60_000;
-/** Waits for another package manager's lock, and for mirrors. */
+/** Allows for waiting on the package manager lock and on slow mirrors. */
 const installMsMax = 15 * 60_000;
 
 export interface HostCalls {
@@ -30,7 +33,7 @@ export interface HostCalls {
   diagnose(): Call;
 }
 
-/** `tag`: of this cluster, so that what an earlier run left is known; `sudo`: the account is not root. */
+/** `tag` identifies this cluster's leftovers from earlier runs. Set `sudo` if the account is not root. */
 export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo: boolean): HostCalls {
   const asRoot = sudo ? ['sudo', '-n'] : [];
   const script = (
@@ -52,7 +55,7 @@ export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo:
         asRoot,
       ),
     installFromRepository: ({ by }) => script(installFromRepositoryScript, installMsMax, [by], asRoot),
-    // The token goes through standard input: an argument would be seen by everybody on the host.
+    // Pass the token on stdin, because arguments are visible to every user on the host.
     token: () =>
       sshCall(
         host,
@@ -67,7 +70,7 @@ export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo:
   };
 }
 
-/** `~` and `^` mean something to some shells; the script puts them back. */
+/** Escapes `~` and `^`, which are special in some shells. The script unescapes them. */
 function wordOf(version: string): string {
   return version.replaceAll('~', '%7e').replaceAll('^', '%5e');
 }

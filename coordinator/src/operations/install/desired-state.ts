@@ -1,4 +1,4 @@
-/** What this coordinator's state says of a node: the part of a plan's input that is here, not there. And the token to place. */
+/** Reads a node's desired state from the state directory for the install planner, and provides its join token. */
 import { encodeToken } from '@etcd-agent/protocol';
 import { makeToken, readToken } from '../../cluster/link/join-tokens.js';
 import { readNode } from '../../cluster/link/node-records.js';
@@ -7,9 +7,9 @@ import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { InstallContext, Target } from './context.js';
 import type { DesiredState, InstallStep } from './plan/plan.js';
 
-/** It is used within a minute; longer only where the agent cannot be reached and somebody has to mend that first. */
+/** The token is normally used within a minute. The extra time lets an operator fix an unreachable agent first. */
 const tokenMs = 60 * 60_000;
-/** A token that is out is placed only while it still serves for a while. */
+/** An outstanding token is reused only if it remains valid for at least this long. */
 const tokenLeftMsMin = 5 * 60_000;
 
 export async function desiredStateFor(
@@ -25,14 +25,18 @@ export async function desiredStateFor(
     cluster: cluster.topology.name,
     node: nodeAddress.name,
     source,
-    // Signed for already: the agent may have its certificate, and only our note of it was cut short.
+    // A bound token counts as enrolled: the agent may have its certificate even if the coordinator was interrupted
+    // before recording it.
     enrolled: node !== undefined || token?.bound !== undefined,
     tokenOut: usable ? { expiresAt: token.token.expiresAt, bound: token.bound !== undefined } : undefined,
     bootstrapped,
   };
 }
 
-/** Its text: the one that is out, or a new one, which is written down and audited as `coordinator token` does it. */
+/**
+ * Returns the encoded join token. Either reuses the outstanding token, or creates, stores and audits a new one like
+ * `coordinator token`.
+ */
 export async function joinTokenFor(
   { nodeAddress }: Target,
   { cluster: { state, topology } }: InstallContext,

@@ -1,4 +1,4 @@
-/** An agent that does not answer: why, and what to run where. */
+/** Tests the cause and the suggested commands reported for an unreachable agent. */
 import { expect, it } from 'vitest';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { parseTopology } from '../../store/topology/read.js';

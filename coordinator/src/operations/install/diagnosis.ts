@@ -1,17 +1,17 @@
-/** Why an agent does not answer, from what its host says of itself. Pure. */
+/** Explains why an agent is unreachable, using diagnostics collected on its host. Performs no I/O. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure, type FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** `told`: what diagnoseScript printed; `refused`: the host itself answered that nothing listens. */
+/** `told` is the output of `diagnoseScript`. `refused` is true if the host refused the connection. */
 export function diagnose(nodeAddress: NodeAddress, told: string, refused: boolean): Failure {
   const values = (key: string) =>
     told
       .split('\n')
       .flatMap((line) => (line.startsWith(`${key} `) ? [line.slice(key.length + 1).trim()] : []));
   const unit = values('unit')[0];
-  // Of an agent that runs, the log says that it does.
-  const log = unit === 'active' ? [] : values('log').map((line) => `its log: ${line}`);
+  // The log is useful only if the agent is not running.
+  const log = unit === 'active' ? [] : values('log').map((line) => `agent log: ${line}`);
   const where = [`${nodeAddress.name} (${nodeAddress.address} port ${nodeAddress.agentPort})`, ...log];
   return new Failure({
     where,
@@ -29,20 +29,20 @@ function partsOf(
   if (unit !== 'active') {
     return {
       exit: 'unreachable',
-      what: `etcd-agent does not run on ${name}: its unit is ${unit ?? 'not known'}`,
+      what: `etcd-agent is not running on ${name}: the unit state is ${unit ?? 'unknown'}`,
       ...refusals.agentFails({ node: name }),
     };
   }
   if (refused && firewall === undefined) {
     return {
       exit: 'unreachable',
-      what: `etcd-agent runs on ${name}, and nothing listens on ${nodeAddress.address} port ${agentPort}`,
+      what: `etcd-agent is running on ${name}, but nothing is listening on ${nodeAddress.address} port ${agentPort}`,
       ...refusals.agentListensElsewhere({ node: name, port: agentPort }),
     };
   }
   return {
     exit: 'unreachable',
-    what: `etcd-agent runs on ${name}, and port ${agentPort} of ${nodeAddress.address} cannot be reached from here`,
+    what: `etcd-agent is running on ${name}, but ${nodeAddress.address} port ${agentPort} is unreachable from this host`,
     ...refusals.portsClosed({ node: name, ports: [clientPort, peerPort, agentPort], firewall }),
   };
 }

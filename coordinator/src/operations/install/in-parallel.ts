@@ -1,6 +1,9 @@
-/** Many at once, but no more than so many. */
+/** Runs tasks in parallel with a concurrency limit. */
 
-/** Outcomes in the order of `items`. Rejects as soon as one `act` does; give it one that does not. */
+/**
+ * Returns the results in the order of `items`. Rejects as soon as any call rejects, so `act` should handle its own
+ * errors.
+ */
 export async function inParallel<T, R>(
   items: readonly T[],
   atOnceMax: number,

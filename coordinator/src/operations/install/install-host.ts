@@ -1,6 +1,6 @@
 /**
- * One host, from a look at it to an agent that answers: probe, plan, carry out, and plan again once the package is there, since
- * only an agent can say what it already is. Every step can be repeated.
+ * Installs the agent on one host: probe, plan, execute, and wait for the agent to respond. Plans again after installing
+ * the package, because only the agent can report an existing identity. Every step is idempotent.
  */
 import type { ProgramResult } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -15,10 +15,13 @@ import { type HostProbe, parseProbe } from './plan/probe.js';
 import { byHand, type Call, runCall } from './ssh.js';
 import { sshFailure } from './ssh-failure.js';
 
-/** Of what failed on a host. A package manager that was tried in two ways says four lines of each, below a heading. */
+/**
+ * Maximum number of output lines shown for a failed command. Fits two package manager attempts, each with a heading and
+ * four lines.
+ */
 export const saidLinesMax = 10;
 
-/** How far one host came. Steps that were carried out, whatever came after. */
+/** The result for one host. `done` lists the completed steps even if a later step failed. */
 export interface HostOutcome {
   readonly version: string | undefined;
   readonly before: string | undefined;
@@ -33,7 +36,7 @@ export interface HostObservation {
   readonly calls: HostCalls;
 }
 
-/** Looks only. Throws Failure. */
+/** Read-only. Throws Failure if the host cannot be probed. */
 export async function observeHost(
   target: Target,
   context: InstallContext,
@@ -45,7 +48,7 @@ export async function observeHost(
   if (reading.kind === 'unreadable') {
     throw new Failure({
       exit: 'failed',
-      what: `${target.nodeAddress.name} cannot be looked at: ${reading.why}`,
+      what: `cannot inspect ${target.nodeAddress.name}: ${reading.why}`,
       where: [`${target.nodeAddress.name} (ssh ${target.host})`],
       ...refusals.noShell(),
     });
@@ -56,7 +59,7 @@ export async function observeHost(
   return { probe, plan, calls };
 }
 
-/** Never rejects: what went wrong is part of the outcome. */
+/** Never rejects; errors are returned in the outcome. */
 export async function installOnHost(
   target: Target,
   context: InstallContext,
@@ -109,19 +112,19 @@ function stepsOf(
   });
 }
 
-/** A package manager that ends well and has not installed what it was given would be asked for ever. */
+/** Prevents endless retries if the package manager reports success without installing the package. */
 function assertInstalled({ nodeAddress }: Target, { installed, status }: HostProbe, step: InstallStep): void {
   const found = step.kind === 'install' ? installed[step.file.kind] : (installed.deb ?? installed.rpm);
   const right = step.kind === 'install' ? found === step.file.version : found !== undefined;
   if (right && status.kind !== 'absent') return;
   throw new Failure({
     exit: 'failed',
-    what: `the package manager of ${nodeAddress.name} ended well, and ${found === undefined ? 'no etcd-agent' : `etcd-agent ${found}`} is installed`,
+    what: `the package manager on ${nodeAddress.name} reported success, but ${found === undefined ? 'etcd-agent is not installed' : `the installed etcd-agent version is ${found}`}`,
     ...refusals.packageNotThere({ node: nodeAddress.name }),
   });
 }
 
-/** The executors, one for each step kind, and what they leave behind until the end. */
+/** Executes the steps on one host, and tracks their results and the temporary upload directory. */
 class Work {
   readonly done: InstallStep['kind'][] = [];
   kept: readonly string[] = [];
@@ -143,25 +146,25 @@ class Work {
         return;
       case 'install': {
         const directory = await this.createUploadDir(calls);
-        // From here it is the script that removes it, also where we do not hear of its end.
+        // From here on the install script removes the directory, even if the connection drops.
         this.uploadDir = undefined;
-        await call(target, context, calls.install(step, directory), 'the package was not installed');
+        await call(target, context, calls.install(step, directory), 'failed to install the package');
         return;
       }
       case 'installFromRepository':
-        await call(target, context, calls.installFromRepository(step), 'the package was not installed');
+        await call(target, context, calls.installFromRepository(step), 'failed to install the package');
         return;
       case 'token':
         await call(
           target,
           context,
           calls.token(),
-          'the join token was not taken',
+          'failed to install the join token',
           await joinTokenFor(target, context, step.which),
         );
         return;
       case 'enable':
-        await call(target, context, calls.enable(), 'etcd-agent.service was not started');
+        await call(target, context, calls.enable(), 'failed to start etcd-agent.service');
         return;
       case 'answer':
         return this.answer(calls);
@@ -173,7 +176,7 @@ class Work {
     return { before, version, done, kept, failure };
   }
 
-  /** Best effort, also after an interruption: what stays is removed by the next run. */
+  /** Best-effort cleanup that also runs after an interruption. The next run removes any leftovers. */
   async removeUploadDir(): Promise<void> {
     const { uploadDir, context } = this;
     if (uploadDir === undefined) return;
@@ -191,13 +194,13 @@ class Work {
       this.target,
       this.context,
       calls.createUploadDir(),
-      'there is no room for the package',
+      'failed to create the upload directory for the package',
     );
     const directory = /^directory (\/var\/tmp\/etcd-agent-install\.[0-9a-f]+\.\w+)$/m.exec(stdout)?.[1];
     if (directory === undefined) {
       throw new Failure({
         exit: 'failed',
-        what: `${this.target.nodeAddress.name} made no directory for the package`,
+        what: `failed to create the upload directory on ${this.target.nodeAddress.name}`,
         where: lastLines(stdout),
         ...refusals.failedThere({ node: this.target.nodeAddress.name }),
       });
@@ -222,13 +225,13 @@ class Work {
 const saying: Readonly<Record<InstallStep['kind'], string>> = {
   copy: 'copying the package',
   install: 'installing',
-  installFromRepository: 'installing from its repository',
-  token: 'placing the join token',
+  installFromRepository: 'installing from the repository',
+  token: 'installing the join token',
   enable: 'starting etcd-agent',
-  answer: 'waiting for its agent',
+  answer: 'waiting for the agent',
 };
 
-/** Throws Failure where ssh fails, and where the program there does (`whatFailed`). */
+/** Throws Failure if ssh or the remote command fails. `whatFailed` is the message for a failed remote command. */
 async function call(
   { nodeAddress, host }: Target,
   { settings, signal }: InstallContext,

@@ -1,20 +1,20 @@
-/** The way without ssh: what a person runs on every host. Pure. */
+/** Generates the instructions for installing the agent manually, without ssh. Performs no I/O. */
 import { basename } from 'node:path';
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { DesiredState, LocalPackage } from './plan/plan.js';
 import { shownWord } from './remote-shell.js';
 
-/** Three commands a host, to be copied; what stands after `#` is for the reader. */
+/** Returns three pasteable commands per host, with explanations as shell comments. */
 export function manualText(nodeAddresses: readonly NodeAddress[], source: DesiredState['source']): string {
   return nodeAddresses.map((nodeAddress) => hostText(nodeAddress, source)).join('\n\n');
 }
 
 function hostText({ name, address }: NodeAddress, source: DesiredState['source']): string {
   return [
-    `# ${name} (${address}): there, as root`,
+    `# ${name} (${address}): run as root`,
     ...installLines(source),
-    `etcd-agent enrol --token-file -    # paste what prints here: ${coordinator()} token ${name}; then Enter, Ctrl-D`,
+    `etcd-agent enrol --token-file -    # paste the output of "${coordinator()} token ${name}", then press Enter and Ctrl-D`,
     'systemctl enable --now etcd-agent',
   ].join('\n');
 }
@@ -28,6 +28,6 @@ function installLines(source: DesiredState['source']): string[] {
 
 function installLine({ kind, path }: LocalPackage): string {
   const file = shownWord(`./${basename(path)}`);
-  // A repository that cannot be read, as without a network, would fail it; none is needed.
+  // Disable the repositories: none is needed, and an unreachable one would make dnf fail.
   return kind === 'deb' ? `apt-get install -y ${file}` : `dnf install -y --disablerepo='*' ${file}`;
 }

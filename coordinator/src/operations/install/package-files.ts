@@ -1,4 +1,4 @@
-/** The package files that an operator names: their names say what they are, their first bytes must agree. */
+/** Validates the package files given by the operator. The file name determines the type, and the magic bytes must match. */
 import { basename, resolve } from 'node:path';
 import { linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -8,13 +8,13 @@ import type { LocalPackage } from './plan/plan.js';
 
 const magic = { deb: Buffer.from('!<arch>\n'), rpm: Buffer.from([0xed, 0xab, 0xee, 0xdb]) } as const;
 
-/** Throws Failure (usage) with everything that is wrong. */
+/** Throws a usage Failure that lists all problems. */
 export async function readPackageFiles(paths: readonly string[]): Promise<readonly LocalPackage[]> {
   const readings = await Promise.all(paths.map(readPackageFile));
   const problems = readings.flatMap((reading) => (typeof reading === 'string' ? [reading] : []));
   const files = readings.flatMap((reading) => (typeof reading === 'string' ? [] : [reading]));
   const kinds = new Set(files.map(({ kind, machine }) => `${kind} ${machine}`));
-  if (kinds.size < files.length) problems.push('two of these are for the same hosts');
+  if (kinds.size < files.length) problems.push('two packages have the same format and architecture');
   if (problems.length === 0) return files;
   throw new Failure({
     exit: 'usage',
@@ -26,12 +26,12 @@ export async function readPackageFiles(paths: readonly string[]): Promise<readon
 
 async function readPackageFile(path: string): Promise<LocalPackage | string> {
   const name = readPackageName(basename(path));
-  if (name === undefined) return `${path}: it is not named as a package of etcd-agent`;
+  if (name === undefined) return `${path}: not a valid etcd-agent package file name`;
   const absolute = resolve(path);
   const start = magic[name.kind];
   try {
     if (!start.equals(await linuxFiles.readHead(absolute, start.length)))
-      return `${path}: it is no .${name.kind}`;
+      return `${path}: not a valid .${name.kind} file`;
     return { ...name, path: absolute, sha256: await sha256OfFile(absolute) };
   } catch (error) {
     return `${path}: cannot be read (${(error as NodeJS.ErrnoException).code})`;

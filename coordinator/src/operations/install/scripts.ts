@@ -1,11 +1,11 @@
 /**
- * What runs on a host: fixed POSIX shell, sent to `sh -s` through standard input. Nothing is ever put into these texts; what
- * differs from host to host comes as arguments, each of them a plain word (remote-words.ts). All of a script is one function,
- * called last, so that a connection cut while the text is sent runs nothing.
+ * POSIX shell scripts that run on the hosts, piped to `sh -s`. Nothing is interpolated into them; host-specific values
+ * are passed as validated arguments (see remote-shell.ts). Each script is a single function called on the last line, so
+ * a partially transferred script does nothing.
  */
 
-/** No arguments. Only looks. Prints lines of `probe KEY VALUE`, read by plan/probe.ts. */
-export const probeScript = `look() {
+/** Read-only; takes no arguments. Prints `probe KEY VALUE` lines, which plan/probe.ts parses. */
+export const probeScript = `probe_host() {
   PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin LC_ALL=C
   export PATH LC_ALL
   has() { command -v "$1" >/dev/null 2>&1; }
@@ -39,35 +39,35 @@ export const probeScript = `look() {
   case $as_root in '') say root root ;; sudo*) say root sudo ;; esac
   if has etcd-agent && [ "$as_root" != none ]; then
     if status=$($as_root etcd-agent status -o json 2>/dev/null); then say status "$status"
-    else say status.failed "it ends with an error: $($as_root etcd-agent status -o json 2>&1 >/dev/null | tail -n 3)"
+    else say status.failed "exited with an error: $($as_root etcd-agent status -o json 2>&1 >/dev/null | tail -n 3)"
     fi
   fi
   say end 1
 }
-look </dev/null
+probe_host </dev/null
 `;
 
-/** Arguments: a tag. Removes what earlier runs with this tag left, makes a private directory and prints its name. */
-export const createUploadDirScript = `make_room() {
+/** Takes a tag. Removes leftovers from earlier runs with that tag, creates a private directory and prints its path. */
+export const createUploadDirScript = `create_upload_dir() {
   umask 077
   find /var/tmp -maxdepth 1 -type d -user "$(id -u)" -name "etcd-agent-install.$1.*" -exec rm -rf {} +
   directory=$(mktemp -d "/var/tmp/etcd-agent-install.$1.XXXXXXXXXX") || exit 1
   printf 'directory %s\\n' "$directory"
 }
-make_room "$@" </dev/null
+create_upload_dir "$@" </dev/null
 `;
 
-/** Arguments: a directory of makeRoomScript. */
-export const removeUploadDirScript = `clear_room() {
+/** Takes a directory created by `createUploadDirScript`. */
+export const removeUploadDirScript = `remove_upload_dir() {
   case $1 in /var/tmp/etcd-agent-install.*) rm -rf -- "$1" ;; esac
 }
-clear_room "$@" </dev/null
+remove_upload_dir "$@" </dev/null
 `;
 
 /**
- * Arguments: apt|dnf|yum, the directory, deb|rpm, the file's SHA-256, its version. As root. Installs what was copied, once it is
- * what was sent, and removes the directory. The package manager writes to a file: a connection that is cut must not
- * break it off half way.
+ * Verifies and installs the uploaded package, then removes the upload directory. Runs as root. Package manager output
+ * goes to a file, so that a dropped connection does not abort the installation.
+ * Arguments: apt|dnf|yum, directory, deb|rpm, SHA-256, version.
  */
 export const installScript = `install_package() {
   by=$1 directory=$2 kind=$3 sha256=$4
@@ -81,8 +81,8 @@ export const installScript = `install_package() {
     apt-get -q -y --no-install-recommends -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold \\
       -o DPkg::Lock::Timeout=120 install "$file"
   }
-  # A host without a network cannot read its repositories, and has all that is needed: they are asked only where it
-  # has not. Then the first try says what is missing, and the second why that cannot be had.
+  # Try without repositories first, so that offline hosts work. If both attempts fail, the first shows which
+  # dependency is missing and the second shows why it could not be downloaded.
   by_rpm() {
     "$1" -q -y --disablerepo='*' "$2" "$file" >"$directory/without" 2>&1 && return
     "$1" -q -y "$2" "$file" >"$directory/with" 2>&1 && return
@@ -92,18 +92,18 @@ export const installScript = `install_package() {
   }
   found=$(sha256sum "$file" | cut -d ' ' -f 1)
   if [ "$found" != "$sha256" ]; then
-    printf 'the copy is not what was sent: its SHA-256 is %s\\n' "$found"
+    printf 'checksum mismatch: the uploaded file has SHA-256 %s\\n' "$found"
     exit 1
   fi
   if [ "$kind" = deb ]; then inside="$(dpkg-deb -f "$file" Package) $(dpkg-deb -f "$file" Version)"
   else inside=$(rpm -qp --qf '%{NAME} %{VERSION}-%{RELEASE}' "$file" 2>/dev/null)
   fi
   if [ "$inside" != "etcd-agent $version" ]; then
-    printf 'the file is not what its name says: it holds %s\\n' "$inside"
+    printf 'the package does not match its file name: it contains %s\\n' "$inside"
     exit 1
   fi
   case $by in
-    # After a power cut apt refuses everything until dpkg has ended what it had begun.
+    # After a power failure, apt refuses to run until dpkg has finished the interrupted operation.
     apt) by_apt || { grep -q 'dpkg was interrupted' "$log" &&
       dpkg --force-confdef --force-confold --configure -a; by_apt; } ;;
     dnf) by_rpm dnf install ;;
@@ -116,7 +116,7 @@ export const installScript = `install_package() {
 install_package "$@" </dev/null
 `;
 
-/** Arguments: apt|dnf|yum. As root. The newest that the host's repositories have. */
+/** Installs the latest version from the host's repositories. Runs as root. Argument: apt|dnf|yum. */
 export const installFromRepositoryScript = `install_newest() {
   LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
   export LC_ALL DEBIAN_FRONTEND NEEDRESTART_SUSPEND
@@ -125,10 +125,10 @@ export const installFromRepositoryScript = `install_newest() {
   trap 'rm -f -- "$log"' EXIT
   if rpm -q etcd-agent >/dev/null 2>&1; then verb=upgrade; else verb=install; fi
   case $by in
-    # A repository that cannot be read is named; the one that matters may be another.
+    # Continue if the update fails, because the unreachable repository may be unrelated.
     apt) apt-get -q update; apt-get -q -y --no-install-recommends -o Dpkg::Options::=--force-confdef \\
       -o Dpkg::Options::=--force-confold -o DPkg::Lock::Timeout=120 install etcd-agent ;;
-    # What is known of the repositories may be two days old. Where they cannot all be asked now, it has to do.
+    # Cached metadata can be two days old, so refresh it. Fall back to the cache if that fails.
     dnf) dnf -q -y --refresh "$verb" etcd-agent || dnf -q -y "$verb" etcd-agent ;;
     yum) yum -q clean expire-cache; yum -q -y "$verb" etcd-agent ;;
   esac >"$log" 2>&1
@@ -140,14 +140,14 @@ by=$1
 install_newest </dev/null
 `;
 
-/** No arguments. As root. */
+/** Runs as root and takes no arguments. */
 export const enableScript = `enable() {
   systemctl enable --now etcd-agent.service 2>&1
 }
 enable </dev/null
 `;
 
-/** No arguments. As root. What a person needs to know about an agent that does not answer. */
+/** Collects diagnostics for an unreachable agent. Runs as root and takes no arguments. */
 export const diagnoseScript = `diagnose() {
   PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin LC_ALL=C
   export PATH LC_ALL

@@ -1,4 +1,4 @@
-/** What ssh says, in the words and exit codes of this program. */
+/** Tests how ssh errors map to coordinator messages and exit codes. */
 import { expect, it } from 'vitest';
 import { sshFailure } from './ssh-failure.js';
 

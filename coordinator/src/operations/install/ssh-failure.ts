@@ -1,19 +1,19 @@
-/** From what ssh or scp said to the error that a person needs. Pure. */
+/** Translates ssh and scp errors into actionable messages. Performs no I/O. */
 import { describeResult, type ProgramResult } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure, type FailureParts } from '../../base/failure.js';
 
-/** ssh's own status for everything that is not the remote program's; scp's is 1 or 255. */
+/** The exit status that ssh uses for its own errors. scp uses 1 or 255. */
 const sshStatus = 255;
 
-/** A node and how a person reaches it by hand: `ssh -F FILE HOST`. */
+/** A node and the command for connecting to it manually, such as `ssh -F FILE HOST`. */
 export interface SshTarget {
   readonly node: string;
   readonly host: string;
   readonly byHand: string;
 }
 
-/** The failure of a connection, or undefined where the program on the host ran and ended by itself. */
+/** Returns the connection failure, or undefined if the remote command ran to completion. */
 export function sshFailure(
   reached: SshTarget,
   program: 'ssh' | 'scp',
@@ -27,7 +27,10 @@ export function sshFailure(
   });
 }
 
-/** The only place that knows OpenSSH's words, which has no codes for these. The first that fits counts. */
+/**
+ * OpenSSH has no error codes for these failures, so its messages are matched here and nowhere else. The first match
+ * wins.
+ */
 const words = [
   ['hostKeyChanged', /REMOTE HOST IDENTIFICATION HAS CHANGED|host key for .* has changed/i],
   ['hostKeyUnknown', /Host key verification failed|No \S+ host key is known|authenticity of host/i],
@@ -35,7 +38,7 @@ const words = [
   ['hostUnnamed', /Could not resolve|Name or service not known/i],
   ['noScp', /Received message too long|subsystem request failed/i],
   ['uploadDirFull', /No space left|write remote|Disk quota/i],
-  // What a jump host says of the host behind it ends with its own connection closed.
+  // Must precede `cut`, because a forwarding error from a jump host is followed by "Connection closed".
   ['notReached', /forwarding failed/i],
   [
     'cut',
@@ -46,11 +49,11 @@ const words = [
 function partsOf(reached: SshTarget, program: string, result: ProgramResult): FailureParts {
   const { node, host } = reached;
   if (result.kind === 'notStarted') {
-    const cause = result.code === 'ENOENT' ? `there is no ${program} in PATH` : result.message;
-    return { exit: 'failed', what: `${program} cannot be run here`, cause, ...refusals.sshMissing() };
+    const cause = result.code === 'ENOENT' ? `${program} was not found in PATH` : result.message;
+    return { exit: 'failed', what: `cannot run ${program}`, cause, ...refusals.sshMissing() };
   }
   if (result.kind === 'timedOut') {
-    const what = `${program} to ${node} took longer than ${result.timeoutMs / 1000} s`;
+    const what = `${program} to ${node} timed out after ${result.timeoutMs / 1000} s`;
     return { exit: 'unreachable', what, ...refusals.sshTimedOut(reached) };
   }
   const lines = result.stderr.split(/\r?\n/).filter((line) => line.trim() !== '');
@@ -59,33 +62,33 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
   const trouble = words.find(([, said]) => said.test(all))?.[0] ?? 'notReached';
   switch (trouble) {
     case 'hostKeyChanged': {
-      const what = `the ssh host key of ${node} is not the known one`;
+      const what = `the ssh host key of ${node} has changed`;
       return { exit: 'identity', what, ...refusals.hostKeyChanged(reached) };
     }
     case 'hostKeyUnknown': {
-      const what = `the ssh host key of ${node} is not known here`;
+      const what = `the ssh host key of ${node} is unknown`;
       return { exit: 'identity', what, cause, ...refusals.hostKeyUnknown(reached) };
     }
     case 'loginRefused':
       return {
         exit: 'identity',
-        what: `${node} does not let this account in by ssh`,
-        cause: `${cause}; nothing is asked for here, neither a password nor a passphrase`,
+        what: `ssh authentication to ${node} failed`,
+        cause: `${cause}; password and passphrase prompts are disabled`,
         ...refusals.loginRefused(reached),
       };
     case 'hostUnnamed': {
-      const what = `the name ${host} of ${node} is not known`;
+      const what = `cannot resolve host name ${host} for ${node}`;
       return { exit: 'unreachable', what, cause, ...refusals.hostUnnamed(reached) };
     }
     case 'noScp':
       return {
         exit: 'failed',
-        what: `${node} does not take files by scp`,
-        cause: `${cause}: no sftp there, or startup files of the account that print something`,
+        what: `cannot copy files to ${node} with scp`,
+        cause: `${cause}; either sftp is unavailable or the account's shell startup files print output`,
         ...refusals.noScp(),
       };
     case 'uploadDirFull': {
-      const what = `the package cannot be written on ${node}`;
+      const what = `cannot write the package file on ${node}`;
       return { exit: 'failed', what, cause, ...refusals.uploadDirFull(reached) };
     }
     case 'cut':
@@ -93,7 +96,7 @@ function partsOf(reached: SshTarget, program: string, result: ProgramResult): Fa
       return {
         exit: 'unreachable',
         what:
-          trouble === 'cut' ? `the ssh connection to ${node} was cut` : `${node} cannot be reached by ssh`,
+          trouble === 'cut' ? `the ssh connection to ${node} was lost` : `${node} is unreachable over ssh`,
         cause: cause === '' ? describeResult(program, result) : cause,
         ...refusals.sshNotReached(reached),
       };

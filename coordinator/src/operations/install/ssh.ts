@@ -1,25 +1,25 @@
 /**
- * The operator's own ssh and scp, as found in PATH and as configured: keys, agent, jump hosts, known hosts. What is added is only
- * what running several at once without anybody at them needs. Passwords are never handled, host keys are always checked.
+ * Runs ssh and scp from PATH with the operator's configuration (keys, agent, jump hosts, known hosts). Adds only the
+ * options needed for unattended, parallel use. Passwords are never handled, and host keys are always checked.
  */
 import { type ProgramResult, runProgram } from '@etcd-agent/platform';
 import { remoteWords, shownWord } from './remote-shell.js';
 
 export interface SshSettings {
-  /** Given to ssh and scp as `-o`, before what is added here: of two the first counts. */
+  /** Passed to ssh and scp with `-o`. They precede the defaults, because ssh uses the first value given. */
   readonly options: readonly string[];
   readonly configFile: string | undefined;
   readonly user: string | undefined;
 }
 
-/** Where a host is reached: an address, a name, or an alias of the operator's ssh configuration. */
+/** An IP address, a host name or an alias from the operator's ssh configuration. */
 export type SshHost = string;
 
-/** One run of ssh or scp. */
+/** A single ssh or scp invocation. */
 export interface Call {
   readonly program: 'ssh' | 'scp';
   readonly args: readonly string[];
-  /** What goes to its standard input; `joinToken` is filled in when it runs, and shown nowhere. */
+  /** Standard input. The join token is supplied at execution time and is never displayed. */
   readonly input:
     | { readonly kind: 'none' }
     | { readonly kind: 'script'; readonly text: string }
@@ -27,7 +27,7 @@ export interface Call {
   readonly msMax: number;
 }
 
-/** A script of scripts.ts on the host. */
+/** Builds the call that runs a script from scripts.ts on the host. */
 export function scriptCall(
   host: SshHost,
   settings: SshSettings,
@@ -49,12 +49,12 @@ export function sshCall(
   input: Call['input'],
   msMax: number,
 ): Call {
-  // Plain words are the same to ssh one by one as in one text.
+  // ssh joins the arguments with spaces, which is safe because none needs quoting.
   const args = ['-T', '-x', ...commonArguments(settings), '--', host, ...remoteWords(words)];
   return { program: 'ssh', args, input, msMax };
 }
 
-/** `from`: absolute, or scp would take what is before a colon for a host. */
+/** `from` must be absolute, or scp would treat any text before a colon as a host name. */
 export function scpCall(host: SshHost, settings: SshSettings, from: string, to: string, msMax: number): Call {
   const args = [...commonArguments(settings), '--', from, `${bracketed(host)}:${remoteWords([to])[0]}`];
   return { program: 'scp', args, input: { kind: 'none' }, msMax };
@@ -62,18 +62,18 @@ export function scpCall(host: SshHost, settings: SshSettings, from: string, to: 
 
 function commonArguments({ options, configFile, user }: SshSettings): string[] {
   const ours = [
-    // Nobody could answer a question: several run at once.
+    // Disable prompts, because several connections run in parallel.
     'BatchMode=yes',
     ...options,
-    // ssh takes the first value that it is given: a configuration that does not check is not obeyed here.
+    // ssh uses the first value given, so this overrides a configuration file that disables the check.
     'StrictHostKeyChecking=yes',
     'ConnectTimeout=10',
-    // A host that goes away while a package is installed is noticed within half a minute.
+    // Detect a lost host within 30 seconds, even during package installation.
     'ServerAliveInterval=10',
     'ServerAliveCountMax=3',
-    // A master connection that stays behind would hold our pipes; one that is there is used.
+    // A persistent master connection would keep our pipes open. An existing master is still used.
     'ControlMaster=no',
-    // Forwardings of the operator's configuration would collide, and are of no use here.
+    // Configured port forwardings are not needed and would conflict between connections.
     'ClearAllForwardings=yes',
     ...(user === undefined ? [] : [`User=${user}`]),
   ];
@@ -83,14 +83,14 @@ function commonArguments({ options, configFile, user }: SshSettings): string[] {
   ];
 }
 
-/** An IPv6 address in brackets, as scp needs it; a user before it stays. */
+/** Wraps an IPv6 address in brackets, as scp requires. Preserves any `user@` prefix. */
 function bracketed(host: SshHost): string {
   const at = host.lastIndexOf('@');
   const name = host.slice(at + 1);
   return name.includes(':') ? `${host.slice(0, at + 1)}[${name}]` : host;
 }
 
-/** Runs it to its end; killed once `signal` is aborted. Never rejects. */
+/** Runs the call to completion, or kills it when `signal` is aborted. Never rejects. */
 export function runCall(
   { program, args, input, msMax }: Call,
   joinToken: string,
@@ -100,7 +100,10 @@ export function runCall(
   return runProgram(program, args, { timeoutMs: msMax, env: ownEnvironment(), input: text, signal });
 }
 
-/** The operator's own: the agent's socket is in it. Messages are wanted in English, to be recognised. */
+/**
+ * Inherits the operator's environment for the ssh-agent socket, and forces English messages so that they can be
+ * matched.
+ */
 function ownEnvironment(): Record<string, string> {
   const entries = Object.entries(process.env).filter(
     (entry): entry is [string, string] => entry[1] !== undefined,
@@ -108,7 +111,7 @@ function ownEnvironment(): Record<string, string> {
   return { ...Object.fromEntries(entries), LC_ALL: 'C' };
 }
 
-/** What a person types to reach the host in the same way. */
+/** Returns the equivalent ssh command for connecting manually. */
 export function byHand(host: SshHost, { options, configFile, user }: SshSettings): string {
   const given = [
     ...(configFile === undefined ? [] : ['-F', configFile]),
@@ -117,9 +120,9 @@ export function byHand(host: SshHost, { options, configFile, user }: SshSettings
   return ['ssh', ...given, host].map(shownWord).join(' ');
 }
 
-/** As a person could type it. A script stands where a shell would read it from. */
+/** Formats a call as a pasteable command, with any script as a here-document. */
 export function shownCall({ program, args, input }: Call): string {
   const line = [program, ...args].map(shownWord).join(' ');
   if (input.kind === 'script') return `${line} <<'SCRIPT'\n${input.text}SCRIPT`;
-  return input.kind === 'joinToken' ? `${line}    # the join token goes to its standard input` : line;
+  return input.kind === 'joinToken' ? `${line}    # the join token is passed on standard input` : line;
 }

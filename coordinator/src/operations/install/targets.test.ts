@@ -1,4 +1,4 @@
-/** Which hosts, and what is no host. */
+/** Tests host selection and the rejection of invalid hosts. */
 import { expect, it } from 'vitest';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { parseTopology } from '../../store/topology/read.js';

@@ -1,15 +1,18 @@
-/** Which nodes, and where ssh reaches the host of each. Pure. */
+/** Selects the target nodes and their ssh destinations. Performs no I/O. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Target } from './context.js';
 
-/** A name or address, with an account before it if need be; what begins with a dash would be an option of ssh. */
+/**
+ * A host name or address with an optional `user@` prefix. A leading dash is rejected because ssh would parse it as an
+ * option.
+ */
 const hostPattern = /^([A-Za-z0-9_][A-Za-z0-9_.-]*@)?[A-Za-z0-9_:][A-Za-z0-9_.:%-]*$/;
 const hostKeyOption = /^\s*StrictHostKeyChecking\b/i;
 const checkedHostKeys = /^StrictHostKeyChecking=(yes|ask|accept-new)$/i;
 
-/** `mapping`: `NODE=HOST` each. Throws Failure (usage). */
+/** Each `mapping` entry has the form `NODE=HOST`. Throws a usage Failure for invalid input. */
 export function targetsOf(
   nodeAddresses: readonly NodeAddress[],
   names: readonly string[],
@@ -30,20 +33,20 @@ export function targetsOf(
     .map((nodeAddress) => ({ nodeAddress, host: hosts.get(nodeAddress.name) ?? nodeAddress.address }));
 }
 
-/** Throws Failure (usage) for what must not be switched off, and for what is no option. */
+/** Throws a usage Failure if an option is malformed or disables host key checking. */
 export function checkedSshOptions(options: readonly string[]): readonly string[] {
   for (const option of options) {
     if (hostKeyOption.test(option) && !checkedHostKeys.test(option)) {
       throw new Failure({
         exit: 'usage',
-        what: `--ssh-option ${option}: host keys are always checked here`,
+        what: `--ssh-option ${option}: host key checking cannot be disabled`,
         ...refusals.hostKeysUnchecked(),
       });
     }
     if (/^[A-Za-z]+[ =]\S/.test(option)) continue;
     throw new Failure({
       exit: 'usage',
-      what: `--ssh-option ${option} is not KEY=VALUE`,
+      what: `invalid --ssh-option ${option}: expected KEY=VALUE`,
       ...refusals.notAnSshOption(),
     });
   }
@@ -55,8 +58,8 @@ function pairOf(pair: string, known: readonly string[]): [string, string] {
   if (known.includes(name) && hostPattern.test(host)) return [name, host];
   throw new Failure({
     exit: 'usage',
-    what: `--host ${pair} is not NODE=HOST`,
-    cause: `the nodes are ${known.join(', ')}; HOST is a name, an address or an alias of the ssh configuration`,
+    what: `invalid --host ${pair}: expected NODE=HOST`,
+    cause: `NODE must be one of ${known.join(', ')}; HOST is a host name, an IP address or an alias from the ssh configuration`,
     ...refusals.hostUnnamed({ node: known[0]! }),
   });
 }

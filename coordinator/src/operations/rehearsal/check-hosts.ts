@@ -7,7 +7,7 @@ import { onEvery } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { Topology } from '../../store/topology/read.js';
 
-/** A probe times out after seconds, which an overloaded host can exceed. */
+/** Probes are retried, because an overloaded host can exceed the timeout of a few seconds. */
 const probesMax = 3;
 
 export interface HostFindings {

@@ -9,7 +9,7 @@ import { rehearse } from './rehearse.js';
 const host = { problems: [], awaitsProbe: false, databaseBytes: null };
 const current = { 'rehearsal.checkHost': host, 'rehearsal.run': { kind: 'served' } };
 
-/** Each agent is a table of answers by method. */
+/** Each fake agent maps method names to responses. */
 function rehearseOn(agents: readonly Record<string, unknown>[], etcd = '{}'): Promise<string[]> {
   const nodes = agents.map((_, at) => ({
     name: `n${at}`,

@@ -1,4 +1,7 @@
-/** Tries settings, addresses and binaries on the hosts before any member gets them. Needs the agents, but no running member. */
+/**
+ * Tests settings, addresses and binaries on the hosts before they are applied to any member. Requires the agents, but
+ * not a running member.
+ */
 import { effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -13,22 +16,22 @@ import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { checkHosts, type HostFindings } from './check-hosts.js';
 
-/** Well above the agent's own deadline, whose answer says more than a timeout. */
+/** Well above the agent's own deadline, because the agent's error is more informative than a timeout. */
 const answerMsMax = 180_000;
 
 export interface Rehearsal {
   readonly reached: Reached;
   /** The target topology. */
   readonly topology: Topology;
-  /** The nodes that will start with it. Defaults to all that were reached. */
+  /** The nodes that will start with the target topology. Defaults to all reachable nodes. */
   readonly nodes?: readonly string[];
   /** The SHA-256 of an etcd file that the hosts already have. Defaults to the installed etcd. */
   readonly program?: string | undefined;
-  /** The members will not start on their current databases, so those need not fit the quota. */
+  /** The current databases will be replaced, so they do not have to fit the quota. */
   readonly replacesData?: boolean;
 }
 
-/** Returns warnings. Throws Failure if a member would not serve. */
+/** Returns warnings. Throws Failure if a member would be unable to serve requests. */
 export async function rehearse(
   { progress, stateDir }: Pick<CommandContext, 'progress' | 'stateDir'>,
   { reached, topology, nodes, program, replacesData = false }: Rehearsal,
@@ -51,7 +54,7 @@ export async function rehearse(
     refuse('a new peer address is unreachable', unreachable, refusals.peerUnreachable());
     if (!replacesData) refuseOverQuota(databases, topology);
     if (inherited.length > 0)
-      return inherited.map((problem) => `warning: the change is not rehearsed, because ${problem}`);
+      return inherited.map((problem) => `warning: the change was not rehearsed because ${problem}`);
     const results = await onEvery(links, (link) => runThrowaway(link, topology, program));
     const problems = results.flatMap((result, at) =>
       result.problems.map((problem) => `${names[at]}: ${problem}`),
@@ -59,14 +62,14 @@ export async function rehearse(
     refuse('the rehearsal on a throwaway etcd failed', problems, refusals.rehearsalFailed());
     return [...new Set(results.flatMap(({ skipped }) => skipped ?? []))].map((why) => {
       const affected = names.filter((_, at) => results[at]!.skipped === why);
-      return `warning: the change is not rehearsed on ${affected.join(', ')}: ${why}`;
+      return `warning: the change was not rehearsed on ${affected.join(', ')}: ${why}`;
     });
   });
 }
 
 /**
- * The part of a rehearsal that needs no agent. Returns the problems that the running cluster already has: earlier releases accepted such
- * values, and they must not block a repair.
+ * Validates the settings without contacting an agent. Problems that the running cluster already has are returned rather
+ * than thrown, because earlier releases accepted such values and they must not block a repair.
  */
 export async function refuseHarmfulSettings(
   stateDir: string,
@@ -115,7 +118,7 @@ async function runThrowaway(
   const tried = await unlessUnknown(call('etcd.tryOptions', { options: etcd.options ?? {}, ...choice }));
   return {
     problems: tried?.problems ?? [],
-    skipped: 'the agent is too old, and a failed change is not rolled back automatically either',
+    skipped: 'the agent is too old to rehearse changes or roll them back automatically',
   };
 }
 

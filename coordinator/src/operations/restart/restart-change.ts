@@ -1,4 +1,4 @@
-/** `coordinator restart` as a change. */
+/** Implements `coordinator restart`. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { localAddresses } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
@@ -40,7 +40,7 @@ export function restartChange(
         nodes,
         resume: resume(nodes),
         confirmation: {
-          question: `${outageText(nodeAddresses)}Restart ${names} of ${cluster.topology.name}${nodes.length === 1 ? '' : ', one at a time'}?`,
+          question: `${outageText(nodeAddresses)}Restart ${names} in cluster ${cluster.topology.name}${nodes.length === 1 ? '' : ', one at a time'}?`,
         },
       };
     },
@@ -49,7 +49,7 @@ export function restartChange(
         ? undefined
         : rehearse(context, { reached, topology: maintenance.cluster.topology, nodes: changed }),
     async execute({ nodes, repairs }, { maintenance, reached }, operation) {
-      // An agent that missed a change gets it before its etcd starts.
+      // Update any agent that missed a change before restarting its etcd.
       await operation.step('update the agents', () =>
         publishToAll(maintenance.cluster, maintenance.record, reached),
       );

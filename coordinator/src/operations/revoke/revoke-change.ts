@@ -1,4 +1,4 @@
-/** `coordinator certs revoke` as a change. */
+/** Implements `coordinator certs revoke`. */
 import { serialsOf } from '@etcd-agent/pki';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';
@@ -42,7 +42,7 @@ export function revokeChange(
       before: { which, serials },
       resume: `${coordinator()} certs revoke ${which}`,
       confirmation: {
-        question: `Revoke ${serials.length === 1 ? 'this certificate' : 'these certificates'} of ${name}?`,
+        question: `Revoke ${serials.length === 1 ? 'this certificate' : 'these certificates'} issued to ${name}?`,
       },
     }),
     async execute({ serials }, { cluster, reached }, operation) {

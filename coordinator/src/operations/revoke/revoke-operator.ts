@@ -1,4 +1,7 @@
-/** Replaces the operator's key and revokes the certificates of all previous keys, in one atomic change of the state. */
+/**
+ * Replaces the operator's key and revokes the certificates for all previous keys in one atomic update of the state
+ * directory.
+ */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -22,7 +25,7 @@ export async function revokeOperator(cluster: Cluster, operation: Steps): Promis
   const next = await readAdminCredentials(draft);
   await recordCertificates(draft, 'operator', [{ list: 'etcd', pem: next.cert }]);
   await revokePreviousOperatorKeys(draft);
-  // Unconditionally, so that a CA that repeats the serial number is refused.
+  // Revoke unconditionally, so that the check below catches a CA that reuses the serial number.
   await revokeCertificate(draft, 'etcd', previous.cert);
   await refuseRevoked(draft, 'etcd', next.cert, 'the operator');
 

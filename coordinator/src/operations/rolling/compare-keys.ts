@@ -1,4 +1,4 @@
-/** Whether members hold the same keys: asked after each that was restarted, before the next one is. */
+/** Checks that the members have consistent data. Runs after each restart, before the next member is restarted. */
 import { EtcdError } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -9,7 +9,7 @@ import { hashMembers } from './hash-members.js';
 import { newestRevision } from './newest-revision.js';
 import { corruptReasons } from './plan/disarm-rules.js';
 
-/** A compaction reaches every member, and may have reached some of them only. */
+/** A mismatch is retried, because a compaction may not have been applied on all members yet. */
 const comparisonsMax = 5;
 const againMs = 1_000;
 
@@ -36,13 +36,13 @@ export async function refuseDifferentKeys(
   }
   throw new Failure({
     exit: 'refused',
-    what: 'members hold different keys: no further member is restarted',
+    what: 'members have inconsistent data, so the rolling restart was stopped',
     where,
     ...refusals.clusterUnhealthy(),
   });
 }
 
-/** A member that fails meanwhile is seen at the next look at the cluster. */
+/** Ignores transient errors, because the next health check detects a failed member. */
 function undefinedIfFailed(error: unknown): undefined {
   if (!(error instanceof EtcdError) || !error.retryable) throw error;
   return undefined;

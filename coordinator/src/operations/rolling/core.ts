@@ -1,4 +1,7 @@
-/** The code that changes a running cluster. It opens no connections: the caller passes them in, as the simulation does. */
+/**
+ * Exports the logic that changes a running cluster. Connections are injected by the caller, so the simulation can run
+ * the same code.
+ */
 
 export type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
 export { isPending } from '../../cluster/core/plan/pending.js';

@@ -1,11 +1,11 @@
-/** What all members' keys hash to at one revision. */
+/** Hashes every member's keyspace at the same revision. */
 import { connectReader, EtcdError, hashAt } from '@etcd-agent/etcd';
 import { openGrpc } from '@etcd-agent/platform';
 import type { MemberState } from '../../cluster/core/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { MemberHash } from './plan/disarm-rules.js';
 
-/** It reads all keys of a member. */
+/** Hashing reads the member's entire keyspace. */
 const hashMsMax = 60_000;
 
 export async function hashMembers(
@@ -17,7 +17,7 @@ export async function hashMembers(
     members.map(async ({ node, endpoint, version }) => {
       const admin = connectReader({ endpoint, ...credentials, deadlineMs: hashMsMax }, openGrpc);
       try {
-        // Newer than the revision asked for: it has applied that far.
+        // A linearizable read ensures that the member has applied the requested revision.
         await admin.linearizableRead();
         const { hash, compactRevision } = await hashAt(admin, revision);
         return { node, version, hash, compactRevision, why: '' };

@@ -1,4 +1,4 @@
-/** The revision that the store has now, by a linearizable read. */
+/** Gets the current revision using a linearizable read. */
 import { connectReader } from '@etcd-agent/etcd';
 import { openGrpc } from '@etcd-agent/platform';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';

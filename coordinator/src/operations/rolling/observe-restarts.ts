@@ -13,7 +13,10 @@ import { fullRatio } from './plan/disarm-rules.js';
 
 const settleMsMax = 5_000;
 
-/** A member that has just started, or an election, makes the answers inconsistent for a moment. That is no reason to refuse a command. */
+/**
+ * Waits briefly for the cluster to settle. A recent start or election causes transient inconsistencies that should not
+ * fail the command.
+ */
 export async function observeRestarts(
   maintenance: Maintenance,
   reached: Reached,

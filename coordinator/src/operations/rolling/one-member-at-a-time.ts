@@ -1,6 +1,6 @@
 /**
- * Does something to members that takes each out of service for a while, one at a time: before each the cluster is looked at,
- * and must be able to do without it; the leader comes last and hands over before.
+ * Runs a disruptive operation on one member at a time. Before each member, checks that the cluster can tolerate its
+ * absence. The leader goes last, after a leadership transfer.
  */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -12,7 +12,7 @@ import { blockers, nextMember } from './plan/next-member.js';
 import { RestartRejected } from './restart-member.js';
 import { type Connect, transferLeadership } from './transfer-leadership.js';
 
-/** After its turn a member may take some seconds to be healthy again, and the next one waits for it. */
+/** How long to wait for a member to become healthy again before moving on to the next. */
 const settleMsMax = 60_000;
 const againMs = 500;
 
@@ -23,17 +23,17 @@ export interface RollingChange {
   readonly connect: Connect;
   readonly clock: Clock;
   readonly cancellation: Pick<Cancellation, 'requested'>;
-  /** What is done, such as "defragment". */
+  /** The name of the operation, such as "defragment". */
   readonly verb: string;
-  /** `state`: as it was just before. */
+  /** `state` is the cluster state immediately before the change. */
   readonly changeMember: (member: MemberState, state: ClusterState) => Promise<unknown>;
-  /** What more must not be, looked at before each. */
+  /** Additional blocking conditions, checked before each member. */
   readonly moreBlockers: (state: ClusterState) => readonly string[];
-  /** The command that goes on with the nodes that remain. */
+  /** Returns the command that resumes with the remaining nodes. */
   readonly resume: (remaining: readonly string[]) => string;
 }
 
-/** Throws Failure as soon as something is wrong: nothing more is taken out of service then. */
+/** Throws Failure at the first problem and leaves the remaining members untouched. */
 export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
   const { operation, connect, observe, clock, verb, changeMember } = parts;
   let remaining = [...parts.nodes];
@@ -45,7 +45,7 @@ export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
     if (turn === undefined) return;
     const { member, transferee } = turn;
     if (transferee !== undefined) {
-      const name = `hand the leadership of ${member.node} over to ${transferee.node}`;
+      const name = `transfer leadership from ${member.node} to ${transferee.node}`;
       await operation.step(name, () =>
         transferLeadership({ from: member, to: transferee, connect, observe, clock }),
       );
@@ -58,7 +58,7 @@ export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
     done.push(member.node);
     remaining = remaining.filter((node) => node !== member.node);
   }
-  // The last one is looked at too.
+  // Check the cluster's health after the last member too.
   await waitUntilUnblocked(parts, [], true);
 }
 
@@ -68,7 +68,7 @@ function withResume(error: unknown, resume: string): unknown {
   const advice =
     error instanceof RestartRejected && parts.exit === 'degraded'
       ? refusals.changeRejected({ command: resume }).next
-      : `when all is well: ${resume}`;
+      : `once the cluster is healthy: ${resume}`;
   return new Failure({ ...parts, next: [...(next === undefined ? [] : [next]), advice].join('\n') });
 }
 
@@ -78,12 +78,12 @@ function interruptedBefore(
 ): Failure {
   return new Failure({
     exit: 'interrupted',
-    what: `interrupted between two members; still to ${verb}: ${remaining.join(', ')}`,
+    what: `interrupted; members left to ${verb}: ${remaining.join(', ')}`,
     next: resume(remaining),
   });
 }
 
-/** The first look must be clean; later ones may come to be so. */
+/** The first check must pass immediately. Later checks wait for the cluster to recover. */
 async function waitUntilUnblocked(
   parts: RollingChange,
   remaining: readonly string[],
@@ -112,8 +112,8 @@ function stillBlocked(
   return new Failure({
     exit: 'refused',
     what: isOver
-      ? 'all members were changed, and the cluster is unhealthy since'
-      : `${hasBegun ? 'stopped: ' : ''}no member can be stopped now; still to ${verb}: ${remaining.join(', ')}`,
+      ? 'the operation finished on all members, but the cluster is now unhealthy'
+      : `${hasBegun ? 'aborted: ' : ''}no member can be stopped now; members left to ${verb}: ${remaining.join(', ')}`,
     where,
     ...(isOver ? refusals.clusterUnhealthy() : refusals.onlyWhenHealthy({ command: resume(remaining) })),
   });

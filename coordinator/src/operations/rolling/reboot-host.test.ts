@@ -5,7 +5,10 @@ import { untilBack } from './reboot-host.js';
 
 const member = { node: 'n1', endpoint: '', healthy: false, answers: false, why: 'refused' } as MemberState;
 
-/** What a host does after its agent has taken the order: `starts` by when, in seconds; undefined: its agent is silent. */
+/**
+ * Simulates a host after a reboot request. `starts` pairs a time in seconds with the agent's reported start time, or
+ * undefined if the agent is unreachable.
+ */
 async function boot(starts: readonly [number, string | undefined][], healthyAfterS = Infinity) {
   let ms = 0;
   const sleep = async (each: number) => {

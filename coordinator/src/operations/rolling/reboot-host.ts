@@ -1,4 +1,4 @@
-/** Has a host boot anew, for the updates of its system, and waits until its member serves again. */
+/** Reboots a host, for example after OS updates, and waits until its member is serving again. */
 import { observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -7,17 +7,20 @@ import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
 import { askForRestart, type RestartMember, waitUntilServing } from './restart-member.js';
 
-/** Servers test their memory for minutes before they boot. */
+/** Physical servers can spend minutes on memory tests before booting. */
 const bootMsMax = 20 * 60_000;
-/** systemd waits a minute and a half for what does not end. */
+/** During shutdown, systemd waits up to 90 seconds for a process that does not exit. */
 const downMsMax = 3 * 60_000;
 const againMs = 2_000;
 
-/** Resolves with the cluster as it was seen then. */
+/** Returns the cluster state once the member is serving again. */
 export async function rebootHost(cluster: Cluster, order: RestartMember): Promise<ClusterState> {
   const { link, member, observe, clock } = order;
   const { nodeAddress } = link;
-  /** When its agent has started, which a container tells too, unlike its boot. Over a link of its own: the former one ends with the host. */
+  /**
+   * Detects the reboot from the agent's start time, which unlike the boot time also works in containers. Opens a new
+   * connection, because the reboot closes the existing one.
+   */
   const agentStart = () =>
     withAgents(cluster, [nodeAddress], async ({ links: [found] }) =>
       found?.call('node.observe', { etcd: 'leave' }),
@@ -31,27 +34,27 @@ export async function rebootHost(cluster: Cluster, order: RestartMember): Promis
 }
 
 export interface Boot extends Pick<RestartMember, 'member' | 'observe' | 'clock'> {
-  /** Undefined while the agent does not answer. */
+  /** Returns undefined while the agent is unreachable. */
   readonly agentStart: () => Promise<string | undefined>;
-  /** The one of before. */
+  /** The agent's start time before the reboot. */
   readonly before: string | undefined;
 }
 
-/** Throws Failure where the host stays up or away, or its member is not healthy afterwards. */
+/** Throws Failure if the host does not shut down, does not come back, or comes back with an unhealthy member. */
 export async function untilBack({ member, observe, clock, agentStart, before }: Boot): Promise<void> {
   const beganMs = clock.monotonicMs();
   const { end, why } = await observeUntil(
     async () => {
       const startedAt = await agentStart();
-      if (startedAt === undefined) return { end: undefined, why: 'its agent does not answer' };
+      if (startedAt === undefined) return { end: undefined, why: 'the agent is not responding' };
       if (startedAt === before) {
         const end = clock.monotonicMs() - beganMs > downMsMax ? 'stays up' : undefined;
-        return { end, why: 'it has not gone down: its journal says why' };
+        return { end, why: 'the host did not shut down; check its journal' };
       }
       const found = (await observe()).members.find(({ node }) => node === member.node);
       return {
         end: found?.healthy === true ? 'is back' : undefined,
-        why: found?.why ?? 'it does not answer',
+        why: found?.why ?? 'etcd is not responding',
       };
     },
     (seen) => seen.end !== undefined,
@@ -60,7 +63,7 @@ export async function untilBack({ member, observe, clock, agentStart, before }: 
   if (end === 'is back') return;
   throw new Failure({
     exit: 'degraded',
-    what: `the host of ${member.node} has not come back with a healthy member`,
+    what: `${member.node} did not come back healthy after the reboot request`,
     where: [why],
     ...refusals.memberUnhealthy({ node: member.node }),
   });

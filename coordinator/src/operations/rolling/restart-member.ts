@@ -1,4 +1,7 @@
-/** Has an agent restart its etcd onto the spec, CAs and program that its host has now, and waits until that etcd serves with them. */
+/**
+ * Asks an agent to restart etcd with the host's current spec, CAs and binary, and waits until etcd is serving with
+ * them.
+ */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -10,18 +13,18 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { operatorName } from '../../store/audit/operator.js';
 
-/** It stops and starts an etcd, and compares its disk with what other agents remember. */
+/** Allows for stopping and starting etcd, and for verifying its data against the other agents' records. */
 const restartMsMax = 90_000;
-/** What is in its log is read back at its start. */
+/** Allows for WAL replay at startup. */
 const readyMsMax = 120_000;
-/** An agent that is restarted is back within seconds; a host that boots is not waited for. */
+/** Long enough for an agent restart, but not for a host reboot. */
 const agentSilentMsMax = 20_000;
 const againMs = 50;
 /** Time for the agent to roll back, and for the report of an earlier crash to clear. */
 const crashingMsMax = 10_000;
-/** Three times the lease of that lock. */
+/** Three times the lease duration of the cluster lock. */
 const lockedMsMax = 30_000;
-/** An agent that has lost its connection to a member that was restarted tries again after a second, then after longer. */
+/** Time for an agent to reconnect to a restarted member. It retries after one second, then backs off. */
 const unseenMsMax = 8_000;
 const lockedAgainMs = 250;
 
@@ -31,9 +34,9 @@ export interface RestartMember {
   readonly generation: number;
   readonly observe: () => Promise<ClusterState>;
   readonly clock: Clock;
-  /** The cluster cannot do without a member, and the operator has agreed. */
+  /** The restart causes an outage, and the operator has confirmed it. */
   readonly stopsService: boolean;
-  /** Another etcd, that is on the host already: the SHA-256 of its file, or the distribution's. */
+  /** The etcd binary to switch to, which must already be on the host: the SHA-256 of its file, or `package`. */
   readonly program?: string | undefined;
   /** The member is down, so the restart needs no quorum. */
   readonly repair?: boolean;
@@ -41,10 +44,16 @@ export interface RestartMember {
   readonly waitForPort?: () => Promise<unknown>;
 }
 
-/** The member does not run with the change and will not: its agent refused the restart or rolled it back, or etcd keeps exiting. */
+/**
+ * The change has definitely failed on this member: the agent refused the restart or rolled it back, or etcd keeps
+ * exiting.
+ */
 export class RestartRejected extends Failure {}
 
-/** Has the agent restart its etcd, or its whole host, under its own guards. Throws Failure where it does not. */
+/**
+ * Asks the agent to restart etcd or reboot the host, subject to the agent's own safety checks. Throws Failure if it
+ * refuses.
+ */
 export async function askForRestart(
   { link, member, generation, clock, stopsService, program, repair }: Omit<RestartMember, 'observe'>,
   wholeHost = false,
@@ -64,7 +73,7 @@ export async function askForRestart(
       });
       return { ...answer, against: answer.guards.filter(({ ok }) => !ok) };
     },
-    // An agent that died with the lock of the cluster has it until its lease ends.
+    // Retry, because a crashed agent holds the cluster lock until its lease expires.
     (answer) =>
       answer.restarted ||
       !answer.against.every(
@@ -75,13 +84,13 @@ export async function askForRestart(
   if (!restarted)
     throw new RestartRejected({
       exit: 'refused',
-      what: `the agent of ${member.node} does not restart its etcd now`,
+      what: `the agent on ${member.node} refused to restart etcd`,
       where: against.map(({ guard, reason }) => `${guard}: ${reason}`),
       ...refusals.memberUnhealthy({ node: member.node }),
     });
 }
 
-/** Resolves with the state of the cluster once the member serves. */
+/** Returns the cluster state once the member is serving. */
 export async function restartMember(order: RestartMember): Promise<ClusterState> {
   await askForRestart(order);
   await order.waitForPort?.();
@@ -107,7 +116,7 @@ export async function waitUntilServing({
   let crashingSinceMs: number | undefined;
   for (;;) {
     const state = await observe();
-    const { healthy = false, why = 'it does not answer' } =
+    const { healthy = false, why = 'etcd is not responding' } =
       state.members.find((each) => each.node === node) ?? {};
     const [trial, seen] = await Promise.all([
       unlessUnknown(link.call('etcd.trial', {})),
@@ -118,28 +127,28 @@ export async function waitUntilServing({
     const isLate =
       nowMs - beganMs > readyMsMax + fileBytes * loadMsPerByte || nowMs - answeredMs > agentSilentMsMax;
     if (trial?.state === 'rolledBack')
-      throw new RestartRejected(failure('failed with the change and was rolled back', trial.why));
+      throw new RestartRejected(failure('failed after the change and was rolled back', trial.why));
     if (healthy && seen !== undefined && trial?.state !== 'pending') {
       const { pendingRestart } = seen;
       if (pendingRestart === undefined || !isPending(pendingRestart)) return state;
       throw new Failure(
-        failure('was restarted and still runs without the newest settings', pendingText(pendingRestart)),
+        failure('was restarted but is not running with the latest settings', pendingText(pendingRestart)),
       );
     }
     const crash = healthy ? undefined : seen?.waiting.find(({ rule }) => rule === 'etcdCrashes')?.reason;
     if (crash !== undefined) {
       crashingSinceMs ??= nowMs;
       if (nowMs - crashingSinceMs > crashingMsMax)
-        throw new RestartRejected(failure('was restarted and keeps exiting', crash));
+        throw new RestartRejected(failure('was restarted but keeps exiting', crash));
     }
     if (isLate)
       throw new Failure(
         failure(
-          `was restarted and is not healthy after ${timeText(nowMs - beganMs)}`,
-          seen === undefined ? 'its agent does not answer' : why || 'it serves no write',
+          `was restarted but is not healthy after ${timeText(nowMs - beganMs)}`,
+          seen === undefined ? 'the agent is not responding' : why || 'etcd is not accepting writes',
         ),
       );
-    // A member that loads a large database needs the CPU more than this loop does.
+    // Back off to leave CPU for a member that is loading a large database.
     await clock.sleep(Math.min(500, Math.max(againMs, (nowMs - beganMs) / 50)));
   }
 }

@@ -38,21 +38,24 @@ export interface Canary {
 export interface RestartMembers {
   readonly maintenance: Maintenance;
   readonly reached: Reached;
-  /** Each member gets its settings and address from this topology at its turn. The caller stores it afterwards. */
+  /**
+   * Each member receives its settings and address from this topology just before it restarts. The caller stores the
+   * topology afterwards.
+   */
   readonly topology?: Topology | undefined;
   /** The nodes that may be restarted while they are down. Defaults to all. */
   readonly repairs?: readonly string[];
   readonly nodes: readonly string[];
   readonly canary?: Canary | undefined;
-  /** Another etcd for each of them, and what each has now: it goes back to that where it does not come back with the other one. */
+  /** The new etcd binary, and each node's current binary to roll back to if the new one fails. */
   readonly program?: { readonly sha256: string; readonly former: ReadonlyMap<string, string> } | undefined;
-  /** Whole hosts boot anew. */
+  /** Reboot the hosts instead of restarting only etcd. */
   readonly hosts?: boolean | undefined;
   readonly operation: Pick<Operation, 'step'>;
   readonly resume: (remaining: readonly string[]) => string;
 }
 
-/** Throws Failure at the first problem, and restarts no further member. Every agent must have the recorded generation. */
+/** Stops and throws Failure at the first problem. Every agent must already have the recorded generation. */
 export async function restartMembers(context: CommandContext, order: RestartMembers): Promise<void> {
   const { nodes, repairs = nodes, canary, operation, resume, maintenance } = order;
   const rollout = new Rollout(context, order, await openMaintenance(context.stateDir));
@@ -115,11 +118,12 @@ class Rollout {
     const names = members.map(({ node }) => node).join(', ');
     return cancellation.protect(`${names} is being restarted`, () =>
       progress.phase(`Restart ${this.order.hosts === true ? 'the host of ' : ''}${names}`, async () => {
-        refuseQuota(members, this.quotaBytes, `${names} is not restarted`);
+        refuseQuota(members, this.quotaBytes, `cannot restart ${names}`);
         this.refuseNewAlarms(before);
         const after = await this.takeTurn(members, before);
         this.refuseNewAlarms(after);
-        // Another etcd version may read the data differently. Otherwise a large database can wait for the agents' own comparison.
+        // A different etcd version may read the data differently. If the version is unchanged, leave large databases to
+        // the agents' own consistency check.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
         const bytesMax = versions.size > 1 ? comparedBytesMax : quickHashBytesMax;
         await refuseDifferentKeys(after, this.stored.credentials, systemClock, bytesMax);
@@ -148,14 +152,17 @@ class Rollout {
       await this.reload();
       return after!;
     } catch (error) {
-      // A slow start or a lost quorum says nothing against the change, and a member that was down has nothing to return to.
+      // Roll back only a rejected change. A slow start or lost quorum does not mean that the change is bad, and a
+      // member that was already down has no working configuration to restore.
       const isRejected = !isRequested || error instanceof RestartRejected;
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
-      // An agent that has stopped answering may have the new spec, and its member would then start at an address that the state lacks.
+      // Do not roll back if the agent is unreachable. It may have the new spec, and its member would then start at an
+      // address missing from the state directory.
       if (!(await agentLevels(reached)).has(members[0]!.node)) throw error;
       await withdrawTurn(before, reached);
       await this.reload();
-      // After a resumed turn, the stored state still has the rejected peer URL. The member list had the one that served.
+      // In a resumed run, the stored state still has the rejected peer URL, so take the last working URL from the
+      // member list.
       const address = this.stored.nodeAddresses.find(({ name }) => name === members[0]!.node)!;
       const peerURL = entryOf(address, state.listed)?.peerURLs[0] ?? address.peerURL;
       const now = await this.observe();
@@ -181,14 +188,14 @@ class Rollout {
     };
     if (hosts === true) return rebootHost(cluster, order);
     if ((await agentLevel(link)) >= 3) return restartMember({ ...order, repair: !member.healthy });
-    // An older agent starts a member that is down by itself, and does not roll back.
+    // Older agents start a stopped member automatically and do not support rollback.
     if (program === undefined) return member.healthy ? restartMember(order) : waitUntilServing(order);
     return restartMember(order).catch((error: unknown) =>
       revertProgram(error, { ...order, program: program.former.get(member.node) }),
     );
   }
 
-  /** A member that cannot be updated restarts with the lists it has. */
+  /** If the update fails, the member restarts with its existing revocation lists. */
   private async updateRevocations(nodes: readonly string[]): Promise<void> {
     const links = this.order.reached.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
     for (const { nodeAddress, failure } of await syncRevocations(this.stored.cluster.state, links, nodes))
@@ -211,7 +218,7 @@ class Rollout {
     if (raised !== undefined)
       throw new Failure({
         exit: 'degraded',
-        what: `etcd raised the ${raised.type} alarm, so no further member is restarted`,
+        what: `etcd raised the ${raised.type} alarm, so the rolling restart was stopped`,
         ...refusals.alarmOf(raised),
       });
   }
@@ -235,7 +242,7 @@ async function revertProgram(error: unknown, order: RestartMember): Promise<neve
   if (others.length > 0 && others.every(({ version }) => isUpgrade({ etcd: version }, order.member.version)))
     throw error;
   const result = await restartMember(order).then(
-    () => `${order.member.node} was rolled back to its previous etcd`,
+    () => `${order.member.node} was rolled back to its previous etcd version`,
     (second: Error) => `the rollback failed: ${second.message}`,
   );
   throw new RestartRejected({ ...error.parts, where: [...(error.parts.where ?? []), result] });

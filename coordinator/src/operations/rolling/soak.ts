@@ -1,4 +1,4 @@
-/** Watches a cluster after its first member was changed: what goes wrong then goes wrong for one member only. */
+/** Monitors the cluster after the canary is changed, so that a bad change affects only one member. */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -7,7 +7,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { blockers } from './plan/next-member.js';
 
 const everyMs = 2_000;
-/** One look may fall into a second in which a member is slow. */
+/** A problem must persist this long to count, because a member may be slow for a moment. */
 const troubleMsMax = 10_000;
 
 /** Returns the check for `soak`. A crash counts even if etcd is back within a second. */
@@ -31,7 +31,7 @@ export async function watchCanary(
   };
 }
 
-/** Throws Failure as soon as something stays wrong. */
+/** Throws Failure if a problem persists. */
 export async function soak(
   ms: number,
   problems: () => Promise<readonly string[]>,
@@ -48,7 +48,7 @@ export async function soak(
     if (reasons.length > 0)
       throw new Failure({
         exit: 'degraded',
-        what: 'the cluster has not stayed healthy after its first member was changed; the others were not touched',
+        what: 'the cluster became unhealthy after the canary was changed; the other members were not touched',
         where: reasons,
         ...refusals.onlyWhenHealthy({ command: resume }),
       });

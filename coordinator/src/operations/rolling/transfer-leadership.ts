@@ -1,4 +1,4 @@
-/** Has the leader hand its leadership to another member, and waits until that is seen. */
+/** Transfers leadership to another member and waits for the transfer to take effect. */
 import { connectReader, type EtcdAdmin, EtcdError, memberId } from '@etcd-agent/etcd';
 import { type Clock, observeUntil, openGrpc } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -10,7 +10,7 @@ const callMsMax = 10_000;
 const seenMsMax = 10_000;
 const againMs = 200;
 
-/** Opens a client of the member at this endpoint. */
+/** Connects to the member at this endpoint. */
 export type Connect = (endpoint: string) => Promise<Pick<EtcdAdmin, 'moveLeader' | 'close'>>;
 
 export function connectWith(credentials: AdminCredentials): Connect {
@@ -25,7 +25,7 @@ export interface LeadershipTransfer {
   readonly clock: Clock;
 }
 
-/** Resolves with what was seen then. Throws Failure where nobody else comes to lead. */
+/** Returns the cluster state after the transfer. Throws Failure if no other member becomes the leader. */
 export async function transferLeadership({
   from,
   to,
@@ -38,7 +38,7 @@ export async function transferLeadership({
   try {
     await admin.moveLeader(memberId(to.memberId ?? ''));
   } catch (error) {
-    // It may have been done all the same, or the leadership may have gone elsewhere meanwhile: what is seen counts.
+    // The transfer may have succeeded anyway, or another member may have been elected, so rely on the observed state.
     if (!(error instanceof EtcdError)) throw error;
     why = error.message;
   } finally {
@@ -59,7 +59,7 @@ export async function transferLeadership({
 function notTransferred(from: MemberState, to: MemberState, why: string): Failure {
   return new Failure({
     exit: 'failed',
-    what: `${from.node} has not handed its leadership over to ${to.node}`,
+    what: `failed to transfer leadership from ${from.node} to ${to.node}`,
     ...(why === '' ? {} : { where: [why] }),
     ...refusals.onlyWhenHealthy(),
   });

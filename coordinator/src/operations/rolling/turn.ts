@@ -1,6 +1,7 @@
 /**
- * Gives a member its new settings and address at its turn. Until then its spec is unchanged, so a crash restarts it with the configuration
- * that last served. The turn is stored before any agent sees it, so other commands preserve it and the same command resumes it.
+ * Applies a member's new settings and address when the rollout reaches it. Until then its spec is unchanged, so after a
+ * crash it restarts with its last working configuration. Progress is stored before any agent is updated, so other
+ * commands preserve it and a rerun resumes from it.
  */
 import { keepRecord } from '../../cluster/core/cluster-record.js';
 import { finishedRecord } from '../../cluster/core/finished-record.js';
@@ -15,7 +16,7 @@ import { movesOf, withPlace } from '../../store/topology/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 
-/** The stored state before a turn. */
+/** The stored state before a member is updated, kept for rollback. */
 export interface BeforeTurn extends Pick<Maintenance, 'cluster' | 'record'> {
   readonly text: string;
 }
@@ -43,14 +44,14 @@ export async function giveTurn(
     record = { ...withPeerURLs(record, [move.after]), moving };
     text = withPlace(text, cluster.topology, target, node);
   }
-  // The record first: it keeps the address that the topology loses.
+  // Write the record first, because it preserves the old address that is about to be removed from the topology.
   await keepRecord(cluster.state, record, 'next');
   if (text !== before.text) await cluster.state.write(text, 'cluster.yaml');
   const now = await openMaintenance(cluster.state.path);
   await publishToAll(now.cluster, now.record, { links: reached.links, failures: [] });
 }
 
-/** The members serve at their new addresses. */
+/** Records that the members are serving at their new addresses. */
 export async function completeTurn(
   { cluster, record }: Maintenance,
   nodes: readonly string[],
@@ -59,7 +60,7 @@ export async function completeTurn(
     await keepRecord(cluster.state, { ...record, ...movingBut(record, nodes) }, 'next');
 }
 
-/** Restores the stored state and the specs after a member has rejected its turn. */
+/** Restores the stored state and the specs after a member has rejected the change. */
 export async function withdrawTurn(
   { cluster, record: { members, moving, rollout }, text }: BeforeTurn,
   reached: Reached,

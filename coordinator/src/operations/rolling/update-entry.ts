@@ -1,4 +1,4 @@
-/** The peer URL of a member in etcd's own list. */
+/** Updates a peer URL in etcd's member list. */
 import { connectEtcd, EtcdError } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { etcdFailure } from '../../cluster/core/etcd-failure.js';
@@ -8,7 +8,7 @@ import type { ClusterState } from '../../cluster/core/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Called before the restart: a member that has to send this one a snapshot of the log dials the address in the list. */
+/** Call before the restart, because the leader sends raft snapshots to the address in the member list. */
 export async function updateEntry(
   state: ClusterState,
   after: NodeAddress,

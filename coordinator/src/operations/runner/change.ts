@@ -1,23 +1,29 @@
-/** What a command supplies to the runner in order to change a cluster. */
+/** The interface that a command implements to change a cluster through the runner. */
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation, OperationPlan } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Any phase refuses by throwing a Failure. Only `execute` may change the cluster or the state directory. */
+/** Any phase can refuse the change by throwing a Failure. Only `execute` may modify the cluster or the state directory. */
 export interface Change<Observed, Plan, Result> {
   /** The command without its arguments, such as `member remove`. */
   readonly action: string;
-  /** An emergency request to agents: it takes no state lock, and proceeds even if the audit log cannot be written. */
+  /**
+   * Marks an emergency request to the agents, which skips the state lock and proceeds even if the audit log cannot be
+   * written.
+   */
   readonly urgent?: boolean;
   observe(scope: Scope): Promise<Observed>;
-  /** Pure. Validates the whole request. */
+  /** Validates the whole request. Must be pure. */
   plan(observed: Observed): Plan;
-  /** Pure. The part of the plan that the prompt and the audit log show. */
+  /** Summarizes the plan for the prompt and the audit log. Must be pure. */
   outline(plan: Plan, observed: Observed): Outline;
-  /** Tries the plan without touching a member, and returns warnings. Runs once, in a dry run too. Undefined if there is nothing to try. */
+  /**
+   * Tests the plan without touching any member. Runs once, even in a dry run. Returns warnings, or undefined if there
+   * is nothing to test.
+   */
   rehearse?(plan: Plan, observed: Observed): Promise<readonly string[]> | undefined;
-  /** Every write belongs inside `operation.step`: that is how the runner knows whether anything has changed. */
+  /** Every write must happen inside `operation.step`, which the runner uses to track whether anything has changed. */
   execute(plan: Plan, observed: Observed, operation: Steps): Promise<Result>;
   /** Checks the cluster after the last step. */
   verify?(result: Result, observed: Observed): Promise<void>;
@@ -39,13 +45,13 @@ export interface Scope {
 
 export interface Outline extends Omit<OperationPlan, 'action' | 'plan'> {
   /**
-   * One sentence per step; empty if there is nothing to execute. Steps and question must be the same when the change is planned
-   * again, so they leave out whatever varies by itself, such as sizes and the current leader.
+   * One sentence per step; empty if there is nothing to execute. The steps and the question must be identical after
+   * replanning, so they must omit volatile values such as sizes and the current leader.
    */
   readonly steps: readonly string[];
   /** Omitted if the change needs no confirmation. */
   readonly confirmation?: Confirmation | undefined;
-  /** Why there are no steps, for a refusal that the command reports as a document rather than as a Failure. */
+  /** The reason why there are no steps, for a refusal that the command reports in its output rather than as a Failure. */
   readonly refusal?: string | undefined;
 }
 
@@ -55,7 +61,7 @@ export interface Confirmation {
   readonly name?: string;
 }
 
-/** The options that all changing commands share. */
+/** Options shared by all commands that change a cluster. */
 export interface RunOptions<Observed = never, Plan = never> {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
@@ -69,7 +75,7 @@ export type Outcome<Observed, Plan, Result> = {
   readonly observed: Observed;
   readonly plan: Plan;
   readonly steps: readonly string[];
-  /** For stderr, unless the change ran: the warnings of a dry run, and the statement that nothing was changed. */
+  /** Messages for stderr if the change did not run: rehearsal warnings and "nothing was changed". */
   readonly notes: readonly string[];
 } & (
   | { readonly kind: 'planned' }

@@ -6,29 +6,32 @@ import type { Confirmation, RunOptions } from './change.js';
 
 type Consent = Pick<RunOptions, 'yes' | 'confirm'>;
 
-/** Whether the flags confirm the change. A typed confirmation needs `--yes --confirm NAME`, because `--yes` alone is typed from habit. */
+/**
+ * Whether the flags confirm the change. A typed confirmation requires `--yes --confirm NAME`, because operators often
+ * pass `--yes` out of habit.
+ */
 export function isConfirmed({ name }: Confirmation, { yes = false, confirm }: Consent): boolean {
   if (name === undefined) return yes;
   if (confirm !== undefined && confirm !== name) throw wrongName(`--confirm ${confirm}`, name);
   if (!yes || confirm !== undefined) return yes;
   throw new Failure({
     exit: 'usage',
-    what: 'this needs the name of the cluster in addition to --yes',
+    what: 'this command requires the cluster name in addition to --yes',
     ...refusals.needsName({ cluster: name }),
   });
 }
 
-/** Returns false if the operator declines. Throws Failure without a terminal, and for a wrong name. */
+/** Returns false if the operator declines. Throws Failure if there is no terminal or the name is wrong. */
 export async function promptFor({ question, name }: Confirmation, { ask }: Terminal): Promise<boolean> {
   if (ask === undefined)
     throw new Failure({
       exit: 'usage',
-      what: 'this needs a confirmation, and there is no terminal to ask on',
+      what: 'this command requires confirmation, but no terminal is available',
       ...(name === undefined ? refusals.needsYes() : refusals.needsName({ cluster: name })),
     });
   if (name === undefined) return /^y(es)?$/i.test((await ask(`${question} [y/N] `)).trim());
   const typed = (await ask(`${question}\nType the name of the cluster (${name}) to continue: `)).trim();
-  if (typed !== name) throw wrongName(typed === '' ? 'nothing' : JSON.stringify(typed), name);
+  if (typed !== name) throw wrongName(typed === '' ? 'an empty answer' : JSON.stringify(typed), name);
   return true;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The runner of every change to a cluster: observe, plan, rehearse, confirm, plan again, execute, verify, audit.
- * A dry run stops before the confirmation. A real run holds the state lock throughout, except while it waits for an answer.
+ * Runs every cluster change through the same phases: observe, plan, rehearse, confirm, replan, execute, verify and
+ * audit. A dry run stops before the confirmation. A real run holds the state lock throughout, except while waiting at
+ * the prompt.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { refusals } from '../../base/advice/refusals.js';
@@ -37,7 +38,7 @@ export async function runChange<O, P, R>(
   }
 }
 
-/** The Failure for a declined prompt, for commands that print no document in that case. */
+/** The Failure for a declined prompt. Used by commands that have no other output in that case. */
 export function declined(): Failure {
   return new Failure({ exit: 'failed', what: unchanged, ...refusals.declined() });
 }
@@ -106,7 +107,7 @@ class Run<O, P, R> implements Scope {
     };
   }
 
-  /** Audits the error and returns what to throw. */
+  /** Records the failure in the audit log and returns the error to throw. */
   async failed(error: unknown): Promise<unknown> {
     if (this.operation !== undefined) await this.operation.fail(error);
     else if (this.lock !== undefined || (this.change.urgent === true && this.options.dryRun !== true))
@@ -173,7 +174,7 @@ class Run<O, P, R> implements Scope {
       context: { terminal },
     } = this;
     if (confirmation === undefined) return 'given';
-    // The plan of a destructive change belongs in a script's log too.
+    // Print the plan of a destructive change even with `--yes`, so that it appears in script logs.
     if (options.yes !== true || confirmation.name !== undefined)
       terminal.show(options.preview?.(plan, observed) ?? numbered(steps));
     if (isConfirmed(confirmation, options)) return 'given';

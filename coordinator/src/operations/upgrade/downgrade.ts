@@ -1,4 +1,7 @@
-/** etcd's downgrade mode, in which members of 3.6 or later store their data so that the previous minor version can read it. */
+/**
+ * Controls etcd's downgrade mode, in which 3.6 and later store their data in a format that the previous minor version
+ * can read.
+ */
 import {
   cancelDowngrade,
   connectDowngrade,
@@ -17,11 +20,11 @@ import { runningVersions } from '../../cluster/core/plan/versions.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 
 const deadlineMs = 10_000;
-/** The format changes within three seconds; before that, the leader checks the members' versions every four. */
+/** The leader checks member versions every 4 seconds, and the format then changes within 3 seconds. */
 const convertedMsMax = 60_000;
 const pollMs = 500;
 
-/** The minor version that the mode is enabled for, if any. */
+/** Returns the target minor version if downgrade mode is enabled. */
 export async function downgradeTarget(
   state: ClusterState,
   credentials: AdminCredentials,
@@ -30,13 +33,13 @@ export async function downgradeTarget(
   return endpoint && (await withClient(endpoint, credentials, (member) => member.state())).target;
 }
 
-/** Does nothing if the mode is off. */
+/** Does nothing if downgrade mode is disabled. */
 export async function disableDowngrade({ observe, credentials }: Maintenance): Promise<void> {
   const [endpoint] = capableEndpoints(await observe());
   if (endpoint !== undefined) await cancelDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
 }
 
-/** Returns once every member stores its data as `minor`. */
+/** Returns once every member's storage version is `minor`. */
 export async function enableDowngrade(
   maintenance: Maintenance,
   minor: string,
@@ -54,29 +57,29 @@ export async function enableDowngrade(
   if (where.length > 0)
     throw new Failure({
       exit: 'failed',
-      what: `the members did not convert their data to etcd ${minor}`,
+      what: `the members did not convert their data to the etcd ${minor} format`,
       where,
       ...refusals.onlyWhenHealthy({ command: resume }),
     });
 }
 
-/** Enables the mode if necessary, and returns what is still to wait for. */
+/** Enables downgrade mode if necessary, and returns a message for each member that has not converted yet. */
 async function convert({ observe, credentials }: Maintenance, minor: string): Promise<string[]> {
   const state = await observe();
   const [endpoint] = capableEndpoints(state);
-  // While a member runs the older version, that is already the cluster version.
+  // If any member runs the older version, the cluster version is already at the target.
   if (endpoint !== undefined && !runningVersions(state.members).map(minorOf).includes(minor))
     await withClient(endpoint, credentials, async (member) => {
       const { target } = await member.state();
       if (target === minor) return;
-      // A completed downgrade stays enabled for some seconds.
+      // Downgrade mode stays enabled for a few seconds after a downgrade completes.
       if (target !== undefined) await member.cancel();
       await member.enable(minor);
     });
   const waiting = await Promise.all(
     state.members.map(async ({ node, endpoint }) => {
       const { writtenAs } = await withClient(endpoint, credentials, (member) => member.state());
-      return writtenAs === '' || writtenAs === minor ? [] : [`${node} stores its data as ${writtenAs}`];
+      return writtenAs === '' || writtenAs === minor ? [] : [`${node} has storage version ${writtenAs}`];
     }),
   );
   return waiting.flat();

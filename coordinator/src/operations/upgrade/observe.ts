@@ -1,4 +1,4 @@
-/** Reads the facts that an upgrade depends on from every member and its agent. */
+/** Collects the upgrade planner's input from every member and its agent. */
 import { stat } from 'node:fs/promises';
 import {
   compareVersions,
@@ -43,7 +43,7 @@ export async function observeUpgrade(
   const reached = await scope.agents(cluster, nodeAddresses);
   if (reached.failures.length > 0) throw failureOf(reached.failures);
   const levels = await agentLevels(reached);
-  // Older agents cannot even answer the questions below.
+  // Older agents do not support the requests below.
   requireAgents(levels, 2, 'an upgrade');
   const target = await findTarget(context, maintenance, reached, known);
   const { state, members } = await readMembers({ maintenance, reached, target });
@@ -83,7 +83,10 @@ export async function readMembers({
   return { state, members };
 }
 
-/** Only the binary knows its version, so a file is unpacked on the hosts first, next to the etcd in use. */
+/**
+ * The version can only be determined by running the binary, so an archive is first unpacked on the hosts, alongside the
+ * active etcd.
+ */
 async function findTarget(
   { progress }: CommandContext,
   { cluster }: Maintenance,

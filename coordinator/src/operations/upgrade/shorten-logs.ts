@@ -1,6 +1,7 @@
 /**
- * Has every member take a snapshot of its raft log, after which requests by the API of etcd 2 are in the log no more: by as many writes as
- * etcd keeps entries. A restart with another `snapshotCount` would be quicker, and already start the new etcd where a package has brought it.
+ * Clears v2 requests from the raft logs by writing enough entries to trigger a raft snapshot on every member.
+ * Restarting with a lower `snapshotCount` would be faster, but would start the new etcd too early if its package is
+ * already installed.
  */
 import { connectEtcd, ownKeyPrefix } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
@@ -14,10 +15,10 @@ import { failureOf } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
 import { inParallel } from '../install/in-parallel.js';
 
-/** Etcd's own up to 3.5. */
+/** etcd's default up to 3.5. */
 const snapshotCountDefault = 100_000;
 const writesAtOnce = 200;
-/** Between two looks at the logs, which agents have to read. */
+/** Number of writes between checks. Each check makes the agents read the raft logs. */
 const writesARound = 10_000;
 const key = `${ownKeyPrefix}upgrade`;
 
@@ -33,14 +34,14 @@ export async function shortenLogs(
   { maintenance, reached, operation, resume }: ShortenLogs,
 ): Promise<void> {
   const { cluster, credentials, observe } = maintenance;
-  // The first snapshot may have to wait for twice as many, where the last one was a moment ago.
+  // If a snapshot was just taken, up to twice `snapshotCount` writes may be needed.
   const writesMax = 2 * (cluster.topology.etcd.snapshotCount ?? snapshotCountDefault) + writesARound;
-  const title = 'Shorten the logs of the members';
+  const title = 'Truncate the raft logs';
   await operation.step(title, () =>
     progress.phase(title, async ({ note }) => {
       const { endpoint } = healthyMember(await observe());
       const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: 10_000 });
-      const tell = byPercent(10, (percent) => note(`${percent} % of ${writesMax} writes, fewer may do`));
+      const tell = byPercent(10, (percent) => note(`${percent} % of at most ${writesMax} writes`));
       const round = Array.from({ length: writesARound }, (_, number) => String(number));
       try {
         for (let written = 0; written < writesMax; written += writesARound) {
@@ -53,7 +54,7 @@ export async function shortenLogs(
       }
       throw new Failure({
         exit: 'failed',
-        what: 'members still have requests by the API of etcd 2 in their logs, with which etcd 3.6 and later do not start',
+        what: 'some raft logs still contain etcd v2 requests, which prevent etcd 3.6 and later from starting',
         where: await longLogs(reached),
         ...refusals.onlyWhenHealthy({ command: resume }),
       });
@@ -61,7 +62,7 @@ export async function shortenLogs(
   );
 }
 
-/** Nodes that have such requests, or cannot tell. */
+/** Returns the nodes whose raft log contains v2 requests or could not be read. */
 async function longLogs(reached: Reached): Promise<string[]> {
   const { answered, silent } = await askAgents(reached, (link) => link.call('etcd.upgradeFacts', {}));
   if (silent.length > 0) throw failureOf(silent);

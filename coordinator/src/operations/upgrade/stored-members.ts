@@ -1,4 +1,4 @@
-/** Reads the member list in one member's database, which etcd 3.5 does not use and may have left wrong. */
+/** Reads the member list from a member's database. etcd 3.5 does not use this list, so it may be out of date. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ export async function storedMembers(
   }
 }
 
-/** Older agents cannot read the list on request, but a snapshot is a copy of the member's database. */
+/** Fallback for older agents: reads the list from a snapshot, which is a copy of the member's database. */
 async function fromSnapshot(node: string, endpoint: string, credentials: AdminCredentials) {
   const directory = await mkdtemp(join(tmpdir(), 'etcd-upgrade-'));
   try {

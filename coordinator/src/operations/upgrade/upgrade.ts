@@ -1,4 +1,7 @@
-/** Moves the members to the etcd that the topology names as a file, or that the package manager has installed on their hosts. */
+/**
+ * Upgrades the members to the etcd file specified in the topology, or to the version installed by the hosts' package
+ * manager.
+ */
 import { minorOf } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
@@ -37,7 +40,7 @@ export function upgradeChange(
     plan: (observed) => planUpgrade(observed, request.canary),
     outline({ members, steps }, { maintenance: { cluster, nodeAddresses }, target }) {
       const nodes = members.map(({ node }) => node);
-      const question = `${outageText(nodeAddresses)}Restart ${nodes.join(', ')} of ${cluster.topology.name} with etcd ${target.version.text}?`;
+      const question = `${outageText(nodeAddresses)}Restart ${nodes.join(', ')} in cluster ${cluster.topology.name} with etcd ${target.version.text}?`;
       return {
         nodes,
         steps: steps.map((step) => describeStep(step, target)),
@@ -60,7 +63,7 @@ export function upgradeChange(
     },
     async execute({ members, steps }, observed, operation) {
       const { downgradeTarget, target } = observed;
-      // Not in the plan, because etcd can end the mode by itself at any moment.
+      // This step is not part of the plan, because etcd can disable downgrade mode on its own at any time.
       if (members.length > 0 && downgradeTarget !== undefined && downgradeTarget !== minorOf(target.version))
         await executeStep(context, request, observed, operation, { kind: 'cancelDowngrade' });
       for (const step of steps) await executeStep(context, request, observed, operation, step);
@@ -85,7 +88,7 @@ async function executeStep(
     case 'enableDowngrade': {
       const minor = minorOf(target.version);
       return audited(() =>
-        progress.phase(`Convert the data to etcd ${minor}`, () =>
+        progress.phase(`Convert the data to the etcd ${minor} format`, () =>
           enableDowngrade(maintenance, minor, resume),
         ),
       );

@@ -1,4 +1,4 @@
-/** How many keys clients keep through the API of etcd 2. Only etcd 3.3 has it switched on. */
+/** Counts the keys stored through the etcd v2 API. Only etcd 3.3 enables that API by default. */
 import { type EtcdVersion, minorOf } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -11,7 +11,7 @@ interface V2Node {
   readonly nodes?: readonly V2Node[];
 }
 
-/** Undefined for later ones. Throws Failure where a 3.3 does not say it. */
+/** Returns undefined for versions after 3.3. Throws Failure if the request fails. */
 export async function servedV2Keys(
   endpoint: string,
   version: EtcdVersion,
@@ -23,7 +23,7 @@ export async function servedV2Keys(
       throw new Failure(
         {
           exit: 'failed',
-          what: `${endpoint} does not say whether clients use the API of etcd 2: ${error.message}`,
+          what: `cannot check ${endpoint} for keys in the etcd v2 API: ${error.message}`,
           ...refusals.clusterUnhealthy(),
         },
         { cause: error },
@@ -34,7 +34,7 @@ export async function servedV2Keys(
   return countAll(node?.nodes);
 }
 
-/** An empty directory counts: etcd 3.6 does not start with one either. */
+/** Empty directories count too, because they also prevent etcd 3.6 from starting. */
 function countAll(nodes: readonly V2Node[] = []): number {
   return nodes.reduce((sum, each) => sum + Math.max(1, countAll(each.nodes)), 0);
 }

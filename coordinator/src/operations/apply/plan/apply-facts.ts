@@ -1,4 +1,4 @@
-/** The input and the output of the planner of `apply`. */
+/** Input and output types of the `apply` planner. */
 import type { Cluster } from '../../../cluster/core/open-cluster.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Difference } from '../../../store/topology/differences.js';
@@ -10,11 +10,14 @@ import type { Canary } from '../../rolling/restart-members.js';
 
 export interface ApplyRequest {
   readonly file: string;
-  /** Nodes that the file omits and that leave the cluster. */
+  /** Nodes to remove from the cluster. They must be absent from the file. */
   readonly remove: readonly string[];
   readonly noRestart: boolean;
   readonly canary: Canary | undefined;
-  /** Also restart members that still wait for an earlier change. False for unattended runs without `--yes`, which a prompt would fail. */
+  /**
+   * Also restart members with a restart pending from an earlier change. False for unattended runs without `--yes`,
+   * which would fail at the prompt.
+   */
   readonly restartsPending: boolean;
 }
 
@@ -22,7 +25,7 @@ export interface ApplyFacts {
   readonly cluster: Pick<Cluster, 'topology' | 'nodeAddresses'>;
   readonly record: ClusterRecord | undefined;
   readonly target: Topology;
-  /** Undefined until a bootstrap has completed. The agents were dialled at their target addresses. */
+  /** Undefined until bootstrap has completed. The agents are contacted at their target addresses. */
   readonly live: LiveFacts | undefined;
 }
 
@@ -33,34 +36,34 @@ export interface LiveFacts extends RestartFacts {
 
 export type ApplyPlan = {
   readonly changes: readonly Difference[];
-} /** The bootstrap will send the topology. */ & (
+} /** Only store the topology; bootstrap distributes it later. */ & (
   | { readonly kind: 'store' }
   /** Peer URLs change, and there is no quorum to update the member list. */
   | { readonly kind: 'readdress' }
   | LivePlan
 );
 
-/** In the order of execution. */
+/** Fields are listed in execution order. */
 export interface LivePlan {
   readonly kind: 'live';
-  /** Members that are down and leave first, because no member can restart while they count as voters. */
+  /** Members that are down and are removed first, because they block all restarts while they count as voters. */
   readonly removeFirst: readonly string[];
-  /** Nodes that need certificates for other names or addresses. */
+  /** Nodes that need certificates for new names or addresses. */
   readonly certify: readonly Move[];
-  /** Members that need a restart to run with the target. */
+  /** Members that need a restart to pick up the target configuration. */
   readonly waiting: readonly string[];
-  /** Those that this run restarts. */
+  /** The subset of `waiting` that this run restarts. */
   readonly restarts: readonly string[];
-  /** Those of `restarts` that are down. */
+  /** The members in `restarts` that are down. */
   readonly repairs: readonly string[];
   readonly removeLast: readonly string[];
   /** Nodes whose rebuilt host has a new address. */
   readonly rebuilt: readonly NodeAddress[];
   /** Nodes that the next bootstrap adds. */
   readonly joining: readonly string[];
-  /** Members that stay until then. */
+  /** Members whose removal is deferred until the new nodes have joined. */
   readonly leaving: readonly string[];
-  /** Nodes that leave the topology now. Their certificates are revoked. */
+  /** Nodes that this run removes from the topology. Their certificates are revoked. */
   readonly dropped: readonly string[];
   /** The number of members before and after the whole change. */
   readonly voters: { readonly before: number; readonly after: number };

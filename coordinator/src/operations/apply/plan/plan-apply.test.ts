@@ -32,7 +32,7 @@ interface Situation extends Partial<ApplyRequest> {
   readonly record?: Partial<ClusterRecord>;
 }
 
-/** The plan, or the parts of its refusal. */
+/** Returns the plan, or the Failure's parts if the request is refused. */
 function plan(
   topology: Topology,
   target: Topology,

@@ -1,4 +1,4 @@
-/** Validates an edited topology as a whole and decides how the cluster gets there. Throws Failure for any part that cannot be done. */
+/** Validates an edited topology and plans how to apply it. Throws Failure if any part of the change is not possible. */
 import { checkCompaction, effectiveQuota } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -22,12 +22,12 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const { file, canary } = request;
   if (canary !== undefined && !cluster.nodeAddresses.some(({ name }) => name === canary.node))
     throw unknownNode('--canary', canary.node, cluster.nodeAddresses);
-  // Not part of reading a topology, because a stored one with this mistake must still open.
+  // Checked here rather than in the parser, because a stored topology with this mistake must still load.
   const where = checkCompaction(target.etcd);
   if (where.length > 0)
     throw new Failure({
       exit: 'usage',
-      what: `${file} has a problem`,
+      what: `${file} is invalid`,
       where,
       ...refusals.topologyWrong({ file }),
     });
@@ -44,7 +44,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   if (added.length > 0 && moves.moving.length > 0)
     throw new Failure({
       exit: 'refused',
-      what: `${file} adds nodes, and ${moves.moving.join(', ')} still moves: members are not restarted while others join`,
+      what: `${file} adds nodes, but the address change for ${moves.moving.join(', ')} is unfinished; members cannot restart while others are joining`,
       ...refusals.settingsFirst({ file }),
     });
   if (moves.needsRebuild) return { kind: 'readdress', changes };
@@ -62,7 +62,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const waiting = staying.filter((node) => differing.includes(node) || isUnfinished(node, record, live));
   const mayRestart =
     !request.noRestart && added.length === 0 && (differing.length > 0 || request.restartsPending);
-  // Without a quorum, a host that is gone must not block the repair of the others.
+  // Without a quorum, an unreachable host must not block the repair of the others.
   const isRescue =
     !live.state.members.some(({ healthy }) => healthy) && waiting.some((node) => live.agents.has(node));
   const restarts = mayRestart ? waiting.filter((node) => !isRescue || live.agents.has(node)) : [];
@@ -101,7 +101,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   };
 }
 
-/** The plan in words. */
+/** Describes the plan's steps for the operator. */
 export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] {
   if (plan.kind !== 'live') return plan.kind === 'store' ? ['store the topology'] : [];
   const { removeFirst, certify, restarts, removeLast, rebuilt, leaving } = plan;
@@ -113,17 +113,20 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
       ? []
       : [`restart ${restarts.join(', ')}${restarts.length > 1 ? ', one at a time' : ''}`]),
     ...(canary !== undefined && restarts.includes(canary.node)
-      ? [`begin with ${canary.node} and watch the cluster for ${timeText(canary.soakMs)}`]
+      ? [`restart ${canary.node} first and watch the cluster for ${timeText(canary.soakMs)}`]
       : []),
     ...removeLast.map(remove),
-    ...rebuilt.map(({ name, peerURL }) => `expect the rebuilt host of ${name} at ${peerURL}`),
+    ...rebuilt.map(({ name, peerURL }) => `set the peer URL of rebuilt node ${name} to ${peerURL}`),
     ...leaving.map((node) => `keep ${node} until the new nodes have joined`),
     'store the topology and update the agents',
     ...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),
   ];
 }
 
-/** The node has the target in its spec, but does not run with it. Another binary is a matter for `upgrade`. */
+/**
+ * Whether the node's spec has settings that its etcd has not picked up yet. A pending binary change is left to
+ * `upgrade`.
+ */
 function isUnfinished(name: string, { rollout = [] }: ClusterRecord, { agents }: LiveFacts): boolean {
   const { pending, isRolledBack = false, isDown = false } = agents.get(name) ?? {};
   if (isRolledBack) return true;
@@ -140,7 +143,7 @@ function refuseUnknownNames(
   if (kept.length > 0)
     throw new Failure({
       exit: 'usage',
-      what: `${kept.join(', ')} cannot be removed: ${file} still has it`,
+      what: `cannot remove ${kept.join(', ')}: still listed in ${file}`,
       ...refusals.notLeftOut({ file }),
     });
   const unknown = remove.find(

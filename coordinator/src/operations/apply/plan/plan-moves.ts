@@ -1,4 +1,4 @@
-/** Classifies and validates the changes of addresses, ports and names in an edit. */
+/** Classifies and validates the address, port and name changes in an edited topology. */
 import { isAtLeast, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -13,11 +13,11 @@ import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ApplyFacts, ApplyRequest, LiveFacts, LivePlan } from './apply-facts.js';
 
 interface Moves extends Pick<LivePlan, 'certify' | 'rebuilt'> {
-  /** Members that restart at another address or port. */
+  /** Members that restart with a new address or port. */
   readonly moving: readonly string[];
   /** Nodes that were never enrolled. */
   readonly corrected: readonly string[];
-  /** Peer URLs change without a quorum. */
+  /** True if peer URLs change while the cluster has no quorum. */
   readonly needsRebuild: boolean;
 }
 
@@ -55,7 +55,7 @@ export function planMoves(
     } = missing;
     throw new Failure({
       ...parts,
-      what: `the agent of ${node} must answer at its new address: ${parts.what}`,
+      what: `the agent on ${node} must be reachable at its new address: ${parts.what}`,
       ...refusals.notAtNewPlace({ node }),
     });
   }
@@ -69,7 +69,7 @@ export function planMoves(
       what: `${learner} is a learner and cannot be moved`,
       ...refusals.learnerMoves({ node: learner }),
     });
-  // Reverting an unfinished move needs no rebuild: the other members never left their addresses.
+  // Reverting an unfinished move needs no rebuild, because the other members still have their original addresses.
   const needsRebuild =
     !hasQuorum &&
     [...agents.values()].every(({ isDown }) => isDown) &&
@@ -87,7 +87,10 @@ export function planMoves(
   };
 }
 
-/** The member is silent, and either `token --replace` announced a new host or an agent without the node's identity answers there. */
+/**
+ * A host counts as rebuilt if its member is unreachable, and either `token --replace` was run for it or the agent at
+ * its address lacks the node's identity.
+ */
 function isRebuilt(name: string, { replaces }: ClusterRecord, { state, silent }: LiveFacts): boolean {
   const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;
   if (failure === undefined || state.members.some(({ node, answers }) => node === name && answers))
@@ -95,19 +98,22 @@ function isRebuilt(name: string, { replaces }: ClusterRecord, { state, silent }:
   return failure.parts.exit === 'identity' || replaces.some(({ node }) => node === name);
 }
 
-/** Throws Failure where a node would get the place of another one. */
+/** Throws Failure if a node would take over another node's address and port. */
 function refusePlaces(nodeAddresses: readonly NodeAddress[], moves: readonly Move[]): void {
   const where = placesTaken(nodeAddresses, moves);
   if (where.length === 0) return;
   throw new Failure({
     exit: 'refused',
-    what: 'two nodes cannot have one place, not for a moment either',
+    what: 'two nodes cannot share an address and port, even temporarily',
     where,
     ...refusals.placeTaken(),
   });
 }
 
-/** These write no change of a member into their databases, by which etcd 3.6 goes later: it would look for members where they were. */
+/**
+ * etcd 3.5.0 to 3.5.19 do not persist member updates in the database. etcd 3.6 reads the member list from there, so it
+ * would use the old addresses after an upgrade.
+ */
 function refuseForgetful({ members }: ClusterState, moving: readonly Move[]): void {
   if (moving.every(({ before, after }) => before.peerURL === after.peerURL)) return;
   const where = members.flatMap(({ node, version = '' }) => {
@@ -119,7 +125,7 @@ function refuseForgetful({ members }: ClusterState, moving: readonly Move[]): vo
   if (where.length === 0) return;
   throw new Failure({
     exit: 'refused',
-    what: 'etcd before 3.5.20 does not write another address of a member into its database',
+    what: 'etcd versions before 3.5.20 do not persist member address changes in the database',
     where,
     ...refusals.upgradeBeforeMove(),
   });

@@ -1,4 +1,4 @@
-/** Orders the removals of an edit, and checks the quorum at each of them before the first one happens. */
+/** Orders member removals and verifies up front that each of them preserves quorum. */
 import { quorum } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -15,7 +15,7 @@ export function planRemovals(
   { state, agents, levels, silent }: LiveFacts,
   isJoining: boolean,
 ): Pick<LivePlan, 'removeFirst' | 'removeLast' | 'leaving'> {
-  // An interrupted removal has marked its node, whose member may still be listed.
+  // After an interrupted removal, a node may be marked as unwanted but still be in the member list.
   const members = dropped.filter(
     (node) =>
       !unwanted.includes(node.name) || state.listed.length === 0 || entryOf(node, state.listed) !== undefined,
@@ -43,12 +43,12 @@ export function planRemovals(
     const others = voters.filter((voter) => voter !== entryOf(node, voters));
     if (others.length === voters.length) continue;
     const available = others.filter(({ id }) => healthy.some(({ memberId }) => memberId === id)).length;
-    // Of two voters with a quorum, both commit the removal.
+    // In a two-voter cluster, the departing member helps commit its own removal.
     const needed = voters.length === 2 ? 1 : quorum(voters.length);
     if (available < needed)
       throw new Failure({
         exit: 'refused',
-        what: `removing ${node.name} needs ${needed} other healthy voters, and there would be ${available}`,
+        what: `removing ${node.name} needs ${needed} other healthy voters, but only ${available} would be available`,
         where: unhealthy,
         ...refusals.onlyWhenHealthy(),
       });

@@ -1,4 +1,4 @@
-/** The smallest quota that a running cluster may be given. */
+/** Enforces the minimum quota for a running cluster. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';

@@ -1,4 +1,4 @@
-/** What `apply` does not do with an edited topology, each with what to do instead. */
+/** Rejects topology changes that `apply` does not support, and suggests an alternative for each. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -7,7 +7,7 @@ import { changeLine } from '../../../store/topology/differences.js';
 import { isOwnCaChange, isPlace, needsRestart, notApplicable } from '../../../store/topology/may-apply.js';
 import { addedNodes, droppedNodes } from '../../../store/topology/node-changes.js';
 
-/** Throws Failure. */
+/** Throws Failure if a change is not allowed. */
 export function refuseChanges(
   changes: readonly Difference[],
   record: ClusterRecord | undefined,
@@ -16,7 +16,7 @@ export function refuseChanges(
   if (record?.resetting === true && changes.length > 0)
     throw new Failure({
       exit: 'refused',
-      what: 'a reset of the bootstrap has not ended, and goes by the topology that it began with',
+      what: 'cannot change the topology while a bootstrap reset is in progress',
       ...refusals.resetUnderWay(),
     });
   const stage = record?.completedAt === undefined ? 'made' : 'running';
@@ -26,14 +26,14 @@ export function refuseChanges(
   if (stage === 'running' && stillWanted.length > 0)
     throw new Failure({
       exit: 'refused',
-      what: `${file} is without ${stillWanted.join(', ')}, which the cluster still has`,
+      what: `${stillWanted.join(', ')} ${stillWanted.length === 1 ? 'is still a member but is' : 'are still members but are'} missing from ${file}`,
       ...refusals.nodeStillMember({ nodes: stillWanted }),
     });
   const restarts = changes.filter((change) => needsRestart(change) || isPlace(change));
   if (stage === 'running' && addedNodes(changes).length > 0 && restarts.length > 0)
     throw new Failure({
       exit: 'refused',
-      what: `${file} adds nodes and changes others: members are not restarted while others join`,
+      what: `${file} adds nodes and changes others; members cannot restart while others are joining`,
       where: restarts.map(changeLine),
       ...refusals.settingsFirst({ file }),
     });
@@ -46,13 +46,13 @@ export function refuseChanges(
     stage === 'made'
       ? {
           exit: 'refused',
-          what: `${file} differs in what the CAs of this state were made for`,
+          what: `${file} changes settings that were fixed when the CAs were created`,
           where,
           ...refusals.certificatesMade({ file }),
         }
       : {
           exit: 'refused',
-          what: `${file} differs from the running cluster in what apply does not change`,
+          what: `${file} contains changes that cannot be applied to a running cluster`,
           where,
           ...refusals.notForApply({ file }),
         },

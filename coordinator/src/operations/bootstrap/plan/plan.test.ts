@@ -1,4 +1,4 @@
-/** What a bootstrap may do next, over situations that happen and situations that nobody has thought of. */
+/** Tests the bootstrap planner with both typical and randomly generated situations. */
 import type { NodeObservation } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -17,7 +17,7 @@ import type { NodeSituation, Situation } from './situation.js';
 
 const runs = { numRuns: 1_000 };
 
-/** Steps, or none where the plan refuses. */
+/** Returns the planned steps, or an empty list if the bootstrap is refused. */
 function steps(situation: Situation): readonly BootstrapStep[] {
   const plan = planBootstrap(situation);
   return plan.kind === 'steps' ? plan.steps : [];
@@ -37,7 +37,7 @@ const hasWal = (node: NodeSituation) =>
   node.snapshot.dataDir.kind === 'ours' &&
   node.snapshot.dataDir.wal.kind === 'present';
 
-/** Nodes that may be without data: removed on purpose, or reinstalled and to take their former place. */
+/** Nodes that are allowed to have no data: deliberately removed nodes, and reinstalled nodes waiting to rejoin. */
 const excused = ({ record }: Situation): readonly string[] => [
   ...(record?.unwanted ?? []),
   ...(record?.replaces ?? []).map(({ node }) => node),
@@ -65,7 +65,7 @@ describe('a bootstrap, whatever it finds', () => {
       fc.property(anySituation, (situation) => {
         const plan = planBootstrap(situation);
         expect(planBootstrap(structuredClone(situation))).toEqual(plan);
-        // JSON has no undefined: a refusal of no node in particular has none.
+        // JSON drops undefined values, such as the `node` of a cluster-wide refusal.
         expect(JSON.parse(JSON.stringify(plan))).toEqual(JSON.parse(JSON.stringify(structuredClone(plan))));
       }),
       { numRuns: 300 },
@@ -157,7 +157,8 @@ describe('a bootstrap, whatever it finds', () => {
     fc.assert(
       fc.property(anySituation, (situation) => {
         const found = kinds(situation);
-        // Nodes that have a spec are told first who is who now; the others are configured after the checks.
+        // Nodes that already have a spec receive the current identities first. The others are configured after the
+        // checks.
         const first = found.indexOf('configure');
         const checks = found.findIndex((kind) => kind === 'preflight' || kind === 'certify');
         const early = checks === -1 || first < checks ? first : -1;

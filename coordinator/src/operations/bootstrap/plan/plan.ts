@@ -1,6 +1,6 @@
 /**
- * What a bootstrap has to do from here, decided from the topology, the record and what was seen on every node. Pure: a
- * plan is plain JSON that can be printed, and a resume is the same function over what is true now.
+ * Plans the remaining bootstrap steps from the topology, the cluster record and the node observations. The planner is
+ * pure and returns plain JSON. To resume, a bootstrap simply plans again from the current state.
  */
 import { refusalsOf } from './refusals.js';
 import {
@@ -18,7 +18,7 @@ export type BootstrapStep =
   | { readonly kind: 'install'; readonly nodes: readonly string[] }
   | { readonly kind: 'preflight'; readonly nodes: readonly string[] }
   | { readonly kind: 'certify'; readonly nodes: readonly string[] }
-  /** `new`: a fresh token and ids; `same`: those of the record; `next`: those, in a higher generation. */
+  /** `new` generates a cluster token and IDs; `next` keeps them and increments the generation. */
   | { readonly kind: 'record'; readonly what: 'new' | 'next' }
   | { readonly kind: 'configure'; readonly nodes: readonly string[] }
   | { readonly kind: 'start'; readonly nodes: readonly string[] }
@@ -45,7 +45,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
     nodes: names(nodes.filter(({ kind }) => kind === 'toEnrol')),
   };
   const verify: BootstrapStep = { kind: 'verify', nodes: all };
-  // Before the checks, which compare versions. A node that is not enrolled yet has not been asked.
+  // Install before the preflight checks, which compare versions. Unenrolled nodes are included because they cannot be
+  // inspected yet.
   const install = (of: readonly NodeSituation[]): BootstrapStep => ({
     kind: 'install',
     nodes: names(
@@ -72,8 +73,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   }
   const toStart = names(nodes.filter((node) => !isRunning(node) && !isToRejoin(node, record)));
   const toRejoin = names(nodes.filter((node) => isToRejoin(node, record)));
-  // On a node that runs, etcd reads the new files for its next connection: nothing is restarted for them.
-  // A host that is added again may already run etcd, with certificates that are revoked or predate a CA rotation.
+  // A running etcd reads the new files on its next connection, so no restart is needed.
+  // A re-added host may already be running etcd with certificates that are revoked or predate a CA rotation.
   const isJoining = ({ nodeAddress }: NodeSituation) =>
     record.replaces.some(({ node }) => node === nodeAddress.name);
   const toCertify = names(
@@ -85,11 +86,11 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   return [
     enrol,
     ...(specsDiffer ? [{ kind: 'record', what: 'next' } as const] : []),
-    // Nodes that have a spec learn first which certificates are current now: they would turn a node that was enrolled again
-    // away when the checks try who reaches whom.
+    // Update the nodes that already have a spec first. Otherwise they would reject a re-enrolled node's certificate
+    // during the connectivity checks.
     { kind: 'configure', nodes: names(behind) },
     install(nodes.filter(({ nodeAddress: { name } }) => toStart.includes(name) || toRejoin.includes(name))),
-    // Where nothing has to begin there is nothing to check before it begins.
+    // Skip the preflight checks if no member needs to start.
     { kind: 'preflight', nodes: toStart.length + toRejoin.length > 0 ? all : [] },
     { kind: 'certify', nodes: toCertify },
     { kind: 'configure', nodes: names(withoutSpec) },
@@ -98,11 +99,11 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   ];
 }
 
-/** Both, with their keys, and not expired by the node's own clock. */
+/** Whether the node has server and peer certificates and keys, and neither certificate has expired by the node's clock. */
 function hasCertificates(node: NodeSituation): boolean {
   if (node.kind !== 'linked') return false;
   const { certificates, files, observedAt } = node.snapshot;
-  // Instants of one agent, in one form: their texts sort as they do.
+  // The timestamps come from the same agent in the same format, so they can be compared as strings.
   const good = certificates.filter(({ notAfter }) => notAfter > observedAt);
   const names = new Set(good.map(({ name }) => name));
   return files.kind !== 'lost' && names.has('etcd') && names.has('peer');

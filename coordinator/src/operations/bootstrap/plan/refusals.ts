@@ -1,6 +1,6 @@
 /**
- * When a bootstrap must not go on: everything that could start a second cluster, forget acknowledged writes, or touch
- * data that is not ours. Pure.
+ * Refuses any bootstrap that could start a second cluster, lose acknowledged writes or touch unmanaged data. Performs
+ * no I/O.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { adviceOn } from '../../../base/advice/advice.js';
@@ -16,7 +16,7 @@ import {
   wantedNodes,
 } from './situation.js';
 
-/** Every reason, over all nodes at once; empty where the bootstrap may go on. */
+/** Returns the refusals for all nodes, or an empty list if the bootstrap can proceed. */
 export function refusalsOf({
   nodes,
   record,
@@ -27,20 +27,20 @@ export function refusalsOf({
 }: Situation): Refusal[] {
   if (record === undefined) return nodes.flatMap(strangerToThisState);
   if (reset) {
-    if (record.completedAt !== undefined) return [resetOfLiving('this bootstrap was finished')];
+    if (record.completedAt !== undefined) return [resetOfLiving('the bootstrap has already completed')];
     if (quorumAnswers && record.resetting === undefined)
-      return [resetOfLiving('the members answer with a quorum')];
+      return [resetOfLiving('the cluster has a quorum')];
     return nodes.flatMap((node) => notResettable(node, record));
   }
   return [
     ...topologyChanged(nodes, record),
-    // Those of a running cluster change by `apply` only, which tells all agents.
+    // On a running cluster, settings change only through `apply`, which updates all agents.
     ...(settingsDiffer && record.completedAt === undefined ? settingsChanged(nodes, record) : []),
     ...nodes.flatMap((node) => notResumable(node, record, everStarted, dataIsLost(nodes, record))),
   ];
 }
 
-/** No record here, but the node has a spec: another coordinator state bootstrapped it. */
+/** If a node has a spec but there is no cluster record, it was bootstrapped from another state directory. */
 function strangerToThisState(node: NodeSituation): Refusal[] {
   if (node.kind !== 'linked') return [];
   const { dataDir } = node.snapshot;
@@ -49,13 +49,13 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
   return [
     {
       node: node.nodeAddress.name,
-      what: `has a member spec (generation ${node.snapshot.spec.generation}) of a bootstrap that this state does not know`,
+      what: `has a member spec (generation ${node.snapshot.spec.generation}) from a bootstrap that is not recorded in this state directory`,
       ...refusals.otherState(),
     },
   ];
 }
 
-/** A record belongs to its peer URLs: ids and cluster id follow from them. */
+/** The peer URLs must match the record, because the member IDs and the cluster ID are derived from them. */
 function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   const now = nodes.map(({ nodeAddress }) => `${nodeAddress.name} ${nodeAddress.peerURL}`).sort();
   const then = record.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).sort();
@@ -63,19 +63,22 @@ function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord)
   return [
     {
       node: undefined,
-      what: `the topology has other members or peer URLs than the bootstrap of ${record.recordedAt}`,
+      what: `the members or peer URLs in the topology differ from the bootstrap recorded at ${record.recordedAt}`,
       ...putBack(record),
     },
   ];
 }
 
-/** An etcd that has begun would not see new settings before its next restart, and not find its data in a new place then. */
+/**
+ * A started etcd would ignore new settings until its next restart, and would then not find its data if the data
+ * directory had changed.
+ */
 function settingsChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   if (!nodes.some(hasData)) return [];
   return [
     {
       node: undefined,
-      what: 'the topology has other etcd settings than the members were started with',
+      what: 'the etcd settings in the topology have changed since the members were started',
       ...putBack(record),
     },
   ];
@@ -111,7 +114,7 @@ function notResumable(
     return [
       {
         node: name,
-        what: `already has generation ${node.generation}, this state knows ${record.generation}`,
+        what: `is already at generation ${node.generation}, but this state directory is at generation ${record.generation}`,
         ...refusals.stateStale(),
       },
     ];
@@ -123,7 +126,7 @@ function notResumable(
     return [
       {
         node: name,
-        what: 'was a started member of this cluster and has no data now: started empty, it would forget acknowledged writes',
+        what: 'was a started member of this cluster but has lost its data; starting it empty could lose acknowledged writes',
         ...(spec.kind === 'none'
           ? refusals.hostReinstalled({ node: name })
           : mostIsLost
@@ -135,7 +138,10 @@ function notResumable(
   return [];
 }
 
-/** Too few nodes still have data for a quorum: no agent repairs another member then. Of one that is not reached nobody knows. */
+/**
+ * Whether too few nodes have data to form a quorum, which rules out automatic repair. Unreachable nodes are assumed to
+ * have data.
+ */
 function dataIsLost(nodes: readonly NodeSituation[], record: ClusterRecord): boolean {
   const wanted = wantedNodes({ nodes, record });
   const without = wanted.filter((node) => node.kind === 'linked' && !hasData(node));
@@ -145,7 +151,7 @@ function dataIsLost(nodes: readonly NodeSituation[], record: ClusterRecord): boo
 function foreignData({ nodeAddress: { name, dataDir } }: NodeSituation, why: string): Refusal {
   return {
     node: name,
-    what: `data dir ${dataDir}: ${why}`,
+    what: `data directory ${dataDir}: ${why}`,
     ...refusals.foreignData({ node: name, dataDir }),
   };
 }
@@ -158,7 +164,7 @@ function notResettable(node: NodeSituation, record: ClusterRecord): Refusal[] {
     return [
       {
         node: node.nodeAddress.name,
-        what: `its data is of bootstrap ${dataDir.bootstrapId ?? 'unknown'}`,
+        what: `has data from a different bootstrap (${dataDir.bootstrapId ?? 'unknown'})`,
         ...refusals.otherState(),
       },
     ];
@@ -169,7 +175,7 @@ function notResettable(node: NodeSituation, record: ClusterRecord): Refusal[] {
 function resetOfLiving(why: string): Refusal {
   return {
     node: undefined,
-    what: `${why}: --reset would take a living cluster apart`,
+    what: `${why}: --reset would destroy a live cluster`,
     ...refusals.resetOfLiving(),
   };
 }

@@ -1,42 +1,41 @@
-/** What a bootstrap is planned from: the record, and every node as it was found. Plain JSON. */
+/** Input to the bootstrap planner, as plain JSON: the cluster record and the observed state of each node. */
 import type { NodeObservation } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
-/** A node as it was found. */
 export type NodeSituation = { readonly nodeAddress: NodeAddress } & (
   | { readonly kind: 'linked'; readonly snapshot: NodeObservation; readonly generation: number }
-  /** A token is out for it and it has no identity yet. */
+  /** The node has an outstanding join token and no identity yet. */
   | { readonly kind: 'toEnrol' }
-  /** Its member was removed on purpose, and its agent does not answer: nothing is asked of it. */
+  /** The member was deliberately removed and its agent is unreachable, so the node is skipped. */
   | { readonly kind: 'absent' }
 );
 
 export interface Situation {
   readonly nodes: readonly NodeSituation[];
   readonly record: ClusterRecord | undefined;
-  /** Give the recorded bootstrap up and begin anew. */
+  /** Discard the recorded bootstrap and start over. */
   readonly reset: boolean;
-  /** The specs that follow from topology and record differ from those of the recorded generation. */
+  /** The specs derived from the topology and the record differ from those of the recorded generation. */
   readonly specsDiffer: boolean;
-  /** And that is not only because a node was enrolled again. */
+  /** The specs differ for a reason other than a re-enrolled node. */
   readonly settingsDiffer: boolean;
-  /** Enough members answer for a quorum. Asked where a reset is wanted. */
+  /** A quorum of members responds. Checked only for a reset. */
   readonly quorumAnswers: boolean;
-  /** Names of members that the running part of the cluster lists as started at some time. */
+  /** Names of the members that have started at least once, according to the running members. */
   readonly everStarted: readonly string[];
-  /** Nodes on which another etcd is to be installed; undefined where the topology leaves etcd to the hosts. */
+  /** Nodes that need etcd installed. Undefined if the topology has no `etcd.install`. */
   readonly toInstall: readonly string[] | undefined;
 }
 
-/** Why a bootstrap must not go on. */
+/** A reason why the bootstrap cannot proceed. */
 export interface Refusal {
   readonly node: string | undefined;
   readonly what: string;
   readonly next: string;
 }
 
-/** Nodes that the cluster is to have: not those whose member an operator removed on purpose. */
+/** Excludes nodes whose member was deliberately removed by an operator. */
 export function wantedNodes({
   nodes,
   record,
@@ -44,7 +43,10 @@ export function wantedNodes({
   return nodes.filter(({ nodeAddress }) => record?.unwanted.includes(nodeAddress.name) !== true);
 }
 
-/** A reinstalled host that has nothing yet: its agent takes the former member's place by itself, nobody starts it empty. */
+/**
+ * Whether the node is a reinstalled host without data. Its agent rejoins the cluster automatically, so bootstrap must
+ * not start etcd on it.
+ */
 export function isToRejoin(node: NodeSituation, record: ClusterRecord): boolean {
   return (
     record.replaces.some(({ node: name }) => name === node.nodeAddress.name) &&

@@ -8,20 +8,20 @@ import type { RotationRecord } from '../../../store/state/records.js';
 
 export interface RotationRequest {
   readonly action: 'rotate' | 'finish' | 'abort';
-  /** Empty means all that can be rotated. */
+  /** An empty list selects every CA that can be rotated. */
   readonly authorities: readonly AuthorityName[];
   readonly stolen: boolean;
 }
 
 export interface CurrentAuthority {
   readonly keyId: string;
-  /** The user supplied it. */
+  /** True for a user-supplied CA. */
   readonly isOwn: boolean;
   readonly isRoot: boolean;
   readonly hasKey: boolean;
-  /** Why it cannot cross-sign its successor. */
+  /** The reason why this CA cannot cross-sign its successor, if any. */
   readonly obstacle: string | undefined;
-  /** How the topology's CA relates to it; `generated` if the topology names none. */
+  /** How the CA in the topology relates to this one; `generated` if the topology specifies none. */
   readonly target: 'generated' | 'same' | 'sameRoot' | 'otherRoot';
 }
 
@@ -75,7 +75,7 @@ export function restartsMembers(record: RotationRecord, stage: RotationStage): b
   );
 }
 
-/** One sentence per stage. */
+/** Describes each stage in one sentence. */
 export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly string[]): string[] {
   const [names, all] = [authoritiesOf(record).join(', '), nodes.join(', ')];
   const restart = `restart ${all}, one at a time, to trust`;
@@ -83,13 +83,13 @@ export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly 
     ? "; replace the coordinator's and the operator's keys, and revoke the operator's previous certificates"
     : '';
   const sentences: Record<RotationStage, string> = {
-    trusting: `${restart} the new CAs too`,
+    trusting: `${restart} both the previous and the new CAs`,
     issuing: `switch to new CAs (${names}), and install their certificates on ${all}, one at a time${keys}`,
-    restarting: `${restart} the new CAs too`,
+    restarting: `${restart} both the previous and the new CAs`,
     overlapping: 'keep the previous CAs trusted until certs rotate-ca --finish',
     dropping: `${restartsMembers(record, 'dropping') ? restart : 'make the agents trust'} only the new CAs (irreversible)`,
     finishing: `remove the previous CAs (${names}) from ${all}, and delete their keys (irreversible)`,
-    aborting: `return to the previous CAs (${names}) on ${all}, one at a time, and delete the new ones`,
+    aborting: `roll back to the previous CAs (${names}) on ${all}, one at a time, and delete the new ones`,
   };
   return stages.map((stage) => sentences[stage]);
 }
@@ -104,7 +104,7 @@ function begin(request: RotationRequest, { authorities, startedAt }: RotationFac
     former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
     stolen: request.stolen || undefined,
   };
-  // The compromised trust is not rehearsed, so a cross-certificate is relied on only between generated CAs.
+  // Chains are not rehearsed against a compromised CA, so rely on cross-signing only if both CAs are generated.
   const involvesOwn = names.some(
     (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
   );
@@ -116,12 +116,12 @@ function isRotated(
   { target, isRoot, hasKey, obstacle }: CurrentAuthority,
   { stolen, authorities }: RotationRequest,
 ): boolean {
-  // A stolen intermediate can be revoked, so its root may stay.
+  // A compromised intermediate can be revoked, so its root can be kept.
   const hasSuccessor = target === 'sameRoot' ? stolen && !isRoot : target !== 'same';
   if (!hasSuccessor) {
     if (authorities.length === 0 && !(stolen && hasKey)) return false;
     throw refused(
-      `the ${name} CA is your own, and the topology names no other ${stolen && !isRoot ? 'one' : 'root'}`,
+      `the ${name} CA is user-supplied, and the topology does not specify a new ${stolen && !isRoot ? 'CA' : 'root CA'}`,
       refusals.nameAnotherCa(),
     );
   }

@@ -1,4 +1,4 @@
-/** The plan of `certs renew`. */
+/** Plans `certs renew`. */
 import type { Life } from '@etcd-agent/pki';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -8,20 +8,20 @@ import { nodesAhead, planRenewal } from '../../../store/ca/plan/renewal.js';
 export interface RenewalRequest {
   /** Empty means all nodes. */
   readonly nodes: readonly string[];
-  /** Only certificates past two thirds of their lifetime. */
+  /** Renew only certificates that are past two thirds of their lifetime. */
   readonly due: boolean;
 }
 
 export interface RenewFacts extends RenewalFacts {
   readonly isBootstrapped: boolean;
-  /** The CAs that the topology replaces under the same root. */
+  /** CAs for which the topology specifies a replacement under the same root. */
   readonly replaced: readonly AuthorityName[];
-  /** Nodes whose agent does not answer or is too old to accept the renewed certificates of the others. */
+  /** Nodes whose agent is unreachable or too old to accept renewed certificates from other agents. */
   readonly unready: readonly string[];
 }
 
 export interface RenewPlan extends Renewal {
-  /** Why the agents keep their certificates for now. */
+  /** The reason why renewal of the agent certificates is postponed. */
   readonly agentsWait: string | undefined;
 }
 
@@ -30,7 +30,7 @@ export function planRenew(request: RenewalRequest, facts: RenewFacts, now: Life[
   if (ahead.length > 0)
     throw new Failure({
       exit: 'refused',
-      what: `this state is older than the CAs that ${ahead.join(', ')} got from another copy of it`,
+      what: `this state directory is out of date: ${ahead.join(', ')} received newer CAs from another copy`,
       ...refusals.stateOlder(),
     });
   const plan = planRenewal(facts, !request.due, now);
@@ -44,7 +44,7 @@ export function planRenew(request: RenewalRequest, facts: RenewFacts, now: Life[
     ...plan,
     members: plan.members.filter(isRequested).filter(isCertified),
     agents: mustWait ? [] : agents,
-    agentsWait: mustWait ? `${facts.unready.join(', ')} must answer, with a current etcd-agent` : undefined,
+    agentsWait: mustWait ? `${facts.unready.join(', ')} must be reachable and run a current etcd-agent` : undefined,
   };
 }
 
@@ -53,7 +53,7 @@ export function renewSteps(
   { replaced }: RenewFacts,
 ): string[] {
   return [
-    ...replaced.map((name) => `switch to the ${name} CA that the topology names`),
+    ...replaced.map((name) => `switch to the ${name} CA specified in the topology`),
     ...authorities.map((name) => `renew the ${name} CA`),
     ...(coordinator ? ["renew the coordinator's certificate"] : []),
     ...members.map((node) => `renew and verify the etcd certificates of ${node}`),

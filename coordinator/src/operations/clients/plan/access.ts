@@ -1,4 +1,4 @@
-/** Which applications can use etcd while authentication is enabled. Pure. */
+/** Determines which applications can use etcd while authentication is enabled. Performs no I/O. */
 import { readCertificate } from '@etcd-agent/pki';
 import type { Locked } from '../../../base/advice/refusals/clients.js';
 import type { Access } from '../../../cluster/core/with-access.js';
@@ -6,7 +6,7 @@ import type { Issued } from '../../../store/ca/issued.js';
 import { type Program, programs } from './settings.js';
 
 export interface Application {
-  /** Also the name of its etcd user. */
+  /** Also used as the etcd user name. */
   readonly name: string;
   /** Without a common name, the application logs in with a password. */
   readonly hasCN: boolean;
@@ -17,7 +17,7 @@ export interface LockedOut extends Locked {
   readonly application: string;
 }
 
-/** Leaves out Prometheus, because metrics need no user. */
+/** Excludes Prometheus, because scraping metrics does not require an etcd user. */
 export function applicationsOf(issued: readonly Issued[]): Application[] {
   return issued
     .filter(({ program }) => program !== 'prometheus')

@@ -1,4 +1,4 @@
-/** The steps that put a client certificate and its CA into use. Pure. */
+/** Builds the instructions for deploying a client certificate and its CA. Performs no I/O. */
 import { coordinator } from '../../../base/advice/coordinator.js';
 import { shellWord } from '../../../base/advice/shell-word.js';
 import type { Issued } from '../../../store/ca/issued.js';
@@ -11,7 +11,7 @@ const activation: Readonly<Record<Program, string>> = {
   prometheus: 'reload Prometheus on every host: systemctl reload prometheus',
 };
 
-/** Everything that one application needs after its CA has changed. The first step is a command. */
+/** The steps to update an application after its CA has changed. The first step is a command. */
 export function redeploySteps(issued: Issued): string[] {
   return [reissueCommand(issued), ...deploySteps(issued)];
 }
@@ -24,7 +24,7 @@ export function reissueCommand({ name, keyElsewhere }: Issued): string {
 export function deploySteps({ name, program, directory = name }: Issued): string[] {
   const target = program === undefined ? '' : `${directories[program]} on `;
   return [
-    `copy the files in ${shellWord(directory)} to ${target}every host of ${name}, readable only by its account`,
+    `copy the files in ${shellWord(directory)} to ${target}every host that runs ${name}, and make them readable only by its service account`,
     program === undefined
       ? `restart ${name} on every host: most programs read ca.pem only at startup`
       : activation[program],

@@ -62,7 +62,7 @@ export function planEnable(facts: AuthFacts): AuthPlan {
   if (failure !== undefined) throw failure;
   if (withoutCertificate.length > 0)
     throw refusal(
-      `the agents of ${withoutCertificate.join(', ')} have no client certificate, so they could not repair members`,
+      `the agents on ${withoutCertificate.join(', ')} have no client certificate and would be unable to repair members`,
       refusals.agentsNameless(),
     );
   const warnings = risks.map(({ why }) => why);

@@ -20,12 +20,12 @@ export interface ClientRequest {
 export interface ClientFacts {
   /** The certificates of all applications, oldest first. */
   readonly issued: readonly Issued[];
-  /** How to advance a rotation whose new CA does not sign yet. */
+  /** Advice on how to continue a rotation whose new CA is not issuing certificates yet. */
   readonly blockingRotation: { readonly next: string } | undefined;
   readonly directory: string;
   /** The directory has files that were not written for this application. */
   readonly isForeign: boolean;
-  /** The public key of `--csr`, or else of the key in the directory. */
+  /** Hash of the public key from `--csr`, or otherwise of the key in the directory. */
   readonly publicKeySha256: string | undefined;
 }
 
@@ -50,7 +50,7 @@ export function planClient(request: ClientRequest, facts: ClientFacts): ClientPl
     });
   const last = facts.issued.findLast((each) => each.name === name);
   if (csr === undefined && out === undefined && last?.keyElsewhere === true)
-    throw new Failure({ exit: 'usage', what: `the key of ${name} is elsewhere`, ...refusals.needsRequest() });
+    throw new Failure({ exit: 'usage', what: `the private key for ${name} is managed externally, so a CSR is required`, ...refusals.needsRequest() });
   const isRevoked = isKeyRevoked(facts);
   if (csr !== undefined && isRevoked) throw usage(`${csr}: a certificate for this key was revoked`);
   if (facts.isForeign)
@@ -69,7 +69,7 @@ export function planClient(request: ClientRequest, facts: ClientFacts): ClientPl
   };
 }
 
-/** Properties of an issued certificate that the operator may not expect. */
+/** Warns about properties of an issued certificate that the operator may not expect. */
 export function clientWarnings({ certificate, expiry }: Issued, hasSigner: boolean): string[] {
   const { subject, notBefore, notAfter } = readCertificate(certificate);
   const lifeMs = notAfter.getTime() - notBefore.getTime();

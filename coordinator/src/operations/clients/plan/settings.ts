@@ -1,4 +1,4 @@
-/** What stands in the settings of programs that use etcd: with all members, and with the three files where that program has them. Pure. */
+/** Generates configuration snippets for etcd clients, with all member endpoints and the TLS file paths. Performs no I/O. */
 
 export const programs = ['kube-apiserver', 'patroni', 'prometheus'] as const;
 export type Program = (typeof programs)[number];
@@ -11,14 +11,14 @@ export interface ClientFiles {
 
 export const fileNames: ClientFiles = { ca: 'ca.pem', certificate: 'client.pem', key: 'client-key.pem' };
 
-/** Where the files are to be on the program's host. */
+/** The directory for the TLS files on each program's host. */
 export const directories: Readonly<Record<Program, string>> = {
   'kube-apiserver': '/etc/kubernetes/etcd',
   patroni: '/etc/patroni/etcd',
   prometheus: '/etc/prometheus/etcd',
 };
 
-/** `name`: of the application. `endpoints`: URLs of all members. */
+/** `name` is the application name, and `endpoints` are the client URLs of all members. */
 export function settingsFor(program: Program, name: string, endpoints: readonly string[]): string {
   const at = (name: string) => `${directories[program]}/${name}`;
   const { ca, certificate, key } = fileNames;
@@ -37,7 +37,7 @@ export function settingsFor(program: Program, name: string, endpoints: readonly 
       `  cacert: ${at(ca)}`,
       `  cert: ${at(certificate)}`,
       `  key: ${at(key)}`,
-      '  # With access control on, those of a user of etcd:',
+      '  # If authentication is enabled, set the credentials of an etcd user:',
       `  # username: ${name}`,
       '  # password: ...',
     ],

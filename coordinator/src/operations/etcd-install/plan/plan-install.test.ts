@@ -8,7 +8,7 @@ const fromPackage: Source = { from: 'package' };
 const fromFile: Source = { from: 'file', file: './etcd.tar.gz', sha256 };
 const directory = '/usr/local/lib/etcd-agent/etcd';
 
-/** A bare Debian, with `change` laid over it. */
+/** A Debian host without etcd, with the overrides in `change` applied. */
 function bare(change: Partial<EtcdInstallation> = {}): EtcdInstallation {
   return {
     etcd: { kind: 'missing', path: '/usr/bin/etcd' },

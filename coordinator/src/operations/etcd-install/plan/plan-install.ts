@@ -1,13 +1,19 @@
-/** What is to be installed where, from the topology and what the agents say of the etcd on their hosts. Pure. */
+/**
+ * Decides what to install on each node, based on the topology and the installation that its agent reports. Performs no
+ * I/O.
+ */
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 
-/** As in the topology. */
+/** Mirrors `etcd.install` in the topology. */
 export type Source =
   | { readonly from: 'package' }
   | { readonly from: 'file'; readonly file: string; readonly sha256: string };
 
-/** `present`: nothing is to be done. `held`: something would be, and may not: a member runs there, or its data is there. */
+/**
+ * `present` means that no installation is needed. `held` means that installation is blocked because the host has a
+ * running member or member data.
+ */
 export type InstallDecision = { readonly node: string } & (
   | { readonly kind: 'present'; readonly why: string }
   | { readonly kind: 'package'; readonly manager: string; readonly packages: readonly string[] }
@@ -22,13 +28,13 @@ export function decideInstall(node: string, source: Source, look: EtcdInstallati
   return source.from === 'package' ? byPackage(node, look) : byFile(node, source.sha256, look);
 }
 
-/** A package is for hosts without an etcd: which version it brings is the distribution's business. */
+/** Installs a package only on hosts without etcd. The distribution determines the version. */
 function byPackage(
   node: string,
   { etcd, held, installPackage: choice, unfinished, directory }: EtcdInstallation,
 ): InstallDecision {
   if (etcd.kind === 'found' && !unfinished)
-    return { node, kind: 'present', why: `${etcd.path} ${etcd.version} is there` };
+    return { node, kind: 'present', why: `${etcd.path} ${etcd.version} is already installed` };
   if (etcd.kind === 'broken')
     return { node, kind: 'refused', why: etcd.why, ...refusals.etcdBroken({ node, path: etcd.path }) };
   if (held !== null) return { node, kind: 'held', why: held };
@@ -38,14 +44,14 @@ function byPackage(
   return { node, kind: 'package', manager: choice.manager, packages: choice.packages };
 }
 
-/** A file is what the operator wants everywhere, whatever else a host has. */
+/** The file is installed on every host, even if the host already has a different etcd. */
 function byFile(
   node: string,
   sha256: string,
   { etcd, held, installed, directory }: EtcdInstallation,
 ): InstallDecision {
   if (installed?.sha256 === sha256 && etcd.kind === 'found')
-    return { node, kind: 'present', why: `${etcd.path} ${etcd.version} is from this file` };
+    return { node, kind: 'present', why: `${etcd.path} ${etcd.version} was installed from this file` };
   if (held !== null) return { node, kind: 'held', why: held };
   if (directory === null) return ownEtcd(node, etcd.path);
   return {
@@ -60,29 +66,28 @@ function ownEtcd(node: string, path: string): InstallDecision {
   return {
     node,
     kind: 'refused',
-    why: `agent.yaml there names ${path}, so another etcd would never be started`,
+    why: `agent.yaml sets the etcd binary to ${path}, so a newly installed etcd would never be used`,
     ...refusals.etcdNamedByAgent({ node }),
   };
 }
 
-/** Something is to be done. */
 export function isToInstall(decision: InstallDecision): boolean {
   return decision.kind === 'package' || decision.kind === 'send';
 }
 
-/** In words, for a table. */
+/** Describes a decision for display in a table. */
 export function describeDecision(decision: InstallDecision): string {
   switch (decision.kind) {
     case 'present':
     case 'refused':
       return decision.why;
     case 'package':
-      return `${decision.packages.join(', ')} by ${decision.manager}`;
+      return `install ${decision.packages.join(', ')} with ${decision.manager}`;
     case 'send':
-      return `the file is sent to ${decision.directory}${decision.instead === undefined ? '' : `, and used instead of ${decision.instead}`}`;
+      return `upload the file to ${decision.directory}${decision.instead === undefined ? '' : ` and use it instead of ${decision.instead}`}`;
     case 'enrol':
       return 'enrol the agent, then install etcd if it is missing';
     case 'held':
-      return `left as it is: ${decision.why}`;
+      return `skipped: ${decision.why}`;
   }
 }

@@ -1,4 +1,4 @@
-/** Names and versions of packages, read as package managers read them. */
+/** Package names and versions must be interpreted the same way as by dpkg and rpm. */
 import { expect, it } from 'vitest';
 import { readPackageName } from './package-name.js';
 import { compareVersions } from './versions.js';

@@ -1,18 +1,18 @@
-/** What the name of a package file says, as package managers write it. Pure. */
+/** Parses standard .deb and .rpm file names. */
 
 export type PackageKind = 'deb' | 'rpm';
 
 export interface PackageName {
   readonly kind: PackageKind;
-  /** As the package manager shows it: `0.1.0` or `0.1.0-1` of a .deb, `0.1.0-1.el8` of an .rpm. */
+  /** In the package manager's format: `0.1.0` or `0.1.0-1` for a .deb, `0.1.0-1.el8` for an .rpm. */
   readonly version: string;
-  /** As `uname -m` says it; undefined: any. */
+  /** The architecture in `uname -m` format. Undefined for an architecture-independent package. */
   readonly machine: string | undefined;
 }
 
 const machines: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' };
 
-/** Undefined where it is no name of a package of the agent. */
+/** Returns undefined if the file name is not that of an etcd-agent package. */
 export function readPackageName(fileName: string): PackageName | undefined {
   const deb = /^etcd-agent_(\d[A-Za-z0-9.+~-]*)_([a-z0-9]+)\.deb$/.exec(fileName);
   if (deb !== null) return { kind: 'deb', version: deb[1]!, machine: machineOf(deb[2]!) };

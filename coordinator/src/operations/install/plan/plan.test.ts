@@ -1,4 +1,4 @@
-/** What is done on a host, from what is found there. */
+/** Tests which installation steps are planned for a given host state. */
 import { describe, expect, it } from 'vitest';
 import { type DesiredState, type InstallPlan, type LocalPackage, planInstall } from './plan.js';
 import type { HostProbe } from './probe.js';

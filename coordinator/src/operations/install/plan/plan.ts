@@ -1,20 +1,20 @@
 /**
- * What is to be done on one host, decided from what was found there, what this coordinator knows of the node and what the
- * operator gave. Pure: the plan is plain JSON; a run after any interruption plans again from what is true.
+ * Plans the installation on one host from the probe result, the state directory and the command options. The planner is
+ * pure and returns plain JSON. After an interruption, the next run plans again from the current state.
  */
 import { refusals } from '../../../base/advice/refusals.js';
 import type { PackageKind, PackageName } from './package-name.js';
 import type { HostProbe } from './probe.js';
 import { compareVersions } from './versions.js';
 
-/** The oldest systemd whose units behave as ours expect: that of EL7. */
+/** The oldest supported systemd version, as shipped with EL8. */
 const systemdMin = 239;
-/** What the packaged runtime is linked against: that of EL8. */
+/** The glibc version that the bundled runtime is linked against, as shipped with EL8. */
 const glibcMin = '2.28';
 
 type Installer = 'apt' | 'dnf' | 'yum';
 
-/** A package file that the operator named, checked already. */
+/** A validated package file supplied by the operator. */
 export interface LocalPackage extends PackageName {
   readonly path: string;
   readonly sha256: string;
@@ -23,15 +23,15 @@ export interface LocalPackage extends PackageName {
 export interface DesiredState {
   readonly cluster: string;
   readonly node: string;
-  /** Package files to choose from, or the repositories that the host has. */
+  /** Package files to choose from, or the host's configured repositories. */
   readonly source:
     | { readonly kind: 'files'; readonly files: readonly LocalPackage[] }
     | { readonly kind: 'repository' };
-  /** This coordinator has given the node an identity. */
+  /** This coordinator has issued an identity to the node. */
   readonly enrolled: boolean;
-  /** A join token that is out and can still be used. `bound`: a key was signed for with it. */
+  /** An outstanding, unexpired join token. `bound` means that it has already been used to certify a key. */
   readonly tokenOut: { readonly expiresAt: string; readonly bound: boolean } | undefined;
-  /** The cluster was bootstrapped to the end: a host that lost its identity takes a former member's place. */
+  /** Bootstrap has completed, so a host that lost its identity has to replace its previous member. */
   readonly bootstrapped: boolean;
 }
 
@@ -39,7 +39,7 @@ export type InstallStep =
   | { readonly kind: 'copy'; readonly file: LocalPackage }
   | { readonly kind: 'install'; readonly by: Installer; readonly file: LocalPackage }
   | { readonly kind: 'installFromRepository'; readonly by: Installer }
-  /** `out`: the one that is out; `new`: one made for this. */
+  /** `out` reuses the outstanding token; `new` creates one. */
   | { readonly kind: 'token'; readonly which: 'out' | 'new' }
   | { readonly kind: 'enable' }
   | { readonly kind: 'answer' };
@@ -52,10 +52,10 @@ interface InstallRefusal {
 
 export type InstallPlan =
   | InstallRefusal
-  /** `kept`: what is there already, in words. */
+  /** `kept` describes the parts that are already in place. */
   | { readonly kind: 'steps'; readonly steps: readonly InstallStep[]; readonly kept: readonly string[] };
 
-/** `packageDone`: this run has installed the package already. */
+/** Set `packageDone` if this run has already installed the package. */
 export function planInstall(probe: HostProbe, wish: DesiredState, packageDone = false): InstallPlan {
   const refusal = unfitHost(probe) ?? foreignAgent(probe, wish);
   if (refusal !== undefined) return refusal;
@@ -78,11 +78,11 @@ export function planInstall(probe: HostProbe, wish: DesiredState, packageDone = 
 
 function unfitHost({ systemd, glibc, root, os }: HostProbe): InstallRefusal | undefined {
   if (systemd === undefined) {
-    return refuse('systemd is not what boots that host (PID 1)', refusals.noSystemd());
+    return refuse('the host is not running systemd as PID 1', refusals.noSystemd());
   }
   if (systemd < systemdMin) {
     return refuse(
-      `it has systemd ${systemd}; ${systemdMin} is the oldest that will do`,
+      `the host has systemd ${systemd}; version ${systemdMin} or newer is required`,
       refusals.hostTooOld(),
     );
   }
@@ -97,34 +97,34 @@ function unfitHost({ systemd, glibc, root, os }: HostProbe): InstallRefusal | un
 }
 
 function noRoot(user: string, said: string): InstallRefusal {
-  if (said === '') return refuse(`${user} is not root there, and there is no sudo`, refusals.noSudo());
+  if (said === '') return refuse(`${user} is not root, and sudo is not installed`, refusals.noSudo());
   if (/tty/.test(said))
-    return refuse(`sudo wants a terminal there (${said})`, refusals.sudoWantsTerminal({ user }));
+    return refuse(`sudo requires a terminal (${said})`, refusals.sudoWantsTerminal({ user }));
   if (/password/.test(said)) {
     return refuse(
-      `sudo wants a password of ${user} there, and passwords are not handled here`,
+      `sudo requires a password for ${user}, but only passwordless sudo is supported`,
       refusals.sudoWantsPassword({ user }),
     );
   }
-  return refuse(`${user} may not use sudo there (${said})`, refusals.sudoForbidden());
+  return refuse(`${user} is not allowed to use sudo (${said})`, refusals.sudoForbidden());
 }
 
-/** An agent that is there and is not ours to change. */
+/** Refuses to change an existing agent that belongs to another node or cluster, or whose status is unreadable. */
 function foreignAgent(
   { status, installed }: HostProbe,
   { cluster, node }: DesiredState,
 ): InstallRefusal | undefined {
-  // A program without its package is what a power cut leaves while a package is unpacked: it is installed anew.
+  // A power failure during unpacking can leave the binary without a registered package. Reinstall in that case.
   const isWhole = installed.deb !== undefined || installed.rpm !== undefined;
   if (status.kind === 'failed' && !isWhole) return undefined;
   if (status.kind === 'failed') {
-    return refuse(`etcd-agent status fails there: ${status.said}`, refusals.agentConfigWrong());
+    return refuse(`etcd-agent status failed: ${status.said}`, refusals.agentConfigWrong());
   }
   if (status.kind === 'absent' || status.identity === undefined) return undefined;
   const { identity } = status;
   if (identity.cluster === cluster && identity.node === node) return undefined;
   return refuse(
-    `that host is enrolled as ${identity.node} of cluster ${identity.cluster}`,
+    `the host is already enrolled as ${identity.node} in cluster ${identity.cluster}`,
     refusals.otherNodeThere(),
   );
 }
@@ -136,7 +136,7 @@ type Part =
 function packageSteps(probe: HostProbe, { source }: DesiredState): Part {
   const kinds = kindsOf(probe);
   if (kinds.length === 0) {
-    return refuse(`${probe.os.name} has neither apt-get nor dnf nor yum`, refusals.noPackageManager());
+    return refuse(`no supported package manager (apt-get, dnf or yum) found on ${probe.os.name}`, refusals.noPackageManager());
   }
   if (source.kind === 'repository') {
     return { kind: 'steps', steps: [{ kind: 'installFromRepository', by: kinds[0]!.by }], kept: [] };
@@ -151,7 +151,7 @@ function packageSteps(probe: HostProbe, { source }: DesiredState): Part {
   if (order === 0) return keptOnly([`etcd-agent ${before}`]);
   if (order > 0) {
     return refuse(
-      `it has etcd-agent ${before}, which is newer than ${file.version}`,
+      `the host has etcd-agent ${before}, which is newer than ${file.version}`,
       refusals.packageOlder(),
     );
   }
@@ -165,7 +165,10 @@ function packageSteps(probe: HostProbe, { source }: DesiredState): Part {
   };
 }
 
-/** The kinds of package that the host can install, its own first: a Debian may have dnf too. */
+/**
+ * Returns the package formats that the host can install. The native format comes first, because a Debian host may also
+ * have dnf.
+ */
 function kindsOf({ programs, os }: HostProbe): { kind: PackageKind; by: Installer }[] {
   const has = (name: string) => programs.includes(name);
   const deb = has('apt-get') && has('dpkg') ? [{ kind: 'deb', by: 'apt' } as const] : [];
@@ -184,15 +187,15 @@ function noneFits(
   const next = refusals.noPackageFits({ kind, machine });
   if (ofKind.length > 0) {
     const has = ofKind.map((each) => each.machine).join(', ');
-    return refuse(`it is a ${machine}, and the .${kind} is for ${has}`, next);
+    return refuse(`the host architecture is ${machine}, but the .${kind} is for ${has}`, next);
   }
-  return refuse(`${os.name} needs a .${kind}, and none was given`, next);
+  return refuse(`${os.name} needs a .${kind} package, but none was given`, next);
 }
 
 function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, node }: DesiredState): Part {
   const known = status.kind === 'known' ? status : undefined;
   const has = known?.identity !== undefined;
-  // Whoever made a token for a node that has an identity wants another. Once it is bound, this is that identity.
+  // A token for an enrolled node requests a new identity. If the token is bound, the node already has that identity.
   if (tokenOut !== undefined && !(has && tokenOut.bound)) {
     const there = known?.joinToken?.node === node && known.joinToken.expiresAt === tokenOut.expiresAt;
     return there
@@ -200,10 +203,10 @@ function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, n
       : { kind: 'steps', steps: [{ kind: 'token', which: 'out' }], kept: [] };
   }
   if (has && enrolled) return keptOnly(['enrolled']);
-  // Whether an identity is left under /var/lib/etcd-agent, the agent says once it is installed.
+  // Only an installed agent can report whether an identity remains in /var/lib/etcd-agent.
   if (bootstrapped && enrolled && known !== undefined) {
     return refuse(
-      `${node} has lost its identity, and the cluster counts on the member it was`,
+      `${node} has lost its identity but is still a member of the cluster`,
       refusals.identityLost({ node }),
     );
   }

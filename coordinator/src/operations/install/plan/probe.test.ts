@@ -1,4 +1,4 @@
-/** What the probe script prints is read, whatever else an account's startup files print around it. */
+/** The probe output must parse correctly even if shell startup files print extra text. */
 import { expect, it } from 'vitest';
 import { parseProbe } from './probe.js';
 

@@ -1,16 +1,13 @@
-/**
- * A host as the probe script found it, read from what the script printed. Whatever the account's own startup files print
- * beside it is passed over. Pure.
- */
+/** Parses the output of the probe script, ignoring anything printed by the account's shell startup files. */
 
-/** May we act as root there? */
+/** Whether and how the ssh account can run commands as root. */
 type RootAccess =
   | { readonly kind: 'root' }
   | { readonly kind: 'sudo' }
-  /** `said`: what sudo answered; empty where there is no sudo. */
+  /** `said` is sudo's error message, or empty if sudo is not installed. */
   | { readonly kind: 'none'; readonly user: string; readonly said: string };
 
-/** What `etcd-agent status` says there. */
+/** The result of `etcd-agent status` on the host. */
 type AgentStatus =
   | { readonly kind: 'absent' }
   | { readonly kind: 'failed'; readonly said: string }
@@ -22,16 +19,16 @@ type AgentStatus =
 
 export interface HostProbe {
   readonly os: { readonly id: string; readonly like: readonly string[]; readonly name: string };
-  /** As `uname -m` says it. */
+  /** The output of `uname -m`. */
   readonly machine: string;
-  /** Undefined: another C library. */
+  /** Undefined if the host uses a different C library. */
   readonly glibc: string | undefined;
-  /** Its version; undefined: another init is process 1. */
+  /** The systemd version, or undefined if PID 1 is not systemd. */
   readonly systemd: number | undefined;
-  /** Package managers that are there. */
+  /** Available package managers. */
   readonly programs: readonly string[];
   readonly root: RootAccess;
-  /** The package of the agent, as each manager knows it. */
+  /** The installed etcd-agent version according to each package manager. */
   readonly installed: { readonly deb: string | undefined; readonly rpm: string | undefined };
   readonly unit: { readonly active: boolean; readonly enabled: boolean };
   readonly status: AgentStatus;
@@ -52,8 +49,8 @@ export function parseProbe(stdout: string): ProbeReading {
     if (key === 'program') programs.push(value);
     else values.set(key, value.trim());
   }
-  if (!values.has('begin')) return { kind: 'unreadable', why: 'no shell ran the script' };
-  if (!values.has('end')) return { kind: 'unreadable', why: 'its answer was cut short' };
+  if (!values.has('begin')) return { kind: 'unreadable', why: 'the probe script did not run' };
+  if (!values.has('end')) return { kind: 'unreadable', why: 'the probe output was truncated' };
   const value = (key: string) => (values.get(key) === '' ? undefined : values.get(key));
   return {
     kind: 'probe',
@@ -87,7 +84,7 @@ function rootAccess(user: string, text: string): RootAccess {
   return { kind: 'none', user, said: text.replace(/^no ?/, '') };
 }
 
-/** `0.1.0 install ok installed`; anything but the last word is a package half way in or out. */
+/** Parses `0.1.0 install ok installed`. Any other status means that the package is partially installed or removed. */
 function debVersion(text: string | undefined): string | undefined {
   return /^(\S+) \S+ ok installed$/.exec(text ?? '')?.[1];
 }
@@ -96,7 +93,7 @@ function agentStatus(json: string | undefined, failed: string | undefined): Agen
   if (failed !== undefined) return { kind: 'failed', said: failed };
   if (json === undefined) return { kind: 'absent' };
   const parsed = parseJson(json);
-  if (parsed === undefined) return { kind: 'failed', said: 'it printed no JSON' };
+  if (parsed === undefined) return { kind: 'failed', said: 'the output is not valid JSON' };
   const identity = textsOf(parsed.identity, 'cluster', 'node');
   const joinToken = textsOf(parsed.joinToken, 'node', 'expiresAt');
   return { kind: 'known', identity, joinToken };

@@ -1,6 +1,9 @@
-/** Package versions, compared as dpkg and rpm both do for what our packages are called. Pure. */
+/** Compares package versions. Matches both dpkg and rpm for the version formats that our packages use. */
 
-/** Negative: `a` is older. Digits compare as numbers, the rest as text, and `~` comes before the end: 1.0~rc1 < 1.0. */
+/**
+ * Returns a negative number if `a` is older. Digits compare numerically and letters as text; `~` sorts first, so
+ * 1.0~rc1 < 1.0.
+ */
 export function compareVersions(a: string, b: string): number {
   const [left, right] = [partsOf(a), partsOf(b)];
   for (let at = 0; at < Math.max(left.length, right.length); at += 1) {

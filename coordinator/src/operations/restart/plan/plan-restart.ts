@@ -11,9 +11,9 @@ import { checkRestarts } from '../../rolling/plan/check-restarts.js';
 import type { Canary } from '../../rolling/restart-members.js';
 
 export interface RestartRequest {
-  /** Empty for all. */
+  /** An empty list selects all nodes. */
   readonly nodes: readonly string[];
-  /** Only members whose next start would use another configuration. */
+  /** Restart only members with pending configuration changes. */
   readonly pending: boolean;
   /** Reboot the hosts. */
   readonly reboot: boolean;
@@ -30,7 +30,7 @@ export interface RestartObserved extends RestartFacts {
 
 export interface RestartPlan {
   readonly nodes: readonly string[];
-  /** The nodes that will start with other settings or another binary. */
+  /** The nodes that will start with different settings or a different binary. */
   readonly changed: readonly string[];
   readonly repairs: readonly string[];
 }
@@ -55,7 +55,7 @@ export function planRestart(request: RestartRequest, observed: RestartObserved):
     });
   const waits = (node: string) => {
     const { pending, runs } = agents.get(node)!;
-    // Unknown counts as pending.
+    // If the agent does not report pending changes, assume that a running member has some.
     return pending === undefined ? runs : isPending(pending);
   };
   const nodes = request.pending ? named.filter(waits) : named;
@@ -67,7 +67,7 @@ export function planRestart(request: RestartRequest, observed: RestartObserved):
     if (own.length > 0)
       throw new Failure({
         exit: 'usage',
-        what: `this command runs on the host of ${own.join(', ')}, and would end with it`,
+        what: `cannot reboot ${own.join(', ')}: this command is running on that host`,
         ...refusals.ownHost({ others: nodes.filter((node) => !own.includes(node)) }),
       });
   }
@@ -78,7 +78,7 @@ export function planRestart(request: RestartRequest, observed: RestartObserved):
     nodes,
     changed: request.reboot ? [] : changed,
     quotaBytes: effectiveQuota(cluster.topology.etcd),
-    what: 'no member is restarted now',
+    what: 'the members cannot be restarted now',
   });
   return { nodes, changed, repairs };
 }

@@ -16,7 +16,7 @@ const applications = [
   issued('db', 'facade01'),
 ];
 
-/** The serial numbers, or the exit code of the refusal. */
+/** Returns the serial numbers, or the exit code if the request is refused. */
 function plan(which: string | undefined, facts: Partial<RevokeFacts> = {}) {
   const all = { applications, operator: ['0a'], needed: [], nodes: ['n0'], outdated: undefined, ...facts };
   try {

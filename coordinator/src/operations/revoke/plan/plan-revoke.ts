@@ -10,7 +10,7 @@ export type RevokeTarget =
 interface Presented {
   readonly name: string;
   readonly serial: string;
-  /** The serial numbers of the CA certificates that are presented with it. */
+  /** The serial numbers of the CA certificates in its chain. */
   readonly chain: readonly string[];
   readonly isRevoked: boolean;
 }
@@ -19,10 +19,10 @@ export interface RevokeFacts {
   readonly applications: readonly Presented[];
   /** The serial numbers of the operator's known certificates. */
   readonly operator: readonly string[];
-  /** The serial numbers that the cluster itself needs afterwards. */
+  /** Serial numbers that must remain valid for the cluster to work. */
   readonly needed: readonly string[];
   readonly nodes: readonly string[];
-  /** Agents that are too old to accept a list from this state. */
+  /** Agents that are too old to accept a revocation list from this state directory. */
   readonly outdated: { readonly nodes: readonly string[]; readonly why: string } | undefined;
 }
 
@@ -73,7 +73,7 @@ function matching(all: readonly Presented[], which: string): readonly Presented[
     exit: 'usage',
     what:
       found.length === 0
-        ? `no certificate was issued as ${JSON.stringify(which)}`
+        ? `no issued certificate matches ${JSON.stringify(which)}`
         : `${which} matches ${distinct.length} certificates`,
     where: distinct,
     ...refusals.noSuchClient(),

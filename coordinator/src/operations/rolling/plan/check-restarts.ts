@@ -1,4 +1,4 @@
-/** The conditions for restarting members, shared by every command that does so. */
+/** Preconditions shared by all commands that restart members. */
 import type { PendingRestart } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -11,7 +11,7 @@ import { refuseQuota } from './quota-rules.js';
 
 export interface RestartFacts {
   readonly state: ClusterState;
-  /** By node, for the agents that answered. */
+  /** Keyed by node name. Contains only the agents that responded. */
   readonly agents: ReadonlyMap<string, AgentFacts>;
   readonly levels: ReadonlyMap<string, number>;
   readonly silent: readonly Silent[];
@@ -19,11 +19,14 @@ export interface RestartFacts {
 
 export interface AgentFacts {
   readonly runs: boolean;
-  /** The agent confirms that its member does not serve. The coordinator alone may merely be unable to reach it. */
+  /**
+   * The agent confirms that its member is not serving. A failed check from the coordinator could be just a network
+   * problem.
+   */
   readonly isDown: boolean;
   readonly hasData: boolean;
   readonly isRolledBack: boolean;
-  /** Undefined if etcd does not run or the agent cannot tell. */
+  /** Undefined if etcd is not running or the agent does not report pending changes. */
   readonly pending: PendingRestart | undefined;
   /** The version that the next start uses, if it may differ from the running one. */
   readonly installed: string | undefined;
@@ -34,13 +37,13 @@ interface Restarts {
   /** The nodes whose configuration changes, so that a restart may repair them. */
   readonly changed?: readonly string[];
   readonly quotaBytes: number;
-  /** The first line of a refusal. */
+  /** The first line of the error message. */
   readonly what: string;
 }
 
 /**
- * Throws Failure, or returns the members that are down and restart first. The health of the others matters only if a member that
- * serves is to be stopped: guards must not block the change that repairs a cluster.
+ * Returns the members that are down and must restart first, or throws Failure. The health of the others is checked only
+ * if a serving member will be stopped, so that the checks never block a change that repairs the cluster.
  */
 export function checkRestarts(
   { state, agents, levels, silent }: RestartFacts,
@@ -64,20 +67,20 @@ export function checkRestarts(
       others.members.some(({ node }) => node === nodeAddress.name),
     );
     if (missing !== undefined) throw missing.failure;
-    if (state.members.length < 3) requireAgents(levels, 2, 'restarting fewer than three members');
+    if (state.members.length < 3) requireAgents(levels, 2, 'restarting a cluster with fewer than three members');
   }
   refuse(
     nodes
       .filter((node) => agents.get(node)?.hasData === false)
-      .map((node) => `${node}: its data is gone from the disk, or unreadable`),
+      .map((node) => `${node}: the member's data is missing or unreadable`),
     refusals.onlyWhenHealthy(),
   );
-  // A restart uses the installed binary, so another minor version would begin an unchecked upgrade.
+  // A restart uses the installed binary, so a different minor version would start an unchecked upgrade.
   refuse(
     members.flatMap(({ node, version }) => {
       const etcd = agents.get(node)?.installed;
       return isUpgrade({ etcd }, version)
-        ? [`${node} runs etcd ${version}, and would start again as ${etcd}`]
+        ? [`${node} runs etcd ${version} but would restart with ${etcd}`]
         : [];
     }),
     refusals.upgradeInstead(),
@@ -100,5 +103,5 @@ export function isSettled({ state: { members }, agents }: Pick<RestartFacts, 'st
 /** The warning that precedes a confirmation; empty if the cluster keeps serving during a restart. */
 export function outageText(members: { readonly length: number }): string {
   if (members.length >= 3) return '';
-  return `It has ${members.length === 1 ? 'one member' : 'two members'}: each restart stops the service for some seconds. `;
+  return `The cluster has only ${members.length === 1 ? 'one member' : 'two members'}, so each restart causes a few seconds of downtime. `;
 }

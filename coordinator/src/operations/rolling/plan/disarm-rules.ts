@@ -1,30 +1,30 @@
 /**
- * Whether the cause of an alarm is gone. One that is disarmed before is active again by the next write, or worse, is not active
- * while members hold different data. Pure.
+ * Checks whether the cause of an alarm has been resolved. An alarm that is disarmed too early returns on the next write
+ * or, worse, stays off while the members have inconsistent data. Performs no I/O.
  */
 import { effectiveQuota, featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 
-/** A file that is nearly as large as its quota is at the end of it again within minutes. */
+/** A database this close to its quota would reach it again within minutes. */
 export const fullRatio = 0.95;
 
 /**
- * Reasons why there is no space still, of all members: each takes all writes. None: the cause is gone.
- * @param configured the quota of the topology: it stands for that of a member whose version does not tell its own
+ * Returns the reasons why NOSPACE cannot be disarmed yet, if any. Checks all members, because each stores every write.
+ * @param configured the topology's quota, used for etcd versions that do not report their own
  */
 export function noSpaceReasons(
   members: readonly MemberState[],
   configured: number = effectiveQuota({}),
 ): string[] {
   return members.flatMap(({ node, why, answers, fileBytes, version, ...told }) => {
-    if (!answers || fileBytes === undefined) return [`${node} does not answer: ${why}`];
+    if (!answers || fileBytes === undefined) return [`${node} is not responding: ${why}`];
     const quotaBytes = told.quotaBytes ?? (tellsQuota(version) ? undefined : configured);
-    if (quotaBytes === undefined) return [`${node} does not tell its quota`];
+    if (quotaBytes === undefined) return [`${node} did not report its quota`];
     const ratio = fileBytes / quotaBytes;
     return ratio < fullRatio
       ? []
       : [
-          `the database file of ${node} has ${Math.round(ratio * 100)} % of its quota (${fileBytes} of ${quotaBytes} bytes)`,
+          `the database on ${node} uses ${Math.round(ratio * 100)} % of its quota (${fileBytes} of ${quotaBytes} bytes)`,
         ];
   });
 }
@@ -36,30 +36,30 @@ function tellsQuota(text = ''): boolean {
 
 export interface MemberHash {
   readonly node: string;
-  /** Of its etcd: another one may hash the same keys differently. */
+  /** The etcd version. Different versions may hash the same keys differently. */
   readonly version: string | undefined;
-  /** Undefined: it could not be asked. */
+  /** Undefined if the request failed. */
   readonly hash: number | undefined;
   readonly compactRevision: string | undefined;
   readonly why: string;
 }
 
-/** Reasons why data may differ still, by the hashes of all keys at one revision. */
+/** Compares keyspace hashes taken at the same revision, and returns the reasons why the data may still be inconsistent. */
 export function corruptReasons(hashes: readonly MemberHash[]): string[] {
   const silent = hashes
     .filter(({ hash }) => hash === undefined)
-    .map(({ node, why }) => `${node} tells no hash of its keys: ${why}`);
+    .map(({ node, why }) => `cannot get the keyspace hash from ${node}: ${why}`);
   if (silent.length > 0) return silent;
   if (areEqual(hashes)) return [];
   const versions = [...new Set(hashes.map(({ version }) => version))];
   if (versions.every((one) => areEqual(hashes.filter(({ version }) => version === one))))
     return [
-      `the members run etcd ${versions.join(' and ')}, whose hashes of the same keys may differ: let all run one version, then disarm`,
+      `the members run etcd ${versions.join(' and ')}, which may hash the same keys differently; bring all members to the same version, then disarm the alarm`,
     ];
   const each = hashes.map(
     ({ node, hash, compactRevision }) => `${node} ${hash?.toString(16)} (compacted at ${compactRevision})`,
   );
-  return [`the hashes of the keys differ: ${each.join(', ')}`];
+  return [`the keyspace hashes differ: ${each.join(', ')}`];
 }
 
 function areEqual(hashes: readonly MemberHash[]): boolean {

@@ -1,13 +1,13 @@
 /**
- * Taking members out of service one at a time, to defragment or restart them: whether the cluster can do without one now, and
- * whose turn it is. The leader comes last, and hands its leadership over before. Pure.
+ * Decides whether a rolling restart or defragmentation can take a member out of service, and which member is next. The
+ * leader goes last, after a leadership transfer. Performs no I/O.
  */
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
 
-/** Entries that a member may be behind the others: more, and it is still catching up. */
+/** A member that lags by more than this many raft entries is still catching up. */
 const lagMax = 5_000n;
 
-/** Why nobody may be taken out of service now, a reason each; none: one may be. */
+/** Returns the reasons why no member can be taken out of service now. Empty if it is safe to proceed. */
 export function blockers({ members, listed, alarms }: ClusterState): string[] {
   const unknown = listed.filter(
     ({ id, started }) => started && !members.some(({ memberId }) => memberId === id),
@@ -19,21 +19,21 @@ export function blockers({ members, listed, alarms }: ClusterState): string[] {
       .map(({ id, peerURLs }) => `member ${id} (${peerURLs.join(', ')}) has not started`),
     ...listed
       .filter(({ role }) => role === 'learner')
-      .map(({ id, name }) => `${name || id} is joining: it is a learner`),
+      .map(({ id, name }) => `${name || id} is still joining as a learner`),
     ...unknown.map(
-      ({ id, name }) => `member ${id} (${name}) is in the list, and no node of the topology has it`,
+      ({ id, name }) => `member ${id} (${name}) is in the member list but not in the topology`,
     ),
     ...(alarms.some(({ type }) => type === 'CORRUPT')
       ? ['a CORRUPT alarm is active: members may hold different data']
       : []),
-    ...(members.some(({ isLeader }) => isLeader === true) ? [] : ['no member leads']),
+    ...(members.some(({ isLeader }) => isLeader === true) ? [] : ['the cluster has no leader']),
     ...lagging(members),
   ];
 }
 
 /**
- * What is seen of the others, these nodes left out with their entries, one that is still to join included: what the cluster is while
- * they are down.
+ * Returns the cluster state without these nodes and their member list entries, including entries that have not joined
+ * yet. Used to assess the rest of the cluster while they are down.
  */
 export function withoutNodes(
   { members, listed, alarms }: ClusterState,
@@ -49,11 +49,14 @@ export function withoutNodes(
 
 export interface NextMember {
   readonly member: MemberState;
-  /** Who leads from then on; undefined: it does not lead, or there is nobody else. */
+  /** The member that takes over leadership. Undefined if `member` is not the leader or there is no candidate. */
   readonly transferee: MemberState | undefined;
 }
 
-/** Whose turn it is among the nodes that remain; undefined: nobody remains. `done` are rather given the leadership. */
+/**
+ * Picks the next member from `remaining`, or returns undefined if none is left. Nodes in `done` are preferred as the
+ * new leader.
+ */
 export function nextMember(
   { members, listed }: Pick<ClusterState, 'members' | 'listed'>,
   remaining: readonly string[],
@@ -69,14 +72,14 @@ export function nextMember(
   return { member, transferee: transferees.find(({ node }) => done.includes(node)) ?? transferees[0] };
 }
 
-/** These members in the order in which they will have their turns, as far as it is known before. */
+/** Returns the members in their expected processing order, which may change after an election. */
 export function leaderLast(members: readonly MemberState[], nodes: readonly string[]): MemberState[] {
   return members
     .filter(({ node }) => nodes.includes(node))
     .sort((a, b) => Number(a.isLeader === true) - Number(b.isLeader === true));
 }
 
-/** Servers older than 3.4 do not tell how far they are. */
+/** Ignores members older than etcd 3.4, which do not report their applied index. */
 export function lagging(members: readonly MemberState[]): string[] {
   const placed = members.flatMap(({ node, appliedIndex = '0' }) =>
     appliedIndex === '0' ? [] : [{ node, applied: BigInt(appliedIndex) }],

@@ -1,16 +1,16 @@
-/** Whether members can run with a quota. */
+/** Checks that the members' databases fit within a quota. */
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 import { fullRatio } from './disarm-rules.js';
 
-/** One reason per member that would stop accepting writes. Keeping the running quota makes nothing worse. */
+/** Returns a reason for each member that would stop accepting writes. A member's current quota is always allowed. */
 function quotaBlockers(members: readonly MemberState[], bytes: number): string[] {
   return members.flatMap(({ node, fileBytes = 0, quotaBytes }) =>
     fileBytes >= bytes * fullRatio && quotaBytes !== bytes
       ? [
-          `${node} has a database of ${sizeText(fileBytes)}: it would reject writes with a quota of ${sizeText(bytes)}`,
+          `${node} has a database of ${sizeText(fileBytes)} and would reject writes with a quota of ${sizeText(bytes)}`,
         ]
       : [],
   );

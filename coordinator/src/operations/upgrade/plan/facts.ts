@@ -1,4 +1,4 @@
-/** The input of the upgrade planner: plain values. */
+/** Input to the upgrade planner, as plain data. */
 import { compareVersions, type EtcdVersion, isAtLeast } from '@etcd-agent/etcd';
 import type { ClusterState } from '../../../cluster/core/plan/member-states.js';
 
@@ -7,13 +7,13 @@ export interface UpgradeFacts {
   readonly state: ClusterState;
   readonly members: readonly MemberFacts[];
   readonly agentLevels: ReadonlyMap<string, number>;
-  /** `etcd.options` of the topology. */
+  /** `etcd.options` from the topology. */
   readonly options: Readonly<Record<string, string>>;
   /** The quota that the members restart with. */
   readonly quotaBytes: number;
-  /** Read only for an upgrade to 3.5. */
+  /** Undefined unless authentication affects this upgrade. */
   readonly authEnabled: boolean | undefined;
-  /** The minor version that etcd's downgrade mode is enabled for. */
+  /** The target minor version, if etcd's downgrade mode is enabled. */
   readonly downgradeTarget: string | undefined;
   /** The version in the cluster record. */
   readonly recorded: string;
@@ -23,25 +23,25 @@ export interface UpgradeFacts {
 
 export interface Target {
   readonly version: EtcdVersion;
-  /** The SHA-256 of its file. Undefined if the package manager has installed it. */
+  /** The SHA-256 of the etcd file. Undefined if etcd was installed by the package manager. */
   readonly sha256: string | undefined;
 }
 
 export interface MemberFacts {
   readonly node: string;
-  /** For a member that is down, the version that it fails to start with. */
+  /** If the member is down, this is the installed version. */
   readonly running: EtcdVersion;
   /** The installed binary: the SHA-256 of a file, or `package`. */
   readonly program: string;
-  /** etcd does not answer, although it has its data and is not being repaired. */
+  /** etcd is not responding, although it has its data and is not being repaired. */
   readonly isDown: boolean;
   readonly fileBytes: number;
   readonly freeBytes: number;
-  /** The member list in its database. Read only for an upgrade to 3.6. */
+  /** The member list stored in this member's database. Collected only for an upgrade to 3.6. */
   readonly storedMembers: StoredMembers;
-  /** Keys in the v2 API; where that is not served, as of the last raft snapshot. Null if unknown. */
+  /** The number of v2 keys, taken from the last raft snapshot if the v2 API is disabled. Null if unknown. */
   readonly v2Keys: number | null;
-  /** v2 requests in the log since that snapshot. Null if unknown. */
+  /** The number of v2 requests in the raft log since the last snapshot. Null if unknown. */
   readonly v2Requests: number | null;
 }
 
@@ -59,7 +59,7 @@ export function remainingMembers({ members, target }: UpgradeFacts): MemberFacts
   return members.filter(({ running }) => compareVersions(running, target.version) !== 0);
 }
 
-/** Whether going from `from` to `to` reaches `boundary` from below. */
+/** Whether `from` is below `boundary` and `to` is at or above it. */
 export function crosses(
   from: EtcdVersion,
   to: EtcdVersion,

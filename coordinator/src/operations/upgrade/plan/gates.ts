@@ -1,6 +1,6 @@
 /**
- * Conditions for giving a cluster another version of etcd, which checks hardly any of them itself. A fact that could not be read blocks
- * the upgrade. Sources: etcd's upgrade guides, and tests with real members of each version.
+ * Preconditions for changing the etcd version, few of which etcd checks itself. A condition that cannot be verified
+ * blocks the upgrade. Based on etcd's upgrade guides and on tests with real members of each version.
  */
 import {
   authFixedIn,
@@ -22,17 +22,17 @@ import { crosses, type MemberFacts, type MemberRow, remainingMembers, type Upgra
 
 interface Blocker {
   readonly why: string;
-  /** Defaults to the documentation. */
+  /** Defaults to a link to the documentation. */
   readonly next?: string;
 }
 
-/** By minor version, the oldest release that is safe on everything that the previous minor version may have written. */
+/** For each minor version, the oldest release that safely handles all data written by the previous minor version. */
 const firstSafe: typeof upgradeFloors = { '3.6': '3.6.4', '3.7': '3.7.4' };
 
-/** Disk space for etcd's snapshot, and for the database as the new version writes it. */
+/** Allows disk space for etcd's snapshot and for the database as rewritten by the new version. */
 const freeFactor = 2;
 
-/** Throws one Failure that lists every closed gate. */
+/** Throws one Failure that lists every failed check. */
 export function checkGates(facts: UpgradeFacts): void {
   const { version } = facts.target;
   const judgement = judgeVersion(version);
@@ -56,7 +56,7 @@ export function checkGates(facts: UpgradeFacts): void {
   });
 }
 
-/** Applies before the first member only: once versions are mixed, finishing is the way out. */
+/** Applies only before the first member is upgraded. Once versions are mixed, the upgrade must be allowed to finish. */
 function authGate({ members, target, authEnabled }: UpgradeFacts): Blocker[] {
   const { version } = target;
   const hasBegun = members.some(({ running }) => compareVersions(running, version) === 0);
@@ -75,12 +75,12 @@ function pathGate(
   const oldest = oldestOf(members.map(({ running }) => running))!;
   if (skipsMinor(oldest, to))
     return {
-      why: `from ${oldest.text} etcd goes to ${oldest.major}.${oldest.minor + 1} first: no minor version may be skipped`,
+      why: `cannot skip a minor version: upgrade from etcd ${oldest.text} to ${oldest.major}.${oldest.minor + 1} first`,
     };
   // While one member runs the older minor version, the cluster version has not been raised.
   if (!isOlderMinor(to, oldest) || (isAtLeast(from, '3.6.0') && !skipsMinor(to, from))) return undefined;
   return {
-    why: `it runs etcd ${from.text}: a running cluster does not go back to ${minorOf(to)}, only from 3.6 on, and by one minor version`,
+    why: `cannot downgrade from etcd ${from.text} to ${minorOf(to)}: online downgrades require 3.6 or later and are limited to one minor version`,
   };
 }
 
@@ -93,18 +93,18 @@ function floorGate(
   if (isBack && members.some(({ running }) => compareVersions(running, to) === 0)) return undefined;
   const fromFloor = upgradeFloors[minorOf(from)];
   if (isOlderMinor(from, to) && fromFloor !== undefined && !isAtLeast(from, fromFloor))
-    return { why: `it runs etcd ${from.text}: upgrade to ${fromFloor} or later of ${minorOf(from)} first` };
+    return { why: `etcd ${from.text} is too old: upgrade to ${fromFloor} or a later ${minorOf(from)} release first` };
   const floor = (isOlderMinor(to, from) ? upgradeFloors : firstSafe)[minorOf(to)];
   const isNewerPatch = !isBack && !isOlderMinor(from, to);
   if (isNewerPatch || floor === undefined || isAtLeast(to, floor)) return undefined;
-  return { why: `etcd ${to.text} may not start on its data, or lose some: use ${floor} or later` };
+  return { why: `etcd ${to.text} may fail to start with the existing data or lose some of it: use ${floor} or later` };
 }
 
 function diskGate({ freeBytes, fileBytes }: MemberFacts): Blocker | undefined {
   const needed = freeFactor * fileBytes;
   if (freeBytes >= needed) return undefined;
   return {
-    why: `its disk has ${sizeText(freeBytes)} free; ${sizeText(needed)} are needed, twice the database`,
+    why: `not enough disk space: ${sizeText(freeBytes)} free, ${sizeText(needed)} required (twice the database size)`,
   };
 }
 
@@ -120,8 +120,8 @@ function memberListGate(
     };
   if (fingerprint(storedMembers.rows) === fingerprint(state.listed)) return undefined;
   return {
-    why: 'the member list in its database is wrong, and etcd 3.6 starts from that list',
-    // Older releases do not correct the list; the floor gate sends them to a newer one first.
+    why: 'the member list in its database is wrong, and etcd 3.6 relies on that list at startup',
+    // Older releases cannot correct the list; `floorGate` already requires a patch upgrade for them.
     ...(isAtLeast(running, upgradeFloors['3.5']!) ? refusals.storedMembersWrong() : {}),
   };
 }
@@ -137,14 +137,14 @@ function v2Gate(
   { running: from, v2Keys, v2Requests }: MemberFacts,
   { target: { version: to } }: UpgradeFacts,
 ): Blocker | undefined {
-  // With requests in the log the count is out of date. It is checked again once the log has been shortened.
+  // The key count is stale while the log contains v2 requests. It is checked again after the log is truncated.
   const reaches36 = crosses(from, to, '3.6.0') && v2Requests === 0;
   if (v2Keys === 0 || !(reaches36 || crosses(from, to, '3.4.0'))) return undefined;
-  if (v2Keys === null) return { why: 'cannot count its keys in the etcd v2 API' };
+  if (v2Keys === null) return { why: 'cannot count the keys in the etcd v2 API' };
   const keys = `${v2Keys} ${v2Keys === 1 ? 'key' : 'keys'} in the etcd v2 API`;
   return {
     why: reaches36
-      ? `it has ${keys}, with which ${minorOf(to)} does not start: enable that API with etcd.options: { ETCD_ENABLE_V2: true } and delete them`
-      : `clients keep ${keys}, which ${minorOf(to)} does not serve`,
+      ? `found ${keys}, which would prevent ${minorOf(to)} from starting: enable the API with etcd.options: { ETCD_ENABLE_V2: true } and delete all v2 keys`
+      : `found ${keys}, which ${minorOf(to)} does not serve`,
   };
 }

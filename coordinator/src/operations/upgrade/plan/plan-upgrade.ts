@@ -1,4 +1,7 @@
-/** Validates an upgrade and lists its steps. Progress follows from the members' versions, so planning again resumes an interrupted run. */
+/**
+ * Validates an upgrade and lists its steps. Progress is derived from the members' versions, so replanning resumes an
+ * interrupted run.
+ */
 import {
   compareVersions,
   isAtLeast,
@@ -30,12 +33,12 @@ export type UpgradeStep =
       readonly kind: 'start' | 'restart';
       readonly nodes: readonly string[];
       readonly canary?: Canary | undefined;
-      /** Its last member raises the cluster version to one that etcd cannot downgrade. */
+      /** Upgrading the last member in this step raises the cluster version, and etcd cannot downgrade from that version. */
       readonly irreversible: boolean;
     };
 
 export interface UpgradePlan {
-  /** The members that get the target version. */
+  /** The members that are not at the target version yet. */
   readonly members: readonly MemberFacts[];
   readonly steps: readonly UpgradeStep[];
   readonly warnings: readonly string[];
@@ -47,7 +50,7 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
   if (canary !== undefined && !facts.members.some(({ node }) => node === canary.node))
     throw new Failure({
       exit: 'usage',
-      what: `--canary ${canary.node}: the members are ${facts.members.map(({ node }) => node).join(', ')}`,
+      what: `--canary ${canary.node} is not a member; the members are ${facts.members.map(({ node }) => node).join(', ')}`,
     });
   const members = remainingMembers(facts);
   const down = strandedMembers(facts, members);
@@ -72,13 +75,14 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     !isAtLeast(target.version, '3.6.0') &&
     members.some(({ running }) => isOlderMinor(running, target.version));
   const steps: UpgradeStep[] = [];
-  // Before the snapshot, so that both versions can restore it.
+  // Enable the downgrade before taking the snapshot, so that both versions can restore it.
   if (
     down.length === 0 &&
     members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running))
   )
     steps.push({ kind: 'enableDowngrade' });
-  // A member may have crashed onto a new package, so only the file proves that an earlier run saved a snapshot.
+  // A member may have picked up a new package after a crash, so mixed versions do not prove that an earlier run saved a
+  // snapshot. The file must exist too.
   if (hasQuorum && !(isResumed && facts.snapshotExists)) steps.push({ kind: 'snapshot' });
   if (down.length > 0)
     steps.push({ kind: 'start', nodes: down, irreversible: irreversible && up.length === 0 });
@@ -91,13 +95,13 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
   const minor = minorOf(version);
   switch (step.kind) {
     case 'enableDowngrade':
-      return `have every member store its data in the format of etcd ${minor}`;
+      return `convert every member's data to the etcd ${minor} format`;
     case 'cancelDowngrade':
       return 'cancel the downgrade that an earlier run enabled';
     case 'snapshot':
       return 'save a snapshot and test it';
     case 'shortenLogs':
-      return 'write a key until no etcd v2 request is left in the raft logs, then check for v2 keys';
+      return 'write to a temporary key until the raft logs contain no etcd v2 requests, then check for v2 keys';
     case 'record':
       return `record etcd ${version.text} and notify the agents`;
     case 'start':
@@ -105,19 +109,22 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
       const { kind, nodes, canary, irreversible } = step;
       return [
         `${kind} ${nodes.join(', ')} with etcd ${version.text}`,
-        kind === 'start' ? ' (down now)' : ', one at a time, the leader last',
+        kind === 'start' ? ' (currently down)' : ', one at a time, the leader last',
         canary === undefined
           ? ''
           : `; watch the canary ${canary.node} for ${timeText(canary.soakMs)} before the others`,
         irreversible
-          ? `; IRREVERSIBLE: the last member raises the cluster version to ${minor}, and only a restore goes back`
+          ? `; IRREVERSIBLE: the last member raises the cluster version to ${minor}, after which rolling back requires a restore`
           : '',
       ].join('');
     }
   }
 }
 
-/** Members that are down in the middle of an upgrade. They may be crashing on what the other version wrote, so health cannot be required. */
+/**
+ * Returns the members that are down in the middle of an upgrade. They may be crashing on data written by the other
+ * version, so they are not required to be healthy.
+ */
 function strandedMembers(
   { members, state, target }: UpgradeFacts,
   remaining: readonly MemberFacts[],
@@ -135,7 +142,7 @@ function strandedMembers(
 }
 
 function requireHealthy({ state }: UpgradeFacts): void {
-  const where = [...blockers(state), ...state.alarms.map(({ type }) => `the alarm ${type} is active`)];
+  const where = [...blockers(state), ...state.alarms.map(({ type }) => `the ${type} alarm is active`)];
   if (where.length > 0)
     throw new Failure({
       exit: 'refused',
@@ -145,10 +152,10 @@ function requireHealthy({ state }: UpgradeFacts): void {
     });
 }
 
-/** The steps that an interrupted run can leave behind although every member runs the target. */
+/** Returns the steps that may remain from an interrupted run even though every member is at the target version. */
 function leftovers({ downgradeTarget, recorded, target: { version } }: UpgradeFacts): UpgradeStep[] {
   const steps: UpgradeStep[] = [];
-  // etcd ends a completed downgrade by itself.
+  // etcd disables downgrade mode automatically once a downgrade completes.
   if (downgradeTarget !== undefined && downgradeTarget !== minorOf(version))
     steps.push({ kind: 'cancelDowngrade' });
   if (compareVersions(parseEtcdVersion(recorded)!, version) !== 0) steps.push({ kind: 'record' });
@@ -166,12 +173,12 @@ function warningsOf(members: readonly MemberFacts[], { version }: Target, hasQuo
   const from34 = members.filter(({ running }) => crosses(running, version, '3.5.0'));
   if (from34.some(({ running }) => !isAtLeast(running, '3.4.31')))
     warnings.push(
-      'do not run "etcdctl auth status" until every member runs 3.5: etcd before 3.4.31 crashes on it until it is upgraded',
+      'do not run "etcdctl auth status" until every member runs 3.5: it makes members older than 3.4.31 crash until they are upgraded',
     );
   if (from34.length > 0)
     warnings.push(
       'do not add users or change passwords until every member runs 3.5: 3.4 and 3.5 would store different passwords',
     );
-  if (!hasQuorum) warnings.push('the cluster has no quorum, so no new snapshot is saved');
+  if (!hasQuorum) warnings.push('the cluster has no quorum, so no new snapshot will be saved');
   return warnings;
 }
