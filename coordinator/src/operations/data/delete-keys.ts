@@ -1,6 +1,6 @@
 /**
- * Deletes all keys of some ranges in small transactions, with time between them that is other clients'. Each may be repeated,
- * so that a run after an interruption deletes what is left.
+ * Deletes key ranges in small transactions, pausing between them so that other clients can write. Each transaction is
+ * idempotent, so rerunning an interrupted deletion removes the remaining keys.
  */
 import { EtcdError, type KeyRange, keyAfter } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
@@ -8,7 +8,7 @@ import type { KeyReach } from './key-reach.js';
 import { keysMax, type Pace, paceAfter } from './plan/pace.js';
 import { walkKeys } from './walk-keys.js';
 
-/** Whoever goes on writing under the prefix would keep this going for ever. */
+/** Without a limit, the deletion would never finish while a client keeps writing under the prefix. */
 const passesMax = 3;
 
 export interface Deletion {
@@ -20,17 +20,17 @@ export interface Deletion {
 }
 
 export interface DeletionResult {
-  /** Keys that were seen and are gone. */
+  /** The number of keys that were listed and then deleted. */
   readonly deleted: number;
-  /** Keys that are there now: somebody goes on writing them. */
+  /** The number of keys that remain, because a client keeps writing them or the deletion was interrupted. */
   readonly left: number;
   readonly transactions: number;
-  /** The longest of them, its way there and back included. */
+  /** The round-trip time of the slowest transaction. */
   readonly longestMs: number;
   readonly interrupted: boolean;
 }
 
-/** A deletion that came to an error on its way. */
+/** An etcd error stopped the deletion partway through. */
 export class DeletionError extends Error {
   constructor(
     override readonly cause: EtcdError,
@@ -40,7 +40,7 @@ export class DeletionError extends Error {
   }
 }
 
-/** Fails with {@link DeletionError}. */
+/** Throws {@link DeletionError} if an etcd request fails. */
 export async function deleteKeys(deletion: Deletion): Promise<DeletionResult> {
   const { ranges, reach, signal } = deletion;
   let end: DeletionResult = { deleted: 0, left: 0, transactions: 0, longestMs: 0, interrupted: false };
@@ -83,7 +83,7 @@ async function* deleteRange(
   const call = reach.call.bind(reach);
   for await (const { keys } of walkKeys({ range, limit: () => pace.keys, revision: '0', call })) {
     const began = clock.monotonicMs();
-    // By the bounds of the page: what somebody writes between its keys meanwhile goes too, as it would have in one go.
+    // Delete the page's whole range. Like a single range delete, this includes keys written since the page was read.
     const page = { from: keys[0]!.key, end: keyAfter(keys.at(-1)!.key) };
     await call((client) => client.deleteRange(page));
     const tookMs = clock.monotonicMs() - began;

@@ -1,4 +1,4 @@
-/** Deletes all keys below some prefixes, after saving a snapshot and testing its restore. */
+/** Deletes all keys under the given prefixes, after saving a snapshot and verifying it with a test restore. */
 import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -28,7 +28,7 @@ export interface PrefixCount {
   readonly keys: number;
 }
 
-/** What brings it all back. */
+/** The snapshot to restore in order to undo the deletion. */
 export interface UndoSnapshot {
   readonly file: string;
   readonly revision: string;
@@ -44,11 +44,11 @@ interface Deleted {
   readonly saved: UndoSnapshot;
   readonly deletion: DeletionResult;
   readonly seconds: number;
-  /** Resumes the deletion. */
+  /** The command that resumes the deletion. */
   readonly command: string;
 }
 
-/** The plan is the number of keys. The steps omit it, because clients may write during the prompt. */
+/** The plan is the key count. The steps omit the count because clients may write while the prompt is open. */
 export function deleteChange(
   context: CommandContext,
   request: DeleteRequest,
@@ -63,7 +63,7 @@ export function deleteChange(
       const reach = await openKeys(context, pageBytesMax);
       scope.defer(() => reach.close());
       const counts = await countEach(reach, prefixes).catch(
-        asEtcdFailure('the keys could not be counted', refusals.clusterUnhealthy()),
+        asEtcdFailure('cannot count the keys', refusals.clusterUnhealthy()),
       );
       if (counts.some(({ keys }) => keys > 0)) await snapshotTarget(cluster, snapshot);
       return { cluster, reach, counts };
@@ -76,10 +76,10 @@ export function deleteChange(
           : [
               'save a snapshot',
               'test the restore',
-              ...prefixes.map((prefix) => `delete the keys below ${prefix}`),
+              ...prefixes.map((prefix) => `delete the keys under ${prefix}`),
             ],
       confirmation: {
-        question: `These keys of ${cluster.topology.name} will be deleted after a snapshot is saved and tested.`,
+        question: `These keys will be deleted from ${cluster.topology.name} after a snapshot is saved and tested.`,
         name: cluster.topology.name,
       },
       before: { counts },
@@ -98,7 +98,7 @@ export function deleteChange(
 
 export function undoNotes({ file, revision }: UndoSnapshot): string[] {
   return [
-    `undo: ${coordinator()} restore ${shellWord(file)}   # all data as of revision ${revision}; what others wrote since is lost too`,
+    `undo: ${coordinator()} restore ${shellWord(file)}   # restores all data as of revision ${revision}; any later writes are lost`,
   ];
 }
 
@@ -145,7 +145,7 @@ function stoppedEarly({ cause, deleted }: DeletionError, saved: UndoSnapshot, co
   return new Failure({ ...parts, next }, { cause });
 }
 
-/** Each prefix on its own: keys below two of them are in both counts. */
+/** Counts each prefix separately, so a key that matches two prefixes appears in both counts. */
 async function countEach(reach: KeyReach, prefixes: readonly string[]): Promise<PrefixCount[]> {
   const counts: PrefixCount[] = [];
   for (const prefix of prefixes)

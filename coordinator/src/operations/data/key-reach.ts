@@ -1,6 +1,6 @@
 /**
- * The keys of a cluster through one member at a time: a healthy one, a follower where there is one, since the leader has more
- * to do. Where it fails another is taken, for a while: every call here may be repeated.
+ * Sends key requests to one healthy member at a time, preferring a follower to keep load off the leader. Failed
+ * requests are retried on another member until a timeout, so every request must be idempotent.
  */
 import { connectKeys, EtcdError, type KeyClient } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
@@ -11,9 +11,9 @@ import type { AdminCredentials, ClusterView } from '../../cluster/core/probe-mem
 import { contactsOf } from '../../cluster/core/probe-members.js';
 import { pickFollower } from './plan/pick-follower.js';
 
-/** A count of ten million keys takes some seconds. */
+/** Counting ten million keys takes several seconds. */
 const callMsMax = 30_000;
-/** An election, or a member that restarts, takes some seconds; a quorum that is lost does not come back by itself. */
+/** Long enough for an election or a member restart. Waiting longer does not help if quorum is lost. */
 const patienceMs = 30_000;
 const againMs = 500;
 
@@ -22,7 +22,7 @@ export interface KeyReachParts {
   readonly credentials: AdminCredentials;
   readonly answerBytesMax: number;
   readonly clock: Clock;
-  /** Said while another member is looked for. */
+  /** Receives a progress message before each retry. */
   readonly note?: (text: string) => void;
 }
 
@@ -32,12 +32,12 @@ export class KeyReach {
 
   constructor(private readonly parts: KeyReachParts) {}
 
-  /** The member that answered last. */
+  /** The name of the node currently in use. */
   get through(): string | undefined {
     return this.current?.node;
   }
 
-  /** Fails with EtcdError where nobody answers any more, or at once where asking again cannot help. */
+  /** Retries transient errors until the timeout, then throws the last one. Other errors are thrown immediately. */
   async call<T>(run: (client: KeyClient) => Promise<T>): Promise<T> {
     const { clock, note } = this.parts;
     const until = clock.monotonicMs() + patienceMs;
@@ -47,7 +47,7 @@ export class KeyReach {
       } catch (error) {
         const mayPass = (error instanceof EtcdError && error.retryable) || error instanceof NoHealthyMember;
         if (!mayPass || clock.monotonicMs() >= until) throw error;
-        note?.(`${error.message}; asking again for up to ${patienceMs / 1_000} s`);
+        note?.(`${error.message}; retrying for up to ${patienceMs / 1_000} s`);
         this.failedAt = this.current?.node ?? this.failedAt;
         this.close();
         await clock.sleep(againMs);
@@ -77,12 +77,11 @@ export class KeyReach {
   }
 }
 
-/** No member answers a linearizable read. */
 class NoHealthyMember extends Failure {
   constructor() {
     super({
       exit: 'noQuorum',
-      what: 'no member answers a linearizable read, so the keys cannot be reached',
+      what: 'cannot access the keys: no member can serve a linearizable read',
       ...refusals.clusterUnhealthy(),
     });
   }

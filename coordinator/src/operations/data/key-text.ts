@@ -1,11 +1,11 @@
 /**
- * Keys as text, and back. A key is bytes: what cannot be read on a terminal stands as `\xNN`, and a backslash as `\\`, so that
- * every key has one text, and what a command prints is what the next one takes.
+ * Converts keys to and from text. Unprintable bytes are escaped as `\xNN` and a backslash as `\\`, so every key has an
+ * unambiguous representation and one command's output can be passed to another.
  */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 
-/** Control characters, what turns or joins the characters around it, line ends of any kind, and what no font has. */
+/** Control and format characters (such as bidi marks and joiners), line separators, and unassigned code points. */
 const unreadable = /[\p{C}\p{Zl}\p{Zp}]/u;
 
 export function keyText(key: Uint8Array): string {
@@ -14,7 +14,7 @@ export function keyText(key: Uint8Array): string {
   return [...text].map((letter) => (unreadable.test(letter) ? bytesText(letter) : escaped(letter))).join('');
 }
 
-/** The key that this text stands for. Throws Failure for a backslash that begins neither `\xNN` nor `\\`: no guessing. */
+/** Parses an escaped key. Throws Failure for any escape other than `\xNN` or `\\`. */
 export function keyOf(text: string): Uint8Array {
   const parts = text.match(/\\x[0-9a-fA-F]{2}|\\\\|[^\\]+|\\/g) ?? [];
   return Buffer.concat(
@@ -26,7 +26,7 @@ export function keyOf(text: string): Uint8Array {
   );
 }
 
-/** Undefined where it is not well-formed. */
+/** Returns undefined if the bytes are not valid UTF-8. */
 export function utf8(bytes: Uint8Array): string | undefined {
   try {
     return decoder.decode(bytes);
@@ -35,7 +35,7 @@ export function utf8(bytes: Uint8Array): string | undefined {
   }
 }
 
-// Without the option it would swallow three bytes at the beginning of a key.
+// Without `ignoreBOM`, the decoder would strip a leading byte order mark from the key.
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 function byteText(byte: number): string {
@@ -55,7 +55,7 @@ function escaped(letter: string): string {
 function strayBackslash(text: string): Failure {
   return new Failure({
     exit: 'usage',
-    what: `${text} has an invalid escape: a backslash is written twice`,
+    what: `${text} has an invalid escape: a literal backslash must be doubled`,
     ...refusals.strayBackslash(),
   });
 }

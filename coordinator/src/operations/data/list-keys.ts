@@ -8,10 +8,10 @@ import { openKeys } from './open-keys.js';
 import { GroupCounts, segmentsIn } from './plan/group-counts.js';
 import { pageBytesMax, walkKeys } from './walk-keys.js';
 
-/** Keys of a page: few enough to be one quick read for etcd. */
+/** Small enough for etcd to read a page quickly. */
 const pageKeysMax = 2_000;
 
-/** Beyond the prefix: `/kubernetes.io/pods` where there is none. */
+/** The grouping depth when no prefix is given. It produces groups such as `/kubernetes.io/pods`. */
 const depthDefault = 2;
 
 export interface KeyListing {
@@ -50,7 +50,7 @@ export async function listKeys(
     if (!withLeases) return await walkAll(reach, prefix, onPage);
     const leases = await reach
       .call((client) => client.leases())
-      .catch(asEtcdFailure('the leases of the keys could not be read', refusals.clusterUnhealthy()));
+      .catch(asEtcdFailure('cannot read the leases attached to the keys', refusals.clusterUnhealthy()));
     return await walkAll(reach, prefix, (keys) =>
       onPage(keys.map((facts) => ({ ...facts, lease: leases.get(leasedKey(facts.key)) ?? facts.lease }))),
     );
@@ -59,7 +59,7 @@ export async function listKeys(
   }
 }
 
-/** All of one revision, or, where history is compacted meanwhile, of as few as can be. */
+/** Reads all keys at a single revision. If that revision is compacted during the scan, continues at the current one. */
 async function walkAll(
   reach: KeyReach,
   prefix: Uint8Array,
@@ -87,7 +87,7 @@ async function walkAll(
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.kind !== 'compacted')
-        throw etcdFailure(error, 'the keys could not be read to the end', refusals.clusterUnhealthy());
+        throw etcdFailure(error, 'cannot finish reading the keys', refusals.clusterUnhealthy());
       changed = true;
       revision = await now(reach);
       rest = [{ from, end: range.end }, ...rest.slice(1)];
@@ -102,7 +102,7 @@ async function now(reach: KeyReach): Promise<string> {
     return (await reach.call((client) => client.count(nothing, '0'))).revision;
   } catch (error) {
     if (error instanceof EtcdError)
-      throw etcdFailure(error, 'the keys could not be read', refusals.clusterUnhealthy());
+      throw etcdFailure(error, 'cannot read the keys', refusals.clusterUnhealthy());
     throw error;
   }
 }

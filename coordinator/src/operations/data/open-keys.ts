@@ -1,4 +1,4 @@
-/** From a state directory to the keys of its cluster. */
+/** Creates a key client for the cluster described by a state directory. */
 import { systemClock } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';
 import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
@@ -7,7 +7,7 @@ import { viewCluster } from '../../cluster/core/probe-members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { KeyReach } from './key-reach.js';
 
-/** Throws Failure where there is no cluster yet. Dials nobody until it is asked for something. */
+/** Connects lazily, on the first request. Throws Failure if the cluster is not bootstrapped yet. */
 export async function openKeys(
   { stateDir, terminal }: CommandContext,
   answerBytesMax: number,

@@ -7,7 +7,7 @@ import { etcdFailure } from '../../cluster/core/etcd-failure.js';
 import { keyOf } from './key-text.js';
 import { openKeys } from './open-keys.js';
 
-/** etcd takes no more than 1.5 MiB in one request where nobody has told it to. */
+/** Well above etcd's default request size limit of 1.5 MiB, which operators can raise. */
 const valueBytesMax = 64 * 1024 * 1024;
 
 export async function readKey(context: CommandContext, text: string) {
@@ -20,7 +20,7 @@ export async function readKey(context: CommandContext, text: string) {
     return found;
   } catch (error) {
     if (error instanceof EtcdError)
-      throw etcdFailure(error, `${text} could not be read`, refusals.clusterUnhealthy());
+      throw etcdFailure(error, `cannot read ${text}`, refusals.clusterUnhealthy());
     throw error;
   } finally {
     reach.close();
@@ -34,7 +34,7 @@ function isOwn(key: Uint8Array): boolean {
 function noSuchKey(text: string): Failure {
   return new Failure({
     exit: 'failed',
-    what: `there is no key ${text}`,
+    what: `key ${text} does not exist`,
     ...refusals.noSuchKey(),
   });
 }

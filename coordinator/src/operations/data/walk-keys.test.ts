@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { walkKeys } from './walk-keys.js';
 
-/** Keys as clusters have them: long common beginnings, dense here and sparse there, and bytes that no text has. */
+/** Realistic keys: long common prefixes, uneven density and some binary bytes. */
 const segment = fc.oneof(
   fc.constantFrom('kubernetes.io', 'pods', 'ns', 'etcd'),
   fc.nat(99_999).map((number) => `object-${number}`),
@@ -14,11 +14,11 @@ const someKey = fc.oneof(
   fc.uint8Array({ minLength: 1, maxLength: 6 }).map((bytes) => Buffer.from(bytes)),
 );
 
-/** One member's index; counts what it had to look at. */
+/** A fake key index that counts the entries it scans. */
 function storeOf(keys: readonly Buffer[], tooLargeFrom = Number.POSITIVE_INFINITY) {
   const sorted = [...new Map(keys.map((key) => [key.toString('hex'), key])).values()].sort(compareKeys);
   const store = { sorted, looked: 0, calls: 0 };
-  /** How many keys are lower. */
+  /** The number of keys that sort before `key`. */
   const position = (key: Uint8Array) => {
     let [low, high] = [0, sorted.length];
     while (low < high) {
@@ -90,7 +90,7 @@ it.each<[string, (at: number) => string]>([
     100,
   );
   expect(seen).toHaveLength(count);
-  // Without windows it would be a hundred times each.
+  // Without windows, each key would be scanned about 100 times.
   expect(looked / count).toBeLessThan(12);
   expect(calls).toBeLessThan(3 * (count / 100));
 });

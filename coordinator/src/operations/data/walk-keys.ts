@@ -1,20 +1,20 @@
-/** Walks through the keys of a range, a page at a time, without their values. What it holds is one page. */
+/** Iterates over a key range page by page, without reading values. Only one page is held in memory. */
 import { EtcdError, type KeyClient, type KeyPage, type KeyRange, keyAfter } from '@etcd-agent/etcd';
 import { nextStride, type Stride, windowAt } from './plan/window.js';
 
-/** Bytes of one page: some thousand keys as long as keys are, and few where they are long. */
+/** Fits a few thousand typical keys. Pages hold fewer keys if the keys are long. */
 export const pageBytesMax = 4 * 1024 * 1024;
 
 export interface Walk {
   readonly range: KeyRange;
-  /** Asked before each page. */
+  /** Returns the page size. Called before each request. */
   readonly limit: () => number;
-  /** As of when: a page of a revision that is gone fails as `compacted`. "0": each page as of its own moment. */
+  /** The revision to read at; reads fail with `compacted` once it is gone. "0" reads each page at the latest revision. */
   readonly revision: string;
   readonly call: <T>(run: (client: Pick<KeyClient, 'page'>) => Promise<T>) => Promise<T>;
 }
 
-/** Pages in order; none is empty. */
+/** Yields non-empty pages in key order. */
 export async function* walkKeys({ range, limit, revision, call }: Walk): AsyncGenerator<KeyPage> {
   let from = range.from;
   let stride: Stride | undefined;
@@ -24,7 +24,7 @@ export async function* walkKeys({ range, limit, revision, call }: Walk): AsyncGe
     const wanted = Math.max(1, Math.min(limit(), most));
     const page = await smallerIfTooLarge(() => call((client) => client.page(window, wanted, revision)));
     if (page === 'tooLarge') {
-      if (wanted === 1) throw new EtcdError('tooLarge', '', `a key has more than ${pageBytesMax} bytes`);
+      if (wanted === 1) throw new EtcdError('tooLarge', '', `a key is longer than ${pageBytesMax} bytes`);
       most = Math.floor(wanted / 2);
       continue;
     }

@@ -13,11 +13,11 @@ import { memberSizes } from '../../cluster/core/plan/member-states.js';
 import { newestRevision } from '../rolling/newest-revision.js';
 import type { Change } from '../runner/change.js';
 
-/** etcd goes through the whole history, some thousand revisions at a time, and lets others write between. */
+/** Compaction can be slow: etcd scans the entire history in batches and yields to writers between them. */
 const compactMsMax = 10 * 60_000;
 
 export interface CompactRequest {
-  /** Decimal. Defaults to the newest revision minus `keep`. */
+  /** A decimal string. Defaults to the latest revision minus `keep`. */
   readonly revision: string | undefined;
   readonly keep: number;
 }
@@ -38,7 +38,7 @@ export function compactChange(
   { stateDir, progress }: CommandContext,
   { revision, keep }: CompactRequest,
 ): Change<Observed, string, Compacted> {
-  // Read once: writes during the prompt must not move the revision that the operator confirms.
+  // Read only once, so that writes made while the prompt is open do not change the revision being confirmed.
   let newest: bigint | undefined;
   return {
     action: 'compact',
@@ -54,7 +54,7 @@ export function compactChange(
       if (target < 1n || target > newest)
         throw new Failure({
           exit: 'usage',
-          what: `revision ${target} is not between 1 and the newest, ${newest}`,
+          what: `revision ${target} is not between 1 and the latest revision (${newest})`,
           ...refusals.noSuchRevision(),
         });
       return String(target);
@@ -62,7 +62,7 @@ export function compactChange(
     outline: (target, { cluster, state, newest }) => ({
       steps: [`compact at revision ${target}`],
       confirmation: {
-        question: `Discard the history of ${cluster.topology.name} before revision ${target} (the newest is ${newest})? Watches on older revisions are cancelled.`,
+        question: `Discard the history of ${cluster.topology.name} before revision ${target} (the latest is ${newest})? Watches on older revisions will be canceled.`,
       },
       before: { newest: String(newest), members: memberSizes(state.members) },
       resume: `${coordinator()} compact --revision ${target}`,
@@ -90,7 +90,7 @@ async function compactAt(
     if (error.kind === 'compacted') return 'already';
     throw etcdFailure(
       error,
-      `whether the history was compacted at ${revision} is not known`,
+      `cannot determine whether compaction at revision ${revision} succeeded`,
       refusals.maybeCompacted({ revision }),
     );
   }

@@ -100,7 +100,7 @@ async function observeNodes(
   return { ...maintenance, state, reached };
 }
 
-/** The agent is told first: an etcd that defragments does not answer, and is not to be restarted for that. */
+/** Notifies the agent first, so that it does not restart etcd for being unresponsive during defragmentation. */
 async function defragOne(
   { progress }: CommandContext,
   { credentials }: Maintenance,
@@ -123,7 +123,7 @@ async function defragOne(
         ...refusals.noSpaceToDefragment({ node: member.node }),
       });
     return await progress.phase(`Defragment ${member.node}`, async ({ note }) => {
-      note(`${sizeText(member.fileBytes ?? 0)}; it does not answer meanwhile, for up to ${forMs / 1_000} s`);
+      note(`${sizeText(member.fileBytes ?? 0)}; the member will be unresponsive for up to ${forMs / 1_000} s`);
       const began = performance.now();
       const after = await withMaintenanceClient(member.endpoint, credentials, async (maintenance) => {
         await maintenance.defragment(forMs);
@@ -141,13 +141,13 @@ async function defragOne(
     over = error.kind !== 'deadline';
     throw etcdFailure(
       error,
-      `${member.node} did not say that it has defragmented its database`,
+      `${member.node} did not confirm that defragmentation finished`,
       over
         ? refusals.memberUnhealthy({ node: member.node })
         : refusals.stillDefragmenting({ node: member.node }),
     );
   } finally {
-    // One that may be at it still stays explained until its time is over.
+    // After a timeout, etcd may still be defragmenting, so let the announcement expire instead of clearing it.
     if (over) await announce(0).catch(() => {});
   }
 }

@@ -1,4 +1,4 @@
-/** Disarms alarms whose cause is gone, then tests a write through every member. */
+/** Disarms alarms whose cause has been resolved, then tests a write through every member. */
 import { type Alarm, connectEtcd, ownKeyPrefix } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -40,8 +40,8 @@ export function disarmChange(
   };
 }
 
-const stepOf = ({ type, memberId }: Alarm) => `disarm ${type} of ${memberId}`;
-const writeStep = 'write through every member';
+const stepOf = ({ type, memberId }: Alarm) => `disarm ${type} on member ${memberId}`;
+const writeStep = 'test a write through every member';
 
 async function observeAlarms(stateDir: string): Promise<Observed> {
   const maintenance = await openMaintenance(stateDir);
@@ -70,7 +70,7 @@ async function disarm(
   return (await observed.observe()).alarms;
 }
 
-/** A key of this product's own through each member, read back there and deleted. */
+/** Writes, reads back and deletes an internal test key through each member. */
 async function writeThroughAll({ credentials }: Maintenance, { members }: ClusterState): Promise<void> {
   for (const { node, endpoint } of members) {
     const admin = await connectEtcd({ endpoint, ...credentials, deadlineMs: callMsMax });
@@ -89,7 +89,7 @@ async function writeThroughAll({ credentials }: Maintenance, { members }: Cluste
 function notReadBack(node: string): Failure {
   return new Failure({
     exit: 'failed',
-    what: `what was written through ${node} was not read back`,
+    what: `cannot read back the test key written through ${node}`,
     ...refusals.clusterUnhealthy(),
   });
 }

@@ -1,4 +1,4 @@
-/** Applications among the clients of a member, and what is said of them. */
+/** Tests how applications connected to a member are detected and reported. */
 import { expect, it } from 'vitest';
 import { nodeAddresses } from '../../testing/situations.js';
 import { applicationsIn, clientNotes } from './clients.js';

@@ -1,4 +1,7 @@
-/** Applications that will have to be told: who is connected to a member that goes or moves, and the endpoints that clients need then. */
+/**
+ * Finds the applications connected to a member that is being removed or moved, and lists the endpoints they should use
+ * afterward.
+ */
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -9,7 +12,7 @@ export interface MemberClient {
   readonly connections: number;
 }
 
-/** Of the members whose agents these are. One that does not answer tells of none. */
+/** Lists the clients of each linked agent's member. Agents that do not respond are skipped. */
 export async function clientsOf(
   links: Reached['links'],
   nodeAddresses: readonly NodeAddress[],
@@ -23,8 +26,8 @@ export async function clientsOf(
 type Connected = Omit<MemberClient, 'node'>;
 
 /**
- * Without what belongs to the cluster itself: each agent has one connection to every member, and an etcd has one to itself for its JSON
- * gateway. Pure.
+ * Excludes the cluster's internal connections: each agent has one to every member, and etcd has one to itself for its
+ * JSON gateway. Pure.
  */
 export function applicationsIn(
   clients: readonly Connected[],
@@ -39,7 +42,7 @@ export function applicationsIn(
   });
 }
 
-/** Lines for a person. `after`: the members that there will be. */
+/** Formats notes for the operator. `after` lists the members after the change. */
 export function clientNotes(clients: readonly MemberClient[], after: readonly NodeAddress[]): string[] {
   const hosts = after.map(({ clientURL }) => new URL(clientURL).host);
   return [

@@ -1,4 +1,4 @@
-/** A repair is followed to its end, over agents that restart, and is not waited for when it has gone. */
+/** Tests that polling follows a repair to completion across agent restarts, and stops if the repair disappears. */
 import type { HealStatus, RepairView } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { healStatusOf, peerView } from '../../testing/healing.js';
@@ -26,7 +26,7 @@ const status = (change: Partial<HealStatus> = {}) => healStatusOf('n1', { histor
 const over = (etcd: 'healthy' | 'starting' = 'healthy') =>
   status({ history: [earlier, past('2026-01-01T00:00:30.000Z')], view: peerView('n1', { etcd }) });
 
-/** One answer a second; the last one stays. Undefined: the agent does not answer. */
+/** Returns one response per second and repeats the last. Undefined simulates an unreachable agent. */
 async function after(answers: readonly (HealStatus | undefined)[], timeoutMs = 600_000) {
   let nowMs = 0;
   const notes: string[] = [];

@@ -1,17 +1,16 @@
-/** Watching one node's repair to its end. Agents may restart on the way; the journal is theirs. */
+/** Polls a node's repair until it finishes. The agent keeps a repair journal, so it may restart in the meantime. */
 import type { Clock } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
 import { repairText, waitingText } from '../../cluster/status/healing-text.js';
 
-/** Between two looks. */
 const pollMs = 1_000;
-/** An accepted repair that has not begun, or has gone without a trace, for this long is no repair. */
+/** An accepted repair is considered failed if the agent reports no sign of it for this long. */
 const quietMsMax = 30_000;
 
 export interface FollowRepairOptions {
-  /** Rejects where the agent does not answer just now. */
+  /** Rejects if the agent is currently unreachable. */
   readonly ask: () => Promise<HealStatus>;
-  /** As it was before the repair was asked for. */
+  /** The status before the repair was requested. */
   readonly before: Pick<HealStatus, 'history'>;
   readonly timeoutMs: number;
   readonly note: (text: string) => void;
@@ -27,11 +26,11 @@ export async function followRepair(options: FollowRepairOptions): Promise<Repair
   const former = before.history.at(-1)?.endedAt;
   const beganMs = clock.monotonicMs();
   let quietFromMs = beganMs;
-  let last = 'it has not begun';
+  let last = 'the repair has not started';
   while (clock.monotonicMs() - beganMs < timeoutMs) {
     const status = await ask().catch((error: unknown) => error as Error);
     if (status instanceof Error) {
-      // A silent agent is no failed repair: etcd and the journal are still there when it is back.
+      // An unreachable agent does not mean that the repair failed: etcd and the journal survive an agent restart.
       quietFromMs = clock.monotonicMs();
       last = status.message;
     } else if (status.repair !== null) {
@@ -44,7 +43,7 @@ export async function followRepair(options: FollowRepairOptions): Promise<Repair
         return { kind: 'healthy', oldMemberId: newest.oldMemberId, newMemberId: newest.newMemberId };
       last = isOver
         ? `repaired; etcd is ${status.view.etcd}`
-        : status.waiting.map(waitingText).join('; ') || 'no repair is under way';
+        : status.waiting.map(waitingText).join('; ') || 'no repair is in progress';
       if (!isOver && clock.monotonicMs() - quietFromMs >= quietMsMax) return { kind: 'failed', why: last };
     }
     note(last);

@@ -103,13 +103,13 @@ async function observeReplaced(cluster: Cluster, node: string): Promise<Observed
     refuseTlsFailure(contactsOf(endpoints));
     throw new Failure({
       exit: 'unreachable',
-      what: `no member tells which member ${node} was`,
+      what: `cannot determine the previous member ID of ${node}: no member returned the member list`,
       where: others.map(({ name, clientURL }) => `${name} ${clientURL}`),
       ...refusals.formerMemberUnknown({ node }),
     });
   }
   const entry = entryOf(nodeAddress, members);
-  // Not in the list: removed already. The place is free, and the agent only adds.
+  // If the member is not listed, it was already removed and the agent only has to add the new one.
   const memberId = entry?.id ?? record.members.find(({ name }) => name === node)!.memberId;
   const answers = endpoints.some(({ name, status }) => name === node && status !== undefined);
   return { record, memberId, isListed: entry !== undefined, answers };

@@ -1,9 +1,9 @@
-/** Which agent is asked to change the membership for another node: that of a voter that is well. Pure. */
+/** Selects a healthy voter whose agent can change the membership on behalf of another node. Pure. */
 import { entryOf } from '../../cluster/core/plan/entry-of.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** The first in the order given, the node itself left out; undefined where there is none. */
+/** Returns the first healthy voter other than `except`, or undefined if there is none. */
 export function pickVoter<T extends { readonly nodeAddress: NodeAddress }>(
   links: readonly T[],
   { endpoints, members }: ClusterView,

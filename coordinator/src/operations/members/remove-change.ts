@@ -1,4 +1,4 @@
-/** `coordinator member remove` as a change. */
+/** Implements `coordinator member remove` for the change runner. */
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -30,7 +30,7 @@ export function removeChange(
   context: CommandContext,
   node: string,
 ): Change<RemovalObserved, RemovalFacts, RemovalOutcome> {
-  /** The member that the operator was shown. A repair may give the node another one during the prompt. */
+  /** The member shown to the operator. A repair may change the node's member ID while the prompt is open. */
   let shown: RemovalFacts | undefined;
   return {
     action: 'member remove',
@@ -58,7 +58,7 @@ export function removeChange(
         before,
         resume: `${coordinator()} member remove ${node}`,
         confirmation: {
-          question: `Remove ${node} (member ${before.memberId ?? 'gone already'}) from ${cluster.topology.name}?`,
+          question: `Remove ${node} (member ${before.memberId ?? 'already removed'}) from ${cluster.topology.name}?`,
         },
       };
     },
@@ -70,7 +70,7 @@ export function removeChange(
   };
 }
 
-/** Removes members as steps of a larger change. Throws Failure at the first one that is not removed. */
+/** Removes members as part of a larger change. Throws Failure as soon as a removal fails. */
 export async function removeMembers(
   context: CommandContext,
   nodes: readonly string[],

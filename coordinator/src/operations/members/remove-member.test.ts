@@ -1,4 +1,4 @@
-/** Who is asked to remove a member, what is written and told before, and what is left alone where a guard says no. */
+/** Tests member removal: agent selection, the order of state updates, and the handling of failed safety checks. */
 import { Fault, type GuardView } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { silentContext } from '../../base/context.js';
@@ -12,15 +12,15 @@ import { observeRemoval, removeMember } from './remove-member.js';
 const holds: GuardView = { guard: 'quorum', ok: true, reason: '2 other voters of 3 healthy, 2 needed' };
 const fails: GuardView = { guard: 'quorum', ok: false, reason: '1 other voters of 3 healthy, 2 needed' };
 
-/** The member that n2 has after a repair of its own. */
+/** The member ID of n2 after it has repaired itself. */
 const repairedId = '0123456789abcdef';
 
-/** The list at one look: n2's member as it was bootstrapped, or another, or none; or no list that is current. */
+/** The state of n2 in one poll of the member list: original ID, new ID, absent, or no current list available. */
 type Look = 'itself' | 'repaired' | 'none' | 'unread';
 
 /**
- * Three nodes; n2's host is gone. `guards`: what the agents say to a dry run, then to the removal itself. `looks`: the list,
- * look by look; the last is repeated.
+ * Sets up three nodes, with n2's host lost. `guards` holds the agents' responses to the dry run and to the actual
+ * removal. `looks` holds the member list for each poll; the last entry repeats.
  */
 async function setUp(
   guards: readonly [GuardView, GuardView | Error],
@@ -83,7 +83,7 @@ describe('a member is removed', () => {
     const { run, log, id } = await setUp([holds, holds]);
     const outcome = await run();
     expect(outcome.kind).toBe('removed');
-    // Both hear of it at once: in which order they say so is nobody's business.
+    // Both agents are notified concurrently, so their order is not deterministic.
     expect([log[0], ...log.slice(1, 3).sort(), ...log.slice(3)]).toEqual([
       `n0 would remove ${id}`,
       'n0 hears of n2 (on disk: n2)',

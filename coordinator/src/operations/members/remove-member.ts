@@ -1,6 +1,7 @@
 /**
- * Removing the member of a host that does not come back. Every agent is told first that the node is not wanted, so that its
- * own does not bring it back; then the agent of a healthy voter removes the member, under the guards of a repair.
+ * Removes the member of a permanently lost host. The node is first marked as unwanted on every agent, so that its own
+ * agent does not try to rejoin. A healthy voter's agent then removes the member, using the same safety checks as a
+ * repair.
  */
 import type { Member } from '@etcd-agent/etcd';
 import type { GuardView } from '@etcd-agent/protocol';
@@ -20,38 +21,44 @@ import { operatorName } from '../../store/audit/operator.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { pickVoter } from './pick-voter.js';
 
-/** A removal takes a lock, reads the list anew, and is sent for some seconds where etcd wants members to settle. */
+/**
+ * Covers taking the lock, rereading the member list, and retrying for a few seconds while etcd waits for members to
+ * settle.
+ */
 const removeMsMax = 60_000;
 
 export interface Removal {
   readonly cluster: Cluster;
   readonly node: string;
   readonly record: ClusterRecord;
-  /** The cluster as it is now. Asked anew wherever time has passed, since the node's own repair gives it another id. */
+  /** Reads the current cluster state. Called again after any delay, because a repair changes the node's member ID. */
   readonly observe: () => Promise<ClusterView>;
 }
 
 export interface RemovalFacts {
   readonly node: string;
-  /** Null: it is not in the list, or no longer. */
+  /** Null if the node is not in the member list. */
   readonly memberId: string | null;
-  /** Whose agent is asked. */
+  /** The node whose agent performs the removal. */
   readonly voter: string | null;
   readonly guards: readonly GuardView[];
 }
 
 export type RemovalOutcome = { readonly facts: RemovalFacts } & (
   | { readonly kind: 'planned' | 'declined' | 'refused' }
-  /** The node has another member, `nowId`, than the one that was confirmed. Nothing was changed. */
+  /** The node's member ID changed to `nowId` after the operator confirmed. Nothing was changed. */
   | { readonly kind: 'changed'; readonly nowId: string }
   /**
-   * After the node was marked as not wanted. `stillThere`: the guards failed, or etcd refused. `unknown`: nobody said how the
-   * removal ended, or the list cannot be read.
+   * Outcomes after the node was marked as unwanted. `stillThere` means that a safety check failed or etcd rejected the
+   * removal. `unknown` means that the agent returned no result or the member list cannot be read.
    */
   | { readonly kind: 'removed' | 'stillThere' | 'unknown'; readonly published: Published }
 );
 
-/** Throws Failure where there is no list or no healthy voter; not any more once the node was marked as not wanted. */
+/**
+ * Throws Failure if the member list is unavailable. Once the node is marked as unwanted, failures (including the lack
+ * of a healthy voter) are reported in the outcome instead.
+ */
 export async function removeMember(
   removal: Removal,
   reached: Reached,
@@ -68,19 +75,19 @@ export async function removeMember(
         ...record,
         unwanted: [...new Set([...record.unwanted, node])],
         replaces: record.replaces.filter((each) => each.node !== node),
-        // Where the node is one that others wait for, these stay.
+        // Cancel pending removals unless this node is one of them, since they may be waiting for it to join.
         ...(record.leaving?.includes(node) === true ? {} : { leaving: undefined }),
       },
       reached,
     ),
   );
   return {
-    ...(await operation.step(`remove the member of ${node}`, () => removeListed(removal, reached, facts))),
+    ...(await operation.step(`remove member ${node}`, () => removeListed(removal, reached, facts))),
     published,
   };
 }
 
-/** The node's entry and what the guards say to its removal; nothing is changed. */
+/** Looks up the node's member ID and runs the removal's safety checks as a dry run. */
 export async function observeRemoval(removal: Removal, reached: Reached): Promise<RemovalFacts> {
   const { node } = removal;
   const seen = await readList(removal);
@@ -99,8 +106,8 @@ interface Ended {
 }
 
 /**
- * Removes the entry that the node has by now: a repair of its own that was between its removal and its addition may have
- * come to its end. From the moment it hears that it is not wanted it adds no other.
+ * Removes the node's current member entry, which may be new if a repair in progress has just re-added it. The agent
+ * adds no further entries once it is notified that the node is unwanted.
  */
 async function removeListed(removal: Removal, reached: Reached, confirmed: RemovalFacts): Promise<Ended> {
   let facts = confirmed;
@@ -119,17 +126,17 @@ async function removeListed(removal: Removal, reached: Reached, confirmed: Remov
     const wasSent = guards.some(({ guard }) => guard === 'etcd');
     return { kind: wasSent ? await recheck(removal, 'stillThere') : 'stillThere', facts };
   } catch (error) {
-    // Everybody has been told already that the node is not wanted, and that must be said.
+    // Return the failure as an outcome, so that the caller can report that the node is already marked as unwanted.
     if (!(error instanceof Failure)) throw error;
     const { exit, what } = error.parts;
     const guards = [...facts.guards, { guard: 'agent', ok: false, reason: what }];
-    // After a link that broke the agent may still be at it.
+    // If the connection dropped, the agent may still be removing the member.
     const listed = wasAsked && exit !== 'refused' ? 'unknown' : 'stillThere';
     return { kind: await recheck(removal, listed), facts: { ...facts, guards } };
   }
 }
 
-/** How a removal that was not confirmed ended: an entry that is gone is removed; `listed` is what one that is there means. */
+/** Resolves an unacknowledged removal by rereading the member list. Returns `listed` if the member is still present. */
 async function recheck(removal: Removal, listed: 'stillThere' | 'unknown'): Promise<Ended['kind']> {
   try {
     return entryIn(removal, await readCurrentList(removal)) === undefined ? 'removed' : listed;
@@ -151,7 +158,7 @@ async function readList({ observe, cluster }: Removal): Promise<ClusterView> {
   return seen;
 }
 
-/** Of members without a quorum the list may be an old one, and does not show that an entry is gone. */
+/** Requires quorum. Without it, the member list may be stale and cannot prove that a member was removed. */
 async function readCurrentList(removal: Removal): Promise<ClusterView> {
   const seen = await readList(removal);
   if (!seen.endpoints.some(({ health }) => health.kind === 'healthy')) throw noList(removal.cluster);
@@ -167,11 +174,11 @@ async function remove(voter: NodeLink, memberId: string, dryRun: boolean) {
 }
 
 function noVoter({ failures }: Reached, { endpoints }: ClusterView): Failure {
-  // Agents that are silent as well do not make a lost quorum anything else.
+  // Quorum loss takes precedence over unreachable agents in the exit code.
   const hasQuorum = endpoints.some(({ health }) => health.kind === 'healthy');
   return new Failure({
     exit: hasQuorum && failures.length > 0 ? 'unreachable' : 'noQuorum',
-    what: 'there is no healthy voter whose agent could be asked',
+    what: 'no healthy voter has a reachable agent',
     where: failures.map(({ failure }) => failure.parts.what),
     ...refusals.clusterUnhealthy(),
   });
@@ -180,7 +187,7 @@ function noVoter({ failures }: Reached, { endpoints }: ClusterView): Failure {
 function noList({ nodeAddresses }: Cluster): Failure {
   return new Failure({
     exit: 'noQuorum',
-    what: 'no member answers with a list that is current, so nothing may be removed',
+    what: 'cannot remove a member: no up-to-date member list is available',
     where: nodeAddresses.map(({ name, clientURL }) => `${name} ${clientURL}`),
     ...refusals.clusterUnhealthy(),
   });

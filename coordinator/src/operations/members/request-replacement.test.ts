@@ -30,7 +30,7 @@ const repair = {
 const answer = (accepted: boolean) => ({ guards: [], steps: ['stop etcd'], accepted });
 const broken = () => Promise.reject(new Error('connection reset'));
 
-/** Runs `member replace n2 --yes` after n2 was removed on purpose. */
+/** Runs `member replace n2 --yes` after the operator has removed n2. */
 async function replace(answers: Parameters<typeof fakeLink>[1], unwanted: string[] = []) {
   const { cluster, record } = await finishedCluster();
   await publish(cluster, { ...record, unwanted: ['n2'] }, reachedOf([], cluster.nodeAddresses));

@@ -1,4 +1,4 @@
-/** Asks a node's agent to replace its member. A node that was removed on purpose becomes wanted again. */
+/** Asks a node's agent to replace its member. If the operator had removed the node, it is allowed to rejoin. */
 import { isOlderMinor, parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
 import type { AgentMethods, HealStatus, NodeObservation, ResultOf } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -16,21 +16,21 @@ export type ReplacementAnswer = ResultOf<AgentMethods, 'member.replace'>;
 
 interface Observed {
   readonly isWanted: boolean;
-  /** The agent's answer to a dry run. */
+  /** The agent's response to a dry run. */
   readonly preview: ReplacementAnswer;
   readonly status: () => Promise<HealStatus>;
   readonly request: () => Promise<ReplacementAnswer>;
 }
 
 interface Requested {
-  /** `begun` if the agent has started the repair by itself, as it does once it is wanted again. */
+  /** `begun` if the agent already started the repair automatically, which it does once the node may rejoin. */
   readonly answer: ReplacementAnswer | 'begun';
   readonly before: HealStatus;
 }
 
-const wantedStep = 'mark the node as wanted again';
+const wantedStep = 'allow the removed node to rejoin';
 
-/** The plan lists the guards that refuse the replacement. The agent repairs on its own; see `followRepair`. */
+/** The plan lists the failed safety checks. The agent runs the repair asynchronously; see `followRepair`. */
 export function replaceChange(
   { stateDir }: CommandContext,
   node: string,
@@ -39,7 +39,7 @@ export function replaceChange(
     action: 'member replace',
     urgent: true,
     observe: () => observeNode(stateDir, node),
-    // An unwanted agent refuses for that reason alone, so its guards count only after it has been notified.
+    // The agent of a removed node always refuses, so its safety checks only count once the node may rejoin.
     plan: ({ isWanted, preview }) =>
       isWanted ? preview.guards.filter(({ ok }) => !ok).map(({ guard }) => guard) : [],
     outline: (failing, { isWanted, preview }) =>
@@ -48,7 +48,7 @@ export function replaceChange(
         : {
             nodes: [node],
             steps: [...(isWanted ? [] : [wantedStep]), ...preview.steps],
-            confirmation: { question: `Replace the member of ${node}?` },
+            confirmation: { question: `Replace the member on ${node}?` },
           },
     async execute(_, observed, operation) {
       const before = await observed.status();
@@ -78,7 +78,7 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
   };
 }
 
-/** The replacement starts with the installed binary, which the package manager may have changed under a healthy member. */
+/** The new member runs the installed binary, which the package manager may have replaced since etcd last started. */
 function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObservation): void {
   if (etcd.kind !== 'answering' || !etcd.healthy) return;
   const [running, installed] = [parseEtcdVersion(etcd.version), parseEtcdVersion(pendingRestart?.etcd ?? '')];
@@ -90,7 +90,7 @@ function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObse
     });
 }
 
-/** The only part that writes the state, and therefore needs the lock. */
+/** This is the only step that writes to the state directory, so it takes the lock itself. */
 async function markWanted(stateDir: string, node: string, operation: Steps): Promise<void> {
   const state = await StateDir.open(stateDir);
   await state.whileLocked('coordinator member replace', async () => {
@@ -120,7 +120,7 @@ async function requestRepair({ request, status }: Observed): Promise<Requested['
 function notUpdated(node: string): Failure {
   return new Failure({
     exit: 'unreachable',
-    what: `${node} was not told that it is wanted again`,
+    what: `cannot notify ${node} that it may rejoin the cluster`,
     ...refusals.agentNotUpdated(),
   });
 }

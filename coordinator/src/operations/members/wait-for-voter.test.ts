@@ -1,10 +1,10 @@
-/** How long a command looks for a voter that it can ask. */
+/** Tests how long a command waits for a healthy voter. */
 import { expect, it } from 'vitest';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { finishedCluster } from '../../testing/fake-agents.js';
 import { waitForVoter } from './wait-for-voter.js';
 
-/** Three nodes of which these are healthy, look by look; the last is repeated. */
+/** Simulates three nodes. `healthyByLook` lists the healthy nodes for each poll; the last entry repeats. */
 async function seen(healthyByLook: readonly (readonly string[])[], except = 'n2') {
   const { cluster, record } = await finishedCluster();
   const members = record.members.map(({ name, memberId, peerURLs }) => ({

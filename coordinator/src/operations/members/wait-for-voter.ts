@@ -1,6 +1,6 @@
 /**
- * The cluster as it is once a healthy voter can be asked. While a leader is being elected no member answers a linearizable
- * read: a command that needs one looks again for a while before it gives up.
+ * Polls the cluster until a healthy voter is available. No member can serve a linearizable read during a leader
+ * election, so commands retry briefly before failing.
  */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { timeText } from '@etcd-agent/protocol';
@@ -8,20 +8,20 @@ import type { ClusterView } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { pickVoter } from './pick-voter.js';
 
-/** Elections of members far from each other take some seconds; a quorum that is lost does not come back by itself. */
+/** An election can take several seconds over high-latency links. Waiting longer does not help if quorum is lost. */
 const seeMsMax = 10_000;
 const againMs = 500;
 
 export interface WaitForVoter {
   readonly observe: () => Promise<ClusterView>;
   readonly nodeAddresses: readonly NodeAddress[];
-  /** The node that is to be changed: its own member does not count. */
+  /** The node being changed, which is not a candidate. */
   readonly except: string;
   readonly note: (text: string) => void;
   readonly clock: Clock;
 }
 
-/** The last view; where it shows no healthy voter, the time is over, and the caller says what that means. */
+/** Returns the last cluster view. After a timeout the view has no healthy voter, which the caller must handle. */
 export async function waitForVoter({
   observe,
   nodeAddresses,
@@ -36,7 +36,7 @@ export async function waitForVoter({
     async () => {
       const view = await observe();
       if (candidates.length > 0 && pickVoter(candidates, view, except) === undefined)
-        note(`no voter answers a linearizable read yet; asking again for up to ${timeText(seeMsMax)}`);
+        note(`no voter can serve a linearizable read yet; retrying for up to ${timeText(seeMsMax)}`);
       return view;
     },
     (view) => candidates.length === 0 || pickVoter(candidates, view, except) !== undefined,

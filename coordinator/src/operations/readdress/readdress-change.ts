@@ -35,7 +35,10 @@ export interface ReaddressRequest {
 
 type Observed = Awaited<ReturnType<typeof observe>>;
 
-/** Matches no file, so agents can restore nothing until the real snapshot is announced. The history continues, so the revision stays. */
+/**
+ * A placeholder that matches no file, so agents cannot restore until the real snapshot is announced. No history is
+ * lost, so the revision is not bumped.
+ */
 const pendingSnapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
 
 export function readdressChange(
@@ -48,7 +51,7 @@ export function readdressChange(
   return {
     action: 'apply',
     observe: (scope) =>
-      progress.phase('Ask every agent what its disk holds', () => observe(scope, stateDir, topology)),
+      progress.phase('Inspect the data on every node', () => observe(scope, stateDir, topology)),
     plan: planReaddress,
     outline: ({ nodes, steps }, { record: { clusterId, generation } }) => ({
       nodes,
@@ -60,7 +63,7 @@ export function readdressChange(
         question: `${name} has no quorum. This stops all members and rebuilds the cluster at the new addresses.`,
       },
     }),
-    // A full database must not block this: it can only be compacted once there is a quorum.
+    // A full database must not fail the rehearsal, because it cannot be compacted until quorum is restored.
     rehearse: ({ nodes }, { reached }) => rehearse(context, { reached, nodes, topology, replacesData: true }),
     async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
       // The certificates cover both addresses, so an interruption after this step leaves the old cluster intact.
@@ -94,7 +97,7 @@ export function readdressChange(
   };
 }
 
-/** Whether a readdressing to exactly this topology was interrupted. */
+/** Whether an interrupted address change was targeting exactly this topology. */
 export async function isReaddressingTo(stateDir: string, topology: Topology): Promise<boolean> {
   const { state, topology: stored } = await openCluster(stateDir);
   const record = await readClusterRecord(state);

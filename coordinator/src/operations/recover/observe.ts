@@ -1,4 +1,4 @@
-/** What a recovery is decided from, as it is now: every agent's report, and whether any etcd still serves. */
+/** Collects the inputs for planning a recovery: each agent's disk report, and whether any member still serves reads. */
 import type { DiskReport } from '@etcd-agent/protocol';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -10,9 +10,9 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
 
-/** Reading through two segments of a log and a listing of directories, on a slow disk. */
+/** Allows for reading two WAL segments and listing directories on a slow disk. */
 const reportMsMax = 30_000;
-/** A member that serves a read does so at once, but in an election. */
+/** A healthy member responds immediately, except during an election. */
 const answerMsMax = 3_000;
 
 export async function observeForRecovery(
@@ -34,7 +34,7 @@ export async function observeForRecovery(
     const etcdAnswers = endpoints.some(
       (each) => each.name === name && (each.status ?? each.tlsError) !== undefined,
     );
-    return { name, kind: 'silent', why: failure?.parts.what ?? 'it was not asked', etcdAnswers };
+    return { name, kind: 'silent', why: failure?.parts.what ?? 'the agent was not contacted', etcdAnswers };
   });
   return {
     cluster: { name: cluster.topology.name, clusterId: record.clusterId },

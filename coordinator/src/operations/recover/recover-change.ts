@@ -1,4 +1,4 @@
-/** Rebuilds a cluster that has lost its quorum and most of its data from one survivor. */
+/** Rebuilds a cluster from one survivor after a majority of the members have lost their data. */
 import type { CommandContext } from '../../base/context.js';
 import { oldestInstalled } from '../../cluster/core/etcd-versions.js';
 import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
@@ -23,7 +23,10 @@ import type { RecoveryContext } from './run-recovery.js';
 import { observeDisks, planRecoveryRestore, restoreFrom, saveSurvivors } from './run-recovery.js';
 
 interface Observed extends RecoveryContext {
-  /** The first observation. Equal survivors change places by themselves, so later ones only check that its plan still holds. */
+  /**
+   * The first observation, which the plan is based on. The ranking of tied survivors is not stable, so later
+   * observations only revalidate that plan.
+   */
   readonly shown: RecoveryInputs;
   readonly disks: RecoveryInputs;
   readonly facts: RestoreFacts;
@@ -67,7 +70,7 @@ export function recoverChange(
     },
     outline(plan, { cluster, record, facts }) {
       if (plan.kind !== 'recover') return { steps: [], refusal: reasons[plan.kind] };
-      const question = `${facts.canBump ? '' : stopWatchersFirst}This creates a new cluster from the data of ${plan.chosen.survivor.node}.`;
+      const question = `${facts.canBump ? '' : stopWatchersFirst}This creates a new cluster from the data on ${plan.chosen.survivor.node}.`;
       return {
         nodes: plan.takePart,
         steps: stepsOf(plan),

@@ -1,6 +1,6 @@
 /**
- * Carries a recovery out that a person has agreed to: everything is saved and tried before anything is moved, and what was agreed to
- * is looked at again before each of the two. The moving itself is a restore's.
+ * Executes a confirmed recovery. Snapshots are saved and tested before any data is moved, and the plan is revalidated
+ * before both saving and moving. The data is then replaced by a regular restore.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
@@ -27,13 +27,12 @@ import type { Recovery } from './plan/plan-recover.js';
 import { requireUnchanged } from './plan/refuse-recovery.js';
 import { saveSurvivor, startSurvivors } from './save-survivors.js';
 
-/** What one run works with. */
 export interface RecoveryContext {
   readonly cluster: Cluster;
   readonly progress: Progress;
   readonly record: ClusterRecord;
   readonly etcd: EtcdVersion;
-  /** Of every node that answers. */
+  /** Connections to all reachable agents. */
   readonly reached: Reached;
   readonly options: {
     readonly giveUp: readonly string[];
@@ -49,13 +48,13 @@ export async function observeDisks({
   reached,
   options,
 }: RecoveryContext): Promise<RecoveryInputs> {
-  const seen = await progress.phase('Ask every agent what its disk holds', () =>
+  const seen = await progress.phase('Inspect the data on every node', () =>
     observeForRecovery(cluster, record, wantedNodes(cluster.nodeAddresses, record), reached),
   );
   return { ...seen, givenUp: options.giveUp, from: options.from };
 }
 
-/** Saves a snapshot of every survivor. `file` is the chosen survivor's. */
+/** Saves a snapshot of every survivor. `file` is the snapshot of the chosen survivor. */
 export async function saveSurvivors(
   work: RecoveryContext,
   plan: Recovery,
@@ -84,7 +83,7 @@ export async function saveSurvivors(
       continue;
     }
     const each = await audited.step(`save ${node}`, () =>
-      progress.phase(`Save what ${node} has`, () =>
+      progress.phase(`Save a snapshot of ${node}`, () =>
         saveSurvivor(cluster, survivor, cluster.state.file('survivors', audited.id), reached),
       ),
     );
@@ -103,8 +102,8 @@ export async function restoreFrom(
 ): Promise<OperationResult> {
   const { cluster, progress, record, reached, options } = work;
   const links = reached.links.filter(({ nodeAddress }) => plan.takePart.includes(nodeAddress.name));
-  const content = await audited.step('try it on every node', () =>
-    progress.phase(`Send what is saved to ${plan.takePart.join(', ')} and try it there`, (report) =>
+  const content = await audited.step('test the snapshot on every node', () =>
+    progress.phase(`Send the snapshot to ${plan.takePart.join(', ')} and test it`, (report) =>
       sendAndTest(file, links, report),
     ),
   );
@@ -112,7 +111,7 @@ export async function restoreFrom(
     ...(await observeForRestore(cluster, record, reached, work.etcd)),
     snapshot: { ...file, content },
   });
-  // The last moment at which nothing is lost: a host that came back may have made a quorum of them.
+  // This is the last chance to abort without data loss: a host may have come back and restored quorum.
   requireUnchanged(plan, await observeDisks(work));
   return restoreCluster(
     { cluster, reached, progress, audited, timeoutMs: options.timeoutMs },
@@ -135,7 +134,7 @@ export async function restoreFrom(
 export function planRecoveryRestore({ givenUp }: Recovery, facts: RestoreFacts) {
   const plan = requireRestorable(
     { ...facts, without: givenUp, leaveOut: '--give-up' },
-    'this recovery must not begin',
+    'cannot start the recovery',
   );
   return { ...plan, revisions: facts.revisions };
 }
@@ -143,7 +142,7 @@ export function planRecoveryRestore({ givenUp }: Recovery, facts: RestoreFacts) 
 function notStarted(node: string, dataDir: string): Failure {
   return new Failure({
     exit: 'refused',
-    what: `etcd of ${node} does not start, so what it has cannot be saved whole; no data was moved`,
+    what: `etcd failed to start on ${node}, so a complete snapshot cannot be saved; no data was moved`,
     ...refusals.survivorNotStarted({ node, dataDir }),
   });
 }

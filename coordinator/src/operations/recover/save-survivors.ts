@@ -1,7 +1,7 @@
 /**
- * What every survivor has, into files of this host, before anything of it is moved. Of one whose etcd does not run it is started
- * first: the end of its log is not in its database yet. Without a quorum that changes nothing for anybody, and it does not
- * serve: then its database is copied by its agent.
+ * Saves each survivor's data to this host before any data is moved. A stopped member is started first, so that it
+ * applies the tail of its log to its database. Without quorum, the member cannot affect clients or serve a snapshot, so
+ * its agent copies the database instead.
  */
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
@@ -17,15 +17,21 @@ import { type SavedSnapshot, saveSnapshot } from '../snapshots/save-snapshot.js'
 import { backendOf } from '../snapshots/snapshot-file.js';
 import type { Survivor } from './plan/survivors.js';
 
-/** Reading a large database in takes minutes; one that died at once is not waited for so long. */
+/**
+ * Loading a large database can take minutes, but that is too long to wait for a member that may have crashed on
+ * startup.
+ */
 const startMsMax = 30_000;
 const againMs = 250;
-/** Looks at a database that found it the same: two seconds and more each, in which etcd writes twenty times. */
+/**
+ * The number of consecutive polls that must find the database unchanged. Each poll takes at least 2 s, or 20 etcd
+ * commit intervals.
+ */
 const sameMin = 2;
-/** Copying 8 GiB on a slow disk. */
+/** Allows for copying 8 GiB on a slow disk. */
 const copyMsMax = 10 * 60_000;
 
-/** Asks the agents of these nodes to start their etcd, and waits until each answers or the time is over. */
+/** Starts etcd on the given nodes and waits until each member has settled or the timeout expires. */
 export async function startSurvivors(
   bootstrapId: string,
   nodes: readonly string[],
@@ -44,12 +50,12 @@ export async function startSurvivors(
           return;
         }
         if (!(await settlesInTime(link)))
-          report.note(`${name}: its etcd was started and is still at its data`);
+          report.note(`${name}: etcd started but is still loading its data`);
       }),
   );
 }
 
-/** It answers; or, without a quorum, it has written to its database what its log has, and writes no more. */
+/** Waits until etcd responds or, without quorum, until it has applied its log and the database stops changing. */
 async function settlesInTime(link: NodeLink): Promise<boolean> {
   let same = 0;
   let before = '';
@@ -66,7 +72,7 @@ async function settlesInTime(link: NodeLink): Promise<boolean> {
   );
 }
 
-/** Throws Failure where it cannot be saved: nothing was moved yet. */
+/** Throws Failure if the snapshot cannot be saved. No data has been moved at this point. */
 export async function saveSurvivor(
   { state, nodeAddresses }: Cluster,
   { node, etcd }: Survivor,

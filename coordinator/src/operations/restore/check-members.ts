@@ -1,6 +1,6 @@
 /**
- * The proof that an operation has worked: a write of its own through every member, members and ids as they are on record, and
- * the same keys on all of them.
+ * Verifies a restore or undo: every member accepts a test write, the membership and IDs match the cluster record, and
+ * all members have the same keys.
  */
 import { connectEtcd, type EtcdAdmin, EtcdError, hashAt } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
@@ -16,7 +16,7 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { type VerifyOptions, verify } from '../bootstrap/verify.js';
 import { disarmFormerAlarms } from './former-alarms.js';
 
-/** A member that has not applied the newest revision yet is asked again. */
+/** Retries give a lagging member time to apply the latest revision. */
 const hashTries = 40;
 const hashAgainMs = 250;
 /** Hashing reads all keys. */
@@ -51,7 +51,8 @@ export async function checkMembers({
     again,
     underAlarm: true,
   };
-  // What was put back is what it was: a member that was being repaired then, or was damaged, goes on from there when the hold ends.
+  // An undo brings back the previous state, which may include damaged or partly repaired members. Their repair resumes
+  // once the agents are unpaused.
   if (underWay?.kind !== 'restore') return verify({ ...options, record, anyMembers: true });
   const members = expected(record, underWay.nodes);
   const alarms = await disarmFormerAlarms(
@@ -59,7 +60,7 @@ export async function checkMembers({
     credentials,
     members.members.map(({ memberId }) => memberId),
   );
-  for (const { type } of alarms) report.note(`disarmed ${type} of a member that was before`);
+  for (const { type } of alarms) report.note(`disarmed a stale ${type} alarm from a previous member`);
   const seen = await verify({ ...options, record: members });
   report.note('comparing the keys of all members');
   await compareKeys(
@@ -69,7 +70,7 @@ export async function checkMembers({
   return seen;
 }
 
-/** A restored cluster has exactly the members that take part, under exactly the ids that follow from its token. */
+/** A restored cluster must consist of exactly the participating members, with IDs derived from its cluster token. */
 function expected(record: ClusterRecord, nodes: readonly string[]): ClusterRecord {
   const { completedAt: _, ...first } = record;
   return { ...first, unwanted: [], members: record.members.filter(({ name }) => nodes.includes(name)) };
@@ -92,7 +93,7 @@ async function compareKeys(
         throw new Failure({
           exit: 'failed',
           what: 'the members do not have the same keys',
-          where: endpoints.map(({ name }, at) => `${name}: ${hashes?.[at]?.keys ?? 'not known'}`),
+          where: endpoints.map(({ name }, at) => `${name}: ${hashes?.[at]?.keys ?? 'unknown'}`),
           ...refusals.restoredKeysDiffer(),
         });
       await systemClock.sleep(hashAgainMs);
@@ -104,17 +105,20 @@ async function compareKeys(
 
 interface Hashed {
   readonly minor: string;
-  /** Hash and compact revision. */
+  /** The key hash and the compaction revision. */
   readonly keys: string;
 }
 
-/** In the middle of an upgrade of etcd: two minors may hash the same keys differently. */
+/**
+ * Compares hashes only within a minor version. During an upgrade, different versions may hash the same keys
+ * differently.
+ */
 function areEqual(hashes: readonly Hashed[]): boolean {
   const minors = new Set(hashes.map(({ minor }) => minor));
   return new Set(hashes.map(({ minor, keys }) => `${minor} ${keys}`)).size === minors.size;
 }
 
-/** Of each at the newest revision that all have; undefined: ask again. */
+/** Hashes each member's keys at the latest revision they all have. Returns undefined if the caller should retry. */
 async function hashesOf(clients: readonly EtcdAdmin[]): Promise<readonly Hashed[] | undefined> {
   try {
     const statuses = await Promise.all(clients.map((client) => client.status()));

@@ -1,17 +1,17 @@
 /**
- * A snapshot brings the alarms along that were active when it was saved, of members that the restored cluster does not have. They would
- * refuse its writes for ever: nobody is there to whom they apply. Where etcd still has a reason, it raises its own.
+ * Disarms stale alarms after a restore. A snapshot includes the alarms that were active when it was saved. They refer
+ * to members that no longer exist and would block writes indefinitely. If the cause persists, etcd raises a new alarm.
  */
 import { type Alarm, connectEtcd, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 
 const tryMsMax = 2_000;
-/** Members that have just been started elect a leader within this time, or whoever verifies them says why not. */
+/** Allows newly started members to elect a leader. If they fail to, the verification that follows reports why. */
 const waitMsMax = 30_000;
 const againMs = 250;
 
-/** Disarms them through whichever endpoint answers, and returns which they were. */
+/** Disarms the stale alarms through the first endpoint that responds, and returns them. */
 export async function disarmFormerAlarms(
   endpoints: readonly string[],
   credentials: AdminCredentials,
@@ -26,7 +26,7 @@ export async function disarmFormerAlarms(
   return disarmed ?? [];
 }
 
-/** Undefined where the endpoint does not answer. */
+/** Returns undefined if the request to this endpoint fails. */
 async function disarmThrough(
   endpoint: string,
   credentials: AdminCredentials,

@@ -1,4 +1,4 @@
-/** What a restore and its undoing are planned from: every agent's word on its data dir, and every member's on its revision. */
+/** Collects the inputs for planning a restore or undo: the state of each data directory and each member's revision. */
 import { randomUUID } from 'node:crypto';
 import {
   connectEtcd,
@@ -23,14 +23,17 @@ import type { UndoNode } from './plan/plan-undo.js';
 import { type Revisions, revisionsNow } from './plan/revisions.js';
 import type { RestorableFile } from './restorable-file.js';
 
-/** A member that answers does so at once; one that hangs must not hold this up. */
+/** A working member responds immediately, and a hung member must not delay planning. */
 const answerMsMax = 3_000;
-/** Reading through two segments of a log and a listing of directories, on a slow disk. */
+/** Allows for reading two WAL segments and listing directories on a slow disk. */
 const reportMsMax = 30_000;
 /** Hashing reads all keys. */
 const hashMsMax = 60_000;
 
-/** The facts of a restore on all nodes, before its snapshot is known. Callers override what their request specifies. */
+/**
+ * Returns the inputs for a restore on all nodes, with a placeholder snapshot. Callers override fields from their
+ * request.
+ */
 export async function observeForRestore(
   cluster: Cluster,
   record: ClusterRecord,
@@ -88,7 +91,7 @@ async function observeNodes(cluster: Cluster, record: ClusterRecord, reached: Re
   );
 }
 
-/** `of`: the restore that is to be taken back; `former`: the cluster there was before it. */
+/** `of` is the ID of the restore to undo, and `former` is the cluster that it replaced. */
 export async function observeForUndo(
   cluster: Cluster,
   of: string,
@@ -130,21 +133,21 @@ export async function observeOrigin(
   const same = await isOfThisCluster(cluster, content);
   if (same?.equal === true)
     return {
-      losses: [`it is of this cluster: ${same.node} had the very same keys at that revision`],
+      losses: [`the snapshot is from this cluster: ${same.node} had identical keys at that revision`],
       warnings: [],
     };
   // After a compaction or a restore, no member has that revision.
   if (same === undefined && isOfCluster(backend, cluster.nodeAddresses)) return { losses: [], warnings: [] };
   const warning =
     same === undefined
-      ? 'none of its members had an address of these nodes: the snapshot is of another cluster, or predates an address change'
-      : `${same.node} did not have these keys at revision ${content.revision}: the snapshot is of another cluster, or of another history of this one`;
+      ? 'no member address in the snapshot matches these nodes: the snapshot is from another cluster, or predates an address change'
+      : `${same.node} had different keys at revision ${content.revision}: the snapshot is from another cluster, or this cluster's history has diverged from it`;
   return { losses: [], warnings: [warning] };
 }
 
 /**
- * Whether a member of the cluster had the very keys of the snapshot at its revision; undefined: nobody can tell, because none
- * answers, or because of compactions since.
+ * Checks whether a member had the same keys as the snapshot at the snapshot's revision. Returns undefined if no member
+ * responds or a later compaction prevents the comparison.
  */
 async function isOfThisCluster(
   cluster: Cluster,
@@ -165,7 +168,10 @@ async function isOfThisCluster(
   return undefined;
 }
 
-/** One that does not answer its status is not waited for, and one of another minor hashes differently: EtcdError. */
+/**
+ * Throws EtcdError if the status request times out, or if the member runs another minor version and so hashes
+ * differently.
+ */
 async function hashIfItAnswers(
   admin: EtcdAdmin,
   { revision, etcdMinor }: Pick<SnapshotContent, 'revision' | 'etcdMinor'>,
@@ -173,17 +179,17 @@ async function hashIfItAnswers(
   const { version } = await Promise.race([
     admin.status(),
     new Promise<never>((_, reject) =>
-      setTimeout(() => reject(new EtcdError('deadline', admin.endpoint, 'no answer')), answerMsMax).unref(),
+      setTimeout(() => reject(new EtcdError('deadline', admin.endpoint, 'no response')), answerMsMax).unref(),
     ),
   ]);
   if (!version.startsWith(`${etcdMinor}.`))
-    throw new EtcdError('other', admin.endpoint, `${version} hashes in another way than ${etcdMinor}`);
+    throw new EtcdError('other', admin.endpoint, `hashes from etcd ${version} and ${etcdMinor} are not comparable`);
   return hashAt(admin, revision);
 }
 
 /**
- * Revisions that members have had: what those that answer tell, and of the others what their disks hold, with all of the log that is not
- * in the database yet.
+ * Collects the members' revisions. For a member that does not respond, uses the revision in its database plus the
+ * number of unapplied log entries.
  */
 export async function observeRevisions(
   cluster: Cluster,
@@ -222,10 +228,10 @@ async function ask(
   if (link === undefined)
     return silent(
       failures.find((each) => each.nodeAddress.name === nodeAddress.name)?.failure.parts.what ??
-        `${nodeAddress.name} was not asked`,
+        `${nodeAddress.name} was not contacted`,
     );
   const { generation } = link.hello;
-  // Nothing was ever told to it, so it knows of no data dir.
+  // The agent has never received a member spec, so it has no data directory configured.
   if (generation === 0) return { kind: 'linked', generation, view: unconfigured } as const;
   try {
     return { kind: 'linked', generation, view: await link.call('operation.look', { operation }) } as const;

@@ -15,7 +15,7 @@ import type { RestorableFile } from './restorable-file.js';
 import { readRestorable } from './restorable-file.js';
 import { sendAndTest } from './send-and-test.js';
 
-/** Copying 8 GiB on a slow disk, and replaying its log. */
+/** Allows for copying 8 GiB on a slow disk and replaying the log. */
 const snapshotMsMax = 30 * 60_000;
 const busyPollMs = 500;
 
@@ -26,7 +26,7 @@ export async function withQuarantineSnapshot<T>(
   operation: string,
   use: (file: RestorableFile) => Promise<T>,
 ): Promise<T> {
-  // Interrupted runs leave files as large as the database.
+  // Clean up after interrupted runs, which can leave files as large as the database.
   for (const name of await state.names())
     if (/^\.?undo-.+\.snapshot\.db/.test(name)) await state.remove(name);
   const name = `undo-${operation}.snapshot.db`;

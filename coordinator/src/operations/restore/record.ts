@@ -1,6 +1,6 @@
 /**
- * The record of a cluster whose data is being put in another's place. It is one file that is replaced as a whole, on the disk
- * before any agent hears of it: which cluster is to be, what that one was before, and the operation itself.
+ * Builds the cluster record for a restore or undo. The record describes the target cluster, the previous clusters and
+ * the operation. It is a single file, replaced atomically before any agent is notified.
  */
 import { randomBytes } from 'node:crypto';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
@@ -16,8 +16,8 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 type Undigested = Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSha256'>;
 
 /**
- * A cluster over the same places with a token of its own, so that its ids are those of no earlier one; `operation.nodes` are its
- * members in the beginning, and the others join it later. Its bootstrap id is the operation's.
+ * Describes a new cluster at the same addresses. A fresh token gives it IDs that no earlier cluster had.
+ * `operation.nodes` are the initial members; the other nodes join later. The operation ID becomes the bootstrap ID.
  */
 export function recordOfRestore(
   before: ClusterRecord,
@@ -40,7 +40,7 @@ export function recordOfRestore(
     clusterId: clusterIdOf(first.map(({ memberId }) => memberId)),
     ...more,
     unwanted: before.unwanted,
-    // A reinstalled host has no place to take: it begins with the others, or joins as one that was away.
+    // A reinstalled host has no member left to replace. It is either an initial member or rejoins later.
     replaces: [],
     previous: formerOf(before),
     ...pinsOf(before),
@@ -50,7 +50,7 @@ export function recordOfRestore(
   };
 }
 
-/** The cluster that there was before the restore, with the restored one among its former ones. */
+/** Returns the record from before the restore, with the restored cluster added to `previous`. */
 export function recordOfUndo(
   before: ClusterRecord,
   former: ClusterRecord,
@@ -70,12 +70,12 @@ export function recordOfUndo(
   };
 }
 
-/** Agents whose certificates were renewed since are known by their keys alone. */
+/** Keeps key pinning enabled, because agents with renewed certificates are recognized only by their public keys. */
 function pinsOf({ pinsKeys }: ClusterRecord): Pick<ClusterRecord, 'pinsKeys'> {
   return pinsKeys === undefined ? {} : { pinsKeys };
 }
 
-/** The same cluster with nothing under way. */
+/** Returns the record with the in-progress operation cleared. */
 export function endedRecord({
   underWay: _,
   switchTo: __,
@@ -95,19 +95,19 @@ function unique(clusters: readonly FormerCluster[]): FormerCluster[] {
   );
 }
 
-/** The record as it was before that operation. Throws Failure where the state does not have it. */
+/** Reads the record from before the given operation. Throws Failure if it is not in the state directory. */
 export async function recordBefore(state: StateDir, operation: string): Promise<ClusterRecord> {
   const record = await state.json(clusterRecordSchema, recordFileBefore(operation));
   if (record !== undefined) return record;
   throw new Failure({
     exit: 'refused',
-    what: `this state does not have the record of the cluster before operation ${operation}`,
+    what: `the state directory has no cluster record from before operation ${operation}`,
     where: [state.file(recordFileBefore(operation))],
     ...refusals.noRestoreRecorded(),
   });
 }
 
-/** The record, even while an operation is under way. Throws Failure before the bootstrap has finished. */
+/** Reads the record, even if an operation is in progress. Throws Failure if bootstrap has not finished. */
 export async function bootstrappedRecord(state: StateDir): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);
   if (record?.completedAt !== undefined) return record;
@@ -118,7 +118,7 @@ export async function bootstrappedRecord(state: StateDir): Promise<ClusterRecord
   });
 }
 
-/** Whether any member of that record has a different peer URL now. */
+/** Whether the peer URL of any member has changed since the record was written. */
 export function hasMovedSince(
   { members, unwanted }: ClusterRecord,
   nodeAddresses: readonly NodeAddress[],

@@ -1,22 +1,22 @@
-/** The snapshot that a person names, read once from end to end: whether it is whole, whose it is, and whose data it looks like. */
+/** Reads a snapshot file in one pass to verify its integrity, identify its cluster and detect Kubernetes data. */
 import { checkSnapshotFile, type SnapshotFile } from '../snapshots/snapshot-file.js';
 
 export interface RestorableFile extends SnapshotFile {
-  /** There are keys in it as Kubernetes and OpenShift have them, whose clients rely on revisions that only rise. */
+  /** The snapshot contains Kubernetes or OpenShift keys, whose clients assume that revisions only increase. */
   readonly isKubernetes: boolean;
 }
 
-/** With these the keys of Kubernetes and OpenShift begin, as they stand in the pages of the database. */
+/** Kubernetes and OpenShift key prefixes, which appear verbatim in the database pages. */
 const kubernetesKeys = ['/registry/', '/kubernetes.io/', '/openshift.io/'];
 const longest = Math.max(...kubernetesKeys.map(({ length }) => length));
 
-/** Throws Failure where it cannot be read, or is damaged or cut short. */
+/** Throws Failure if the file is unreadable, corrupt or truncated. */
 export async function readRestorable(name: string): Promise<RestorableFile> {
   let rest = Buffer.alloc(0);
   let isKubernetes = false;
   const file = await checkSnapshotFile(name, (chunk) => {
     if (isKubernetes) return;
-    // A key may lie across two chunks.
+    // A key may span two chunks.
     const seen = Buffer.concat([rest, chunk]);
     isKubernetes = kubernetesKeys.some((key) => seen.includes(key));
     rest = Buffer.from(seen.subarray(-(longest - 1)));

@@ -45,7 +45,7 @@ export interface ObservedRestore {
   readonly tested: { readonly content: SnapshotContent } & Pick<RestorePlan, 'losses' | 'warnings'>;
 }
 
-const refused = 'this restore must not begin';
+const refused = 'cannot start the restore';
 
 export class RestoreChange implements Change<ObservedRestore, RestorePlan, OperationResult> {
   readonly action = 'restore';
@@ -80,9 +80,9 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
       snapshot: { ...file, content: this.tested?.content },
     });
     if (this.tested === undefined) {
-      requireRestorable(await progress.phase('Look at the nodes', observeFacts), refused);
+      requireRestorable(await progress.phase('Inspect the nodes', observeFacts), refused);
       const content = await progress.phase(
-        `Send the snapshot to ${nodes.join(', ')} and try it there`,
+        `Send the snapshot to ${nodes.join(', ')} and test it`,
         (report) => sendAndTest(file, links, report, etcd.change?.program),
       );
       this.tested = { content, ...(await observeOrigin(cluster, file, content)) };
@@ -114,7 +114,7 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
   ): Outline {
     const { name } = cluster.topology;
     const { clusterId, generation } = record;
-    const question = `${goesBack ? stopWatchersFirst : ''}This replaces all data of ${name} with the snapshot, on etcd ${etcd.version.text}.`;
+    const question = `${goesBack ? stopWatchersFirst : ''}This replaces all data in ${name} with the snapshot, using etcd ${etcd.version.text}.`;
     return {
       nodes,
       steps,
@@ -143,7 +143,7 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
     const { id } = audited;
     const { change } = etcd;
     if (change !== undefined)
-      await audited.step('record the installed etcd', () => keepEtcdBefore(cluster.state, id, change.from));
+      await audited.step('record the installed etcd version', () => keepEtcdBefore(cluster.state, id, change.from));
     await recordAuth(cluster, observed.auth.before, audited);
     const snapshot = { sha256: file.sha256, bytes: file.bytes, bumpRevision };
     return restoreCluster(
@@ -159,7 +159,10 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
   }
 }
 
-/** Throws Failure while another operation is under way, except for a readdressing that may have found no usable data. */
+/**
+ * Throws Failure if another operation is in progress. An address change is exempt because it may be stuck without
+ * usable data.
+ */
 export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);
   return record?.readdressing === undefined ? finishedRecord(cluster) : record;
@@ -169,7 +172,7 @@ function refuseSnapshotVersion(file: RestorableFile, { version, change }: Restor
   if (change !== undefined && isTooOldFor(file.backend, version))
     throw new Failure({
       exit: 'refused',
-      what: `${file.path} was written by a newer etcd than ${version.text}, which the topology names`,
+      what: `${file.path} was written by a newer etcd than ${version.text}, the version specified in the topology`,
       ...refusals.snapshotAfterUpgrade(),
     });
   refuseNewer(file, version);

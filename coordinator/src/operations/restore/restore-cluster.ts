@@ -1,6 +1,6 @@
 /**
- * The restore itself, once everything was looked at and a person has agreed: the same snapshot on every node that takes part, as
- * a cluster with ids of its own. The snapshot is on all of them already, so that nothing is stopped before it has arrived.
+ * Executes a validated and confirmed restore. Every participating node restores the same snapshot, forming a cluster
+ * with new IDs. The snapshot must already be on all of those nodes, so that no member is stopped during the transfer.
  */
 import type { ClusterOperation } from '@etcd-agent/protocol';
 import { recordAuthBeforeRestore } from '../../cluster/core/auth-drift.js';
@@ -11,19 +11,19 @@ import { recordBefore, recordOfRestore, recordOfUndo } from './record.js';
 import { beginRecord, type OperationContext, type OperationResult, runOperation } from './run-operation.js';
 
 export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdressing'> {
-  /** The record of the cluster as it is now. */
+  /** The current cluster record. */
   readonly before: ClusterRecord;
-  /** The operation, by the id that it is audited under; `nodes` are the members that the cluster begins with. */
+  /** `id` is the operation's ID in the audit log, and `nodes` are the initial members of the new cluster. */
   readonly operation: Extract<ClusterOperation, { kind: 'restore' }>;
-  /** Of the etcd that is installed on them. */
+  /** The etcd version installed on the participating nodes. */
   readonly etcdVersion: string;
-  /** What is to be remembered of revisions. */
+  /** The revision history to store in the new record. */
   readonly revisions: Revisions;
-  /** The restore that is taken back by this one. */
+  /** The ID of the earlier restore that this restore undoes. */
   readonly undoes?: string;
 }
 
-/** Throws Failure with the command that goes on, where a step fails: `restore --resume`, after any interruption. */
+/** If a step fails, throws a Failure that suggests `restore --resume`, which can continue after any interruption. */
 export async function restoreCluster(
   context: OperationContext,
   order: RestoreRequest,
@@ -31,13 +31,13 @@ export async function restoreCluster(
   const { before, operation, ...more } = order;
   const { topology, nodeAddresses } = context.cluster;
   const next = recordOfRestore(before, nodeAddresses, topology.name, operation, noted(more));
-  const record = await context.audited.step('write the new cluster down', () =>
+  const record = await context.audited.step('record the new cluster', () =>
     beginRecord(context.cluster, before, next, context.reached),
   );
   return runOperation(context, record);
 }
 
-/** Puts back what the restore `operation.of` has moved aside. `before` may be the record of that restore while it is under way. */
+/** Puts back the data that the restore `operation.of` moved aside. That restore may still be in progress in `before`. */
 export async function undoRestore(
   context: OperationContext,
   before: ClusterRecord,
@@ -45,7 +45,7 @@ export async function undoRestore(
   more: Pick<RestoreRequest, 'etcdVersion' | 'revisions' | 'switchTo'>,
 ): Promise<OperationResult> {
   const former = await recordBefore(context.cluster.state, operation.of);
-  const record = await context.audited.step('write the former cluster down', () =>
+  const record = await context.audited.step('reinstate the previous cluster record', () =>
     beginRecord(
       context.cluster,
       before,
@@ -56,7 +56,7 @@ export async function undoRestore(
   return runOperation(context, record);
 }
 
-/** Precedes a restore or undo, so that a resumed one also reports how authentication changed. */
+/** Runs before a restore or undo, so that authentication changes can still be reported after a resume. */
 export async function recordAuth(
   { state }: OperationContext['cluster'],
   auth: KnownAuth | undefined,
@@ -66,7 +66,7 @@ export async function recordAuth(
     await audited.step('record the authentication settings', () => recordAuthBeforeRestore(state, auth));
 }
 
-/** Of the revisions only what the record keeps. */
+/** Reduces `revisions` to the fields that the record stores. */
 function noted<T extends Pick<RestoreRequest, 'revisions'>>(more: T) {
   const { highest, raises, repeated = false } = more.revisions;
   return { ...more, revisions: { highest, raises: [...raises], repeated } };

@@ -1,4 +1,4 @@
-/** Finds the etcd for a restore, and remembers the previous one for `restore undo`. */
+/** Selects the etcd binary for a restore and records the previous binary for `restore undo`. */
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { Progress } from '../../base/progress.js';
 import { agentLevels } from '../../cluster/core/agent-level.js';
@@ -12,7 +12,10 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import { sendForLater } from '../etcd-install/install-on.js';
 import { chooseEtcd, type EtcdBinary, type RestoreEtcd } from './plan/choose-etcd.js';
 
-/** Stages the topology's etcd file on the hosts if they run another one, because only the binary reports its version. */
+/**
+ * If the hosts run a different etcd than the topology specifies, stages that file on them, because its version can only
+ * be determined by running it.
+ */
 export async function observeRestoreEtcd(
   { state, topology }: Cluster,
   record: ClusterRecord,
@@ -32,16 +35,16 @@ export async function observeRestoreEtcd(
   const isPinned = answered.some(({ value }) => value.directory === null);
   if (install?.from !== 'file' || isPinned || installed.every(({ program }) => program === install.sha256))
     return choose();
-  // An imported state lacks the archive, which must not prevent a restore. The plan names the version that will run.
+  // An imported state lacks the archive, but that must not block a restore. The plan shows which version will run.
   if (!(await state.names('etcd')).includes(install.sha256)) return choose();
   const levels = await agentLevels(reached);
-  // Such agents cannot stage a file, so they have never been upgraded from one.
+  // Level 1 agents cannot stage a file, so their etcd has never been upgraded from one.
   if ([...levels.values()].includes(1)) return choose();
   const version = await progress.phase('Send etcd to the hosts', (report) =>
     sendForLater(state, links, install.sha256, report),
   );
   const etcd = choose({ program: install.sha256, version: parseEtcdVersion(version)! });
-  if (etcd.change !== undefined) requireAgents(levels, 3, `a restore that returns to etcd ${version}`);
+  if (etcd.change !== undefined) requireAgents(levels, 3, `a restore that downgrades to etcd ${version}`);
   return etcd;
 }
 
@@ -49,7 +52,7 @@ export function keepEtcdBefore(state: StateDir, operation: string, programs: Etc
   return state.writeJson(programs, fileOf(operation));
 }
 
-/** Undefined if that restore did not change the version. */
+/** Returns undefined if that restore did not change the etcd version. */
 export function etcdBefore(state: StateDir, operation: string): Promise<EtcdPrograms | undefined> {
   return state.json(etcdProgramsSchema, fileOf(operation));
 }

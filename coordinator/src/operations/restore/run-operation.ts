@@ -1,6 +1,6 @@
 /**
- * Carries an operation over the whole cluster out, from wherever it is: every step can be repeated, and an agent that has done
- * its part says so and does nothing. What is to be done is in the record; nothing else is remembered between two runs.
+ * Runs or resumes a cluster-wide restore or undo. Every step is idempotent, and agents skip work they have already
+ * done. The cluster record is the only state kept between runs.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { type ClusterOperation, Fault } from '@etcd-agent/protocol';
@@ -25,36 +25,35 @@ import { checkMembers } from './check-members.js';
 import { shareMostAdvanced } from './quarantine-snapshot.js';
 import { endedRecord } from './record.js';
 
-/** What goes on with an operation that was cut short; it is in the record, so that every refusal can name it. */
+/** The command that resumes an interrupted operation. It is stored in the record so that error messages can suggest it. */
 export const restoreCommand = 'coordinator restore --resume';
 export const recoverCommand = 'coordinator recover --resume';
 
-/** An etcd on a dead disk has 10 s to end, and its agent may be at a look of its own. */
+/** etcd gets 10 s to exit on a failed disk, and the agent may have to finish its own health check first. */
 const stepMsMax = 60_000;
-/** Restoring takes a minute for some gigabytes, on a slow disk many. */
+/** Restoring a few gigabytes takes about a minute, and much longer on a slow disk. */
 const placeMsMax = 60 * 60_000;
 
 export interface OperationContext {
   readonly cluster: Cluster;
-  /** Of every node that answers; those that take part must be among them. */
+  /** Connections to all reachable agents. Must include every participating node. */
   readonly reached: Reached;
   readonly progress: Progress;
   readonly audited: Pick<Operation, 'step'>;
-  /** How long the members may take to become healthy after their start. */
+  /** How long to wait for the members to become healthy after they start. */
   readonly timeoutMs: number;
 }
 
 export interface OperationResult {
-  /** What was done. */
   readonly operation: ClusterOperation;
   readonly record: ClusterRecord;
   readonly seen: ClusterView;
   readonly authDrift: AuthDrift | undefined;
-  /** Nodes that still act by what they were told before. */
+  /** Nodes that missed the update and still use their previous member spec. */
   readonly missed: readonly Silent[];
 }
 
-/** Writes a record down that begins an operation, with the one before it beside it. No agent has heard of it yet. */
+/** Writes the record that starts an operation and keeps a copy of the previous record. Does not notify the agents. */
 export async function beginRecord(
   { state, topology, nodeAddresses }: Cluster,
   before: ClusterRecord,
@@ -75,7 +74,7 @@ export async function beginRecord(
   return record;
 }
 
-/** Throws Failure with the command that goes on. The record must name an operation that is under way. */
+/** The record must have an operation in progress. On error, throws a Failure that includes the resume command. */
 export async function runOperation(
   context: OperationContext,
   begun: ClusterRecord,
@@ -125,10 +124,10 @@ export async function runOperation(
       dataNodes.push(...links);
       break;
     case 'undo':
-      await all('Put the former data back', async (link) => {
+      await all('Put the previous data back', async (link) => {
         await link.call('operation.putBack', id, stepMsMax);
         const { dataDir } = await link.call('operation.look', { operation: operation.of });
-        // A node that came later has none of that cluster's data: it rejoins when this has ended.
+        // A node that was added later has no data from that cluster. It rejoins after the undo finishes.
         if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present') dataNodes.push(link);
       });
       if (switchTo !== undefined) await switchEtcd(switchTo);
@@ -137,7 +136,7 @@ export async function runOperation(
   const start = (link: NodeLink) => link.call('operation.start', id, stepMsMax);
   if (operation.kind === 'restore') await all('Start etcd', start, dataNodes);
   else await phase('Start etcd', () => goingOn(startQuorum(dataNodes, start, record.members.length)));
-  const seen = await phase('Wait until all members are healthy, and compare them', (report) =>
+  const seen = await phase('Wait until all members are healthy, and compare their keys', (report) =>
     goingOn(checkMembers({ cluster, links: dataNodes, record, timeoutMs, report })),
   );
   return phase('Resume the agents', async () => {
@@ -153,8 +152,8 @@ export async function runOperation(
 }
 
 /**
- * What is put back is what it was: a member whose agent does not start it on its data, which may be damaged by now, is left to its
- * repair. Throws Failure where the others are no quorum of all members.
+ * Starts the members after an undo. An agent may refuse to start etcd if the previous data is damaged; that member is
+ * left to automatic repair. Throws Failure if the remaining members cannot form a quorum.
  */
 async function startQuorum(
   links: readonly NodeLink[],
@@ -173,7 +172,7 @@ async function startQuorum(
   if (refusals.length > 0 && links.length - refusals.length < quorum(members)) throw failureOf(refusals);
 }
 
-/** The links to the nodes that take part. Throws Failure where one is missing. */
+/** Returns the links to the participating nodes. Throws Failure if any of them is unreachable. */
 function linksTo(
   { links, failures }: Reached,
   nodes: readonly string[],
@@ -184,7 +183,7 @@ function linksTo(
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
 
-/** There was a cluster with a quorum before it, which can be put back; before a recovery there was none. */
+/** Only a plain restore can be undone. A recovery starts without quorum, so there is no working cluster to return to. */
 export function canTakeBack(
   { kind, command }: ClusterOperation,
   { undoes }: Pick<ClusterRecord, 'undoes'>,
@@ -192,12 +191,12 @@ export function canTakeBack(
   return kind === 'restore' && command !== recoverCommand && undoes === undefined;
 }
 
-/** A restore is being taken back, in either way. */
+/** Whether an undo is in progress, either by moving the previous data back or by restoring a snapshot of it. */
 export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' | 'undoes'>): boolean {
   return underWay?.kind === 'undo' || (underWay !== undefined && undoes !== undefined);
 }
 
-/** What failed, and that the operation has not ended: it goes on, or is taken back. */
+/** Adds advice on how to resume or undo the unfinished operation to a Failure. */
 function withCommand(error: unknown, { underWay, undoes }: ClusterRecord): unknown {
   if (!(error instanceof Failure) || underWay === undefined) return error;
   const { next, ...parts } = error.parts;

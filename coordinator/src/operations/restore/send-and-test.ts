@@ -1,4 +1,4 @@
-/** The snapshot onto every node that takes part, where it is checked and tried: an etcd is started on it and thrown away. */
+/** Sends a snapshot to every participating node, which verifies it and runs a test restore with a temporary etcd. */
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -11,10 +11,10 @@ import { sendFile } from '../../cluster/link/send-file.js';
 import { testRestoreMsMax } from '../snapshots/trial-on-agent.js';
 import type { RestorableFile } from './restorable-file.js';
 
-/** Percent between two lines of progress. */
+/** The progress reporting interval, in percent. */
 const percentStep = 10;
 
-/** What all of them served from it. Throws Failure where one cannot, or where they do not agree. */
+/** Returns the snapshot's content summary. Throws Failure if any test restore fails or the results differ. */
 export async function sendAndTest(
   { path, sha256, bytes }: Pick<RestorableFile, 'path' | 'sha256' | 'bytes'>,
   links: readonly NodeLink[],
@@ -27,10 +27,10 @@ export async function sendAndTest(
     const tried = await onEvery(links, async (link) => {
       const { name } = link.nodeAddress;
       const tell = byPercent(percentStep, (percent) =>
-        report.note(`${name}: ${percent} % of ${sizeText(bytes)}`),
+        report.note(`${name}: ${percent}% of ${sizeText(bytes)}`),
       );
       await sendFile(link, 'snapshot', file, (received) => tell(received, bytes));
-      report.note(`${name}: trying it`);
+      report.note(`${name}: running a test restore`);
       return program === undefined
         ? link.call('snapshot.verify', { sha256, trial: true }, testRestoreMsMax(bytes))
         : link.call('snapshot.verifyWith', { sha256, program }, testRestoreMsMax(bytes));
@@ -41,7 +41,7 @@ export async function sendAndTest(
     if (first !== undefined && told.size === 1 && contents.length === links.length) return first;
     throw new Failure({
       exit: 'failed',
-      what: 'the nodes do not agree on what is in the snapshot',
+      what: 'the test restore produced different results on different nodes',
       where: [...told],
       ...refusals.testRestoresDiffer(),
     });
@@ -50,7 +50,10 @@ export async function sendAndTest(
   }
 }
 
-/** Once more to those that have lost it: while a person was asked, `snapshot prune` or `snapshot verify` may have removed it there. */
+/**
+ * Resends the snapshot to nodes that no longer have it. `snapshot prune` or `snapshot verify` may have removed it while
+ * the prompt was open.
+ */
 export async function resendWhereMissing(
   file: Pick<RestorableFile, 'path' | 'sha256' | 'bytes'>,
   links: readonly NodeLink[],
@@ -60,7 +63,7 @@ export async function resendWhereMissing(
   const lacking = links.filter((_, at) => !kept[at]!.snapshots.some(({ sha256 }) => sha256 === file.sha256));
   if (lacking.length === 0) return;
   const names = lacking.map(({ nodeAddress }) => nodeAddress.name).join(', ');
-  await progress.phase(`Send the snapshot again to ${names}, where it was removed`, (report) =>
+  await progress.phase(`Resend the missing snapshot to ${names}`, (report) =>
     sendAndTest(file, lacking, report),
   );
 }

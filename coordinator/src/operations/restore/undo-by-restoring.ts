@@ -1,6 +1,6 @@
 /**
- * Taking a restore back by another restore: of the data that there was before, with its revision raised above all that clients have seen
- * since. Until the members are stopped nothing of the cluster has changed; from then on it is a restore like any other.
+ * Undoes a restore by restoring a snapshot of the previous data, with its revision raised above any that clients have
+ * seen. The cluster is unchanged until the members are stopped. From then on, this is a regular restore.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
 import type { KnownAuth } from '../../cluster/core/plan/authentication.js';
@@ -16,9 +16,9 @@ import { sendAndTest } from './send-and-test.js';
 
 export interface UndoRequest {
   readonly id: string;
-  /** The restore that is taken back. */
+  /** The ID of the restore to undo. */
   readonly of: string;
-  /** The node whose former data it is. */
+  /** The node whose previous data is restored. */
   readonly source: string;
   readonly without: readonly string[];
   readonly record: ClusterRecord;
@@ -26,7 +26,7 @@ export interface UndoRequest {
   readonly auth?: KnownAuth | undefined;
 }
 
-export const undoRefused = 'this restore cannot be taken back now';
+export const undoRefused = 'cannot undo the restore now';
 
 export async function undoByRestoring(
   context: OperationContext,
@@ -37,7 +37,7 @@ export async function undoByRestoring(
     const facts = { ...(await observeForRestore(cluster, record, reached, etcd)), without, snapshot };
     return { ...requireRestorable(facts, undoRefused), revisions: facts.revisions };
   };
-  const tested = await progress.phase(`Make a snapshot of what ${source} had before the restore`, (report) =>
+  const tested = await progress.phase(`Take a snapshot of the pre-restore data on ${source}`, (report) =>
     withQuarantineSnapshot(cluster.state, linksOf(reached, [source])[0]!, of, async (file) => {
       const { nodes } = await plan({ ...file, content: undefined });
       return { ...file, content: await sendAndTest(file, linksOf(reached, nodes), report) };

@@ -1,4 +1,4 @@
-/** Undoes the newest restore, using the data that it quarantined. */
+/** Undoes the most recent restore, using the data that it quarantined. */
 import { featuresOf } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -59,7 +59,7 @@ export function undoChange(
       if (source !== undefined)
         return undoByRestoring(context, { id, of, source, without, record, etcd, auth });
       await recordAuth(cluster, auth, audited);
-      // Clients cannot have seen the revisions of a restore that never served.
+      // If the restored cluster never served requests, clients cannot have seen its revisions.
       const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
       return undoRestore(
         context,
@@ -107,10 +107,13 @@ async function observe(scope: Scope, stateDir: string, without: readonly string[
   return { cluster, record, reached, of, former, revisions, etcd, switchTo, facts };
 }
 
-/** The restore that made the cluster of today, or is making it: a restored cluster is named by its operation. */
+/**
+ * Returns the ID of the restore that created, or is creating, the current cluster. A restored cluster's bootstrap ID is
+ * the restore's operation ID.
+ */
 async function restoreOf(state: StateDir, record: ClusterRecord): Promise<string> {
   const { bootstrapId, underWay, undoes } = record;
   if (underWay !== undefined) return underWay.kind === 'undo' ? underWay.of : (undoes ?? underWay.id);
-  // What was taken back is over: the one before it is next.
+  // Skip a restore that was already undone and continue with the one before it.
   return undoes === undefined ? bootstrapId : restoreOf(state, await recordBefore(state, undoes));
 }

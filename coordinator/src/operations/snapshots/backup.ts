@@ -1,4 +1,7 @@
-/** Saves and audits a snapshot on request. It changes no cluster, so it needs neither the runner nor the state lock. */
+/**
+ * Saves an on-demand snapshot and records it in the audit log. This does not modify the cluster, so it needs neither
+ * the change runner nor the state lock.
+ */
 import { FileError } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';
 import { finishedRecord } from '../../cluster/core/finished-record.js';
@@ -14,7 +17,7 @@ export async function backUp(
   const cluster = await openCluster(stateDir);
   await finishedRecord(cluster);
   const plan = [
-    `save a snapshot ${request.from === undefined ? 'from the member that it costs least' : `from ${request.from}`}`,
+    `save a snapshot ${request.from === undefined ? 'from a healthy member, preferably a follower' : `from ${request.from}`}`,
     ...(request.verify ? ['test the restore on an agent'] : []),
   ];
   let whole: Taken | undefined;
@@ -32,7 +35,7 @@ export async function backUp(
     },
     ({ file, node, revision, keys, bytes, sha256 }) => ({ file, node, revision, keys, bytes, sha256 }),
   ).catch((error: unknown) => {
-    // The audit log is on the same disk as the rest of the state.
+    // The audit log shares a disk with the state directory. If it cannot be written, still return the saved snapshot.
     if (whole === undefined || request.verify || !(error instanceof FileError)) throw error;
     return { ...whole, unlisted: error.message };
   });

@@ -1,4 +1,4 @@
-/** Asks the members which of them a snapshot is to be taken from. */
+/** Queries the members to choose the source of a snapshot. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
@@ -8,7 +8,10 @@ import { contactsOf, type EndpointView, viewCluster } from '../../cluster/core/p
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { pickSource, type Source } from './plan/pick-source.js';
 
-/** The member that it costs least, or that of the node `from`. Throws Failure where there is none. */
+/**
+ * Returns the member on node `from` if given, otherwise the result of `pickSource`. Throws Failure if no member is
+ * available.
+ */
 export async function findSource(cluster: Cluster, from: string | undefined): Promise<Source> {
   const credentials = await readAdminCredentials(cluster.state);
   if (from !== undefined) {
@@ -26,12 +29,12 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
   throw nobody(endpoints);
 }
 
-/** A person's choice: also one that has lost touch with the others. It says so. */
+/** Accepts the operator's choice even if that member is cut off from the cluster, and flags this in `role`. */
 function named({ name, endpoint, health, status }: EndpointView): Source {
   if (status === undefined)
     throw new Failure({
       exit: 'unreachable',
-      what: `the etcd of ${name} does not answer`,
+      what: `etcd is not responding on ${name}`,
       where: [endpoint],
       ...refusals.memberUnhealthy({ node: name }),
     });
@@ -49,7 +52,7 @@ function nobody(endpoints: readonly EndpointView[]): Failure {
   const answering = endpoints.filter(({ status }) => status !== undefined);
   return new Failure({
     exit: answering.length === 0 ? 'unreachable' : 'noQuorum',
-    what: 'no member serves a linearizable read: what they would send may be old',
+    what: 'no member can serve a linearizable read, so a snapshot could be stale',
     where: endpoints.map(({ name, endpoint, health }) =>
       health.kind === 'healthy' ? `${name} ${endpoint}` : `${name} ${endpoint}: ${health.why}`,
     ),

@@ -1,4 +1,4 @@
-/** What a person has agreed to remove is what is removed, or nothing. */
+/** Tests that pruning removes either exactly the snapshots that the operator confirmed or none at all. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { beforeEach, expect, it, vi } from 'vitest';
@@ -18,7 +18,7 @@ beforeEach(() => {
   return () => vi.restoreAllMocks();
 });
 
-/** Two verified snapshots, of which the older one goes; `meanwhile` happens while a person is asked, who agrees. */
+/** Prunes the older of two verified snapshots. `meanwhile` runs while the prompt is open, before the operator confirms. */
 async function prune(meanwhile: (newer: string) => void, underWay?: object) {
   const { cluster, record } = await finishedCluster();
   await cluster.state.writeJson({ ...record, underWay }, 'bootstrap.json');

@@ -22,7 +22,7 @@ export interface PruneRequest {
   readonly maxAgeMs: number;
 }
 
-/** A snapshot that goes, and from where. */
+/** A snapshot to delete, and its location. */
 export type PrunedSnapshot =
   | ({ readonly where: 'here' } & SavedSnapshotNote)
   | ({ readonly where: string; readonly file: string } & StoredSnapshot);
@@ -44,7 +44,7 @@ export function pruneChange(
     async observe(scope) {
       const cluster = await openCluster(stateDir);
       const { state, nodeAddresses } = cluster;
-      // An interrupted restore resumes from its snapshot.
+      // An interrupted restore needs its snapshot in order to resume.
       refuseWhileUnderWay(await readClusterRecord(state));
       const answers = await askAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
         link,
@@ -57,7 +57,7 @@ export function pruneChange(
     plan: ({ saved, answered, nowMs }) => [
       ...snapshotsToPrune(saved, request, nowMs).map((note) => ({ where: 'here' as const, ...note })),
       ...answered.flatMap(({ nodeAddress, value }) =>
-        // Scheduled snapshots count as newer ones, but are kept.
+        // Scheduled snapshots can supersede older snapshots, but are never deleted here.
         snapshotsToPrune(value.snapshots, request, nowMs)
           .filter(({ origin }) => origin === 'received')
           .map((snapshot) => ({ where: nodeAddress.name, file: snapshot.name, ...snapshot })),
@@ -65,7 +65,7 @@ export function pruneChange(
     ],
     outline: (snapshots) => ({
       steps: snapshots.map(stepOf),
-      confirmation: { question: `Remove these ${snapshots.length}?` },
+      confirmation: { question: `Remove ${snapshots.length} ${snapshots.length === 1 ? 'snapshot' : 'snapshots'}?` },
     }),
     async execute(snapshots, observed, operation) {
       for (const snapshot of snapshots)

@@ -1,6 +1,6 @@
 /**
- * Streams a snapshot from one member into a file. The file has its name only when it is whole: all of it on the disk, the
- * seal that etcd puts at its end right, its revision read. Whatever goes wrong before leaves nothing behind.
+ * Streams a snapshot from one member into a file. The file gets its final name only after it is synced to disk, its
+ * checksum is verified and its revision is read. On failure, the partial file is removed.
  */
 import { join } from 'node:path';
 import { connectSnapshots, EtcdError, SnapshotDigest } from '@etcd-agent/etcd';
@@ -10,13 +10,12 @@ import { Failure } from '../../base/failure.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import { backendOf } from './snapshot-file.js';
 
-/** No piece for so long: the member hangs, or the line is dead. */
+/** If no data arrives for this long, the member is hung or the connection is dead. */
 const stallMsMax = 30_000;
 const callMsMax = 10_000;
 
 export interface SaveOrder {
   readonly endpoint: string;
-  /** The member's node. */
   readonly node: string;
   readonly credentials: AdminCredentials;
   readonly directory: string;
@@ -30,14 +29,14 @@ export interface SavedSnapshot {
   readonly file: string;
   readonly node: string;
   readonly revision: string;
-  /** Keys at that revision; null where it was compacted before they were counted. */
+  /** The number of keys at that revision, or null if they could not be counted, for example after a compaction. */
   readonly keys: number | null;
   readonly bytes: number;
   readonly sha256: string;
   readonly at: string;
 }
 
-/** Throws Failure. Works on a member without quorum, too: it is what that member has. */
+/** Also works without quorum, in which case it saves the member's local data. Throws Failure on error. */
 export async function saveSnapshot(order: SaveOrder): Promise<SavedSnapshot> {
   const { endpoint, node, credentials, directory } = order;
   const at = new Date().toISOString();
@@ -53,7 +52,7 @@ export async function saveSnapshot(order: SaveOrder): Promise<SavedSnapshot> {
     if (seal !== 'right') throw cutShort(node, sum.bytes);
     const { revision } = await backendOf(part);
     const keys = await client.countKeys(revision).catch((error: unknown) => {
-      // It was compacted meanwhile; and a member that has lost touch still gives what it has.
+      // Counting fails if the revision was compacted or the member is partitioned. The snapshot is still valid.
       if (error instanceof EtcdError) return null;
       throw error;
     });
@@ -83,15 +82,15 @@ async function receive(
   }
 }
 
-const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted; nothing of the file is left' });
+const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted; the partial file was removed' });
 
-/** Known with the first piece: better than to fill the disk of everything else on this host first. */
+/** The first chunk gives the total size, so fail early instead of filling a disk that other programs need. */
 async function assertFreeSpace(directory: string, bytes: number): Promise<void> {
   const free = await linuxFiles.freeBytes(directory);
   if (free > bytes) return;
   throw new Failure({
     exit: 'failed',
-    what: `the snapshot has ${bytes} bytes, and the disk of ${directory} has ${free} free`,
+    what: `the snapshot needs ${bytes} bytes, but only ${free} bytes are free in ${directory}`,
     ...refusals.diskFullHere({ directory }),
   });
 }
@@ -99,7 +98,7 @@ async function assertFreeSpace(directory: string, bytes: number): Promise<void> 
 function cutShort(node: string, bytes: number): Failure {
   return new Failure({
     exit: 'failed',
-    what: `what ${node} sent (${bytes} bytes) is damaged or cut short: the SHA-256 at its end does not fit`,
+    what: `the snapshot from ${node} (${bytes} bytes) is corrupt or truncated: its SHA-256 checksum does not match`,
     ...refusals.snapshotCutShort(),
   });
 }
@@ -110,7 +109,7 @@ function asFailure(error: unknown, { node, endpoint, directory, signal }: SaveOr
     return new Failure(
       {
         exit: 'failed',
-        what: `the disk of ${directory} is full; nothing of the snapshot is left on it`,
+        what: `no disk space left in ${directory}; the partial snapshot was removed`,
         ...refusals.diskFullHere({ directory }),
       },
       { cause: error },
@@ -119,7 +118,7 @@ function asFailure(error: unknown, { node, endpoint, directory, signal }: SaveOr
     return new Failure(
       {
         exit: 'refused',
-        what: `${error.path} is there already; it was left as it is`,
+        what: `${error.path} already exists and was not overwritten`,
         ...refusals.fileExists(),
       },
       { cause: error },
@@ -128,7 +127,7 @@ function asFailure(error: unknown, { node, endpoint, directory, signal }: SaveOr
     return new Failure(
       {
         exit: error.kind === 'permissionDenied' ? 'refused' : 'unreachable',
-        what: `${node} did not send its snapshot: ${error.reason}`,
+        what: `cannot download a snapshot from ${node}: ${error.reason}`,
         where: [endpoint],
         ...(error.kind === 'permissionDenied' ? refusals.accessDenied() : refusals.snapshotNotSent()),
       },

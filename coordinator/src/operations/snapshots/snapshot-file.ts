@@ -1,4 +1,4 @@
-/** A snapshot in a file of this host: whether it is whole, how far it goes, and whose it is. */
+/** Inspects a local snapshot file: its integrity, its revision and the cluster it came from. */
 import { open, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import {
@@ -21,12 +21,15 @@ export interface SnapshotFile {
   readonly path: string;
   readonly bytes: number;
   readonly sha256: string;
-  /** `none`: a copy of a member's `db`, whose bytes nothing vouches for. */
+  /** `none` means a raw copy of a member's `db` file, which has no checksum. */
   readonly seal: 'right' | 'none';
   readonly backend: Backend;
 }
 
-/** Reads all of it; `look` sees every piece, in order. Throws Failure for what is no snapshot, or a damaged one. */
+/**
+ * Reads the whole file and passes each chunk to `look` in order. Throws Failure if the file is corrupt or not a
+ * snapshot.
+ */
 export async function checkSnapshotFile(
   file: string,
   look: (chunk: Uint8Array) => void = () => {},
@@ -36,11 +39,11 @@ export async function checkSnapshotFile(
   if (status?.isFile() !== true)
     throw new Failure({
       exit: 'usage',
-      what: `there is no file ${path}`,
+      what: `no such file: ${path}`,
       ...refusals.noSuchSnapshot(),
     });
   if (status.size > snapshotBytesMax)
-    throw new Failure({ exit: 'usage', what: `${path} is larger than any snapshot (${status.size} bytes)` });
+    throw new Failure({ exit: 'usage', what: `${path} is too large to be a snapshot (${status.size} bytes)` });
   const digest = new SnapshotDigest();
   await readChunks(path, (chunk) => {
     digest.update(chunk);
@@ -50,17 +53,17 @@ export async function checkSnapshotFile(
   if (seal === 'wrong')
     throw damaged(
       path,
-      'the SHA-256 that etcd put at its end does not fit: bytes have changed, or are missing',
+      'its SHA-256 checksum does not match: the file is corrupt or truncated',
     );
   return { path, ...sum, seal, backend: await backendOf(path) };
 }
 
-/** Reads a few pages. Throws Failure where it is not etcd's. */
+/** Reads only a few pages. Throws Failure if the file is not an etcd database. */
 export function backendOf(path: string): Promise<Backend> {
   return readSnapshot(path, readBackend);
 }
 
-/** Throws Failure if `read` finds damage. */
+/** Throws Failure if `read` detects corruption. */
 export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Promise<T>): Promise<T> {
   const handle = await open(path, 'r');
   try {
@@ -77,13 +80,19 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
   }
 }
 
-/** A member of it has a peer URL of one of these nodes. Ids say nothing: every repair and every restore makes new ones. */
+/**
+ * Whether a member in the snapshot shares a peer URL with one of these nodes. IDs cannot be used, because every repair
+ * and restore changes them.
+ */
 export function isOfCluster({ members }: Backend, nodeAddresses: readonly NodeAddress[]): boolean {
   const urls = new Set(nodeAddresses.map(({ peerURL }) => peerURL));
   return members.some(({ peerURLs }) => peerURLs.some((url) => urls.has(url)));
 }
 
-/** Throws Failure for data that a newer minor has written: an older etcd may start on it, and does not know all of it. */
+/**
+ * Throws Failure if a newer minor version wrote the snapshot. An older etcd might start with such data without fully
+ * understanding it.
+ */
 export function refuseNewer(
   { path, backend }: Pick<SnapshotFile, 'path' | 'backend'>,
   ours: EtcdVersion,
@@ -92,12 +101,12 @@ export function refuseNewer(
   if (theirs === undefined || !isNewerMinor(theirs, ours)) return;
   throw new Failure({
     exit: 'refused',
-    what: `${path} is of a cluster of etcd ${minorOf(theirs)}, and this one has ${ours.text}`,
+    what: `${path} is from an etcd ${minorOf(theirs)} cluster, but this cluster runs ${ours.text}`,
     ...refusals.snapshotTooNew({ theirs: minorOf(theirs), ours: minorOf(ours) }),
   });
 }
 
-/** Whether this etcd is older than the cluster that a snapshot is of. */
+/** Whether `ours` is an older minor version than the snapshot's cluster version. */
 export function isTooOldFor({ clusterVersion }: Backend, ours: EtcdVersion): boolean {
   const theirs = parseEtcdVersion(clusterVersion ?? '');
   return theirs !== undefined && isNewerMinor(theirs, ours);
@@ -110,7 +119,7 @@ function isNewerMinor(theirs: EtcdVersion, ours: EtcdVersion): boolean {
 function damaged(path: string, why: string): Failure {
   return new Failure({
     exit: 'failed',
-    what: `${path} is no snapshot that can be used`,
+    what: `${path} is not a valid snapshot`,
     cause: why,
     ...refusals.snapshotDamaged(),
   });

@@ -1,4 +1,4 @@
-/** Saves a snapshot of a cluster from the member that it costs least, and has it tried by an agent. */
+/** Saves a snapshot, preferably from a follower, and verifies it with a test restore on an agent. */
 import { stat } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { sizeText } from '@etcd-agent/protocol';
@@ -13,30 +13,30 @@ import type { Source } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
 import { testRestoreOfFile } from './trial-on-agent.js';
 
-/** A note each time that so much more has arrived. */
+/** The progress reporting interval, in percent. */
 const percentStep = 10;
 
 export interface WhatToTake {
-  /** The file to be; undefined: a name that says what it is, in `directory`. */
+  /** The output path. Defaults to a generated file name in `directory`. */
   readonly file: string | undefined;
   readonly directory: string;
-  /** The node whose member is asked; undefined: the one that it costs least. */
+  /** The node to take the snapshot from. Chosen automatically by default. */
   readonly from: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
 export interface Taken extends SavedSnapshotNote {
   readonly source: Source;
-  /** Why the state has no note of it; the file is whole all the same. */
+  /** The reason the snapshot could not be recorded in the state directory. The file itself is still valid. */
   readonly unlisted?: string;
 }
 
-/** Throws Failure; nothing of the file is left then. */
+/** On error, removes the partial file and throws Failure. */
 export async function takeSnapshot(cluster: Cluster, what: WhatToTake, progress: Progress): Promise<Taken> {
   const source = await findSource(cluster, what.from);
   const { directory, nameOf } = await snapshotTarget(cluster, what);
   const saved = await progress.phase(
-    `Saving a snapshot from ${source.name} (${source.role})`,
+    `Save a snapshot from ${source.name} (${source.role})`,
     async (report) =>
       saveSnapshot({
         endpoint: source.endpoint,
@@ -45,7 +45,7 @@ export async function takeSnapshot(cluster: Cluster, what: WhatToTake, progress:
         directory,
         nameOf,
         onProgress: byPercent(percentStep, (percent, total) =>
-          report.note(`${percent} % of ${sizeText(total)}`),
+          report.note(`${percent}% of ${sizeText(total)}`),
         ),
         signal: what.signal,
       }),
@@ -54,7 +54,7 @@ export async function takeSnapshot(cluster: Cluster, what: WhatToTake, progress:
   return { ...noted, source, ...(await note(cluster, noted)) };
 }
 
-/** A trial restore of one that was just taken. Throws Failure; the file stays. */
+/** Runs a test restore of a newly saved snapshot. On error, throws Failure but keeps the file. */
 export async function verifyTaken(cluster: Cluster, taken: Taken, progress: Progress): Promise<Taken> {
   const { on, content } = await testRestoreOfFile(cluster, taken.file, { rather: taken.node }, progress);
   const verified = { at: new Date().toISOString(), on, content };
@@ -62,7 +62,10 @@ export async function verifyTaken(cluster: Cluster, taken: Taken, progress: Prog
   return { ...snapshot, source, verified, ...(await note(cluster, { ...snapshot, verified })) };
 }
 
-/** Replaces what was known of that file. A state that cannot be written now, on a full disk say, takes no snapshot away. */
+/**
+ * Records the snapshot, replacing any entry for the same file. The snapshot is kept even if the state directory cannot
+ * be written, for example on a full disk.
+ */
 async function note(cluster: Cluster, snapshot: SavedSnapshotNote): Promise<Pick<Taken, 'unlisted'>> {
   const unlisted = await noteSaved(cluster.state, 'coordinator snapshot save', (notes) => [
     ...notes.filter(({ file }) => file !== snapshot.file),
@@ -71,7 +74,7 @@ async function note(cluster: Cluster, snapshot: SavedSnapshotNote): Promise<Pick
   return unlisted === undefined ? {} : { unlisted };
 }
 
-/** Throws Failure where the file is there already, or its directory is not. */
+/** Throws Failure if the file already exists or its directory is missing. */
 export async function snapshotTarget(
   { topology }: Cluster,
   { file, directory }: WhatToTake,
@@ -81,19 +84,19 @@ export async function snapshotTarget(
     path === undefined ? undefined : statusOf(path),
     statusOf(path === undefined ? directory : dirname(path)),
   ]);
-  // A directory is a place for the name that says what it is.
+  // If the path is a directory, generate a file name inside it.
   if (path !== undefined && at?.isDirectory() === true)
     return { directory: path, nameOf: named(topology.name) };
   if (at !== undefined)
     throw new Failure({
       exit: 'refused',
-      what: `${path} is there already; it was left as it is`,
+      what: `${path} already exists and was not overwritten`,
       ...refusals.fileExists(),
     });
   if (nodeAddress?.isDirectory() !== true)
     throw new Failure({
       exit: 'usage',
-      what: `there is no directory ${path === undefined ? directory : dirname(path)}`,
+      what: `no such directory: ${path === undefined ? directory : dirname(path)}`,
       ...refusals.noDirectory(),
     });
   return path === undefined

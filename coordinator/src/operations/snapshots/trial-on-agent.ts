@@ -1,6 +1,6 @@
 /**
- * A trial restore takes an etcd, which the coordinator's host need not have: an agent of the cluster does it. The file is sent
- * there, tried, and removed again.
+ * Runs a test restore on an agent, because etcd may not be installed on the coordinator's host. The file is uploaded,
+ * tested and then removed from the agent.
  */
 import { Fault, type SnapshotContent, type StoredSnapshot, sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -16,25 +16,25 @@ import { openLocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
 import { checkSnapshotFile, isTooOldFor, refuseNewer, type SnapshotFile } from './snapshot-file.js';
 
-/** Sending aside, for each GB of the file; restoring and starting an etcd on it takes seconds on a usual disk. */
+/** Excludes the upload. This is generous: restoring and starting etcd takes seconds on a typical disk. */
 const testRestoreMsPerGb = 10 * 60_000;
 const testRestoreMsMin = 10 * 60_000;
 const percentStep = 10;
 
 export interface TestedFile extends SnapshotFile {
-  /** The node that did it. */
+  /** The node that ran the test restore. */
   readonly on: string;
   readonly content: SnapshotContent;
 }
 
 export interface TestRestoreTarget {
-  /** This node and no other. */
+  /** Use only this node. */
   readonly on?: string | undefined;
-  /** This node before the others: its etcd does not lead. */
+  /** The node to try first, normally a follower. */
   readonly rather?: string | undefined;
 }
 
-/** Checks the file here, then has it tried by the first agent that can. Throws Failure. */
+/** Checks the file locally, then runs a test restore on the first agent that is able to. Throws Failure on error. */
 export async function testRestoreOfFile(
   cluster: Cluster,
   path: string,
@@ -47,7 +47,7 @@ export async function testRestoreOfFile(
   nodeAddresses.sort((a, b) => Number(b.name === rather) - Number(a.name === rather));
   return withAgents(cluster, nodeAddresses, async ({ links, failures }) => {
     const refused: Failure[] = failures.map(({ failure }) => failure);
-    // In the middle of an upgrade some hosts can try it already.
+    // During an upgrade, only some hosts may have an etcd that is new enough for the snapshot.
     const etcds = await installedEtcds({ links });
     const newest = newestOf([...etcds.values()]);
     if (newest !== undefined) refuseNewer(file, newest);
@@ -58,14 +58,15 @@ export async function testRestoreOfFile(
         return { ...file, on: link.nodeAddress.name, content: await tryOn(link, file, progress) };
       } catch (error) {
         const failure = nodeFailure(link.nodeAddress, error);
-        // What is wrong with the file is so everywhere; what is wrong with a host (no room, no program, busy) is not.
+        // A bad file fails on every host. Try the next host only for local problems (disk full, etcd missing, agent
+        // busy).
         if (error instanceof Fault && error.kind === 'refused') throw failure;
         refused.push(failure);
       }
     }
     throw new Failure({
       exit: refused.every(({ parts }) => parts.exit === 'unreachable') ? 'unreachable' : 'failed',
-      what: 'no agent could try a restore of it',
+      what: 'no agent could run a test restore of the snapshot',
       where: refused.map(({ parts }) => parts.what),
       next: refused.at(-1)?.parts.next ?? refusals.clusterUnhealthy().next,
     });
@@ -76,8 +77,8 @@ async function tryOn(link: NodeLink, file: SnapshotFile, progress: Progress): Pr
   const { name } = link.nodeAddress;
   const local = await openLocalFile(file.path, file);
   try {
-    await progress.phase(`Sending ${sizeText(file.bytes)} to ${name}`, async (report) => {
-      const tell = byPercent(percentStep, (percent) => report.note(`${percent} %`));
+    await progress.phase(`Send ${sizeText(file.bytes)} to ${name}`, async (report) => {
+      const tell = byPercent(percentStep, (percent) => report.note(`${percent}%`));
       await sendFile(link, 'snapshot', local, (received) => tell(received, file.bytes));
     });
   } finally {
@@ -91,12 +92,12 @@ async function tryOn(link: NodeLink, file: SnapshotFile, progress: Progress): Pr
   }
 }
 
-/** How long a trial of a file of that size may take. */
+/** The timeout for a test restore of a snapshot of this size. */
 export function testRestoreMsMax(bytes: number): number {
   return testRestoreMsMin + (bytes / 1024 ** 3) * testRestoreMsPerGb;
 }
 
-/** A snapshot that is on that node. */
+/** Runs a test restore of a snapshot that is already stored on the node. */
 export function verifyStored(
   link: NodeLink,
   { sha256, bytes }: Pick<StoredSnapshot, 'sha256' | 'bytes'>,

@@ -19,14 +19,14 @@ interface Answer {
 
 export interface AgentSpecs {
   readonly newest: MemberSpec | undefined;
-  /** By node. */
+  /** Keyed by node name. */
   readonly answers: ReadonlyMap<string, Answer>;
   readonly silent: readonly Silent[];
 }
 
 /**
- * Trust starts at the agents whose keys are in the state. Any other agent must present a certificate of the agent CA that the newest
- * spec pins.
+ * Initially trusts only the agents whose keys are in the state directory. Any other agent must present a certificate
+ * that is signed by the agent CA and pinned in the newest spec.
  */
 export async function readSpecs(cluster: Cluster, start: readonly NodeAddress[]): Promise<AgentSpecs> {
   const credentials = await credentialsOf(cluster);
@@ -49,7 +49,7 @@ export async function readSpecs(cluster: Cluster, start: readonly NodeAddress[])
 
   await Promise.all(links.map((link) => ask(link.nodeAddress, link)));
   let newest: MemberSpec | undefined;
-  // An agent that is found this way may hold a newer spec still.
+  // Repeat, because a newly discovered agent may have an even newer spec.
   for (
     let next = newestOf(answers);
     next !== undefined && next.generation > (newest?.generation ?? 0);

@@ -25,14 +25,14 @@ import { recordFromSpecs, type SpecFacts, unknownDigest } from './plan/record-fr
 import { type AgentSpecs, isPinned, readSpecs } from './read-specs.js';
 
 export interface RefreshRequest {
-  /** A topology with the agents' current addresses, if none is left at a stored one. */
+  /** A topology file with the agents' current addresses. Needed if all stored addresses are out of date. */
   readonly file?: string | undefined;
   readonly dryRun?: boolean;
 }
 
 export interface Refreshed {
   readonly generation: number;
-  /** The agents knew more than this state. */
+  /** Whether the agents had newer information than the state directory. */
   readonly newer: boolean;
   readonly changes: readonly string[];
   readonly answered: number;
@@ -42,7 +42,7 @@ export interface Refreshed {
 
 interface Update extends SpecFacts {
   readonly text: string;
-  /** Identities that the state lacks. */
+  /** Agent identities that are missing from the state directory. */
   readonly enrolled: readonly NodeRecord[];
 }
 
@@ -91,7 +91,7 @@ async function observe(stateDir: string, file: string | undefined) {
   const stored = await readClusterRecord(cluster.state);
   const start = file === undefined ? cluster.nodeAddresses : nodeAddressesOf(readTopology(file).topology);
   const agents = await readSpecs(cluster, start);
-  // In a draft, because this also migrates the revocations of format 2.
+  // Use a draft to avoid writing to disk, because this call also migrates revocations from state format 2.
   const known = await addRevocations(cluster.state.draft());
   const missing = (list: ListName) =>
     [...agents.answers.values()]
@@ -101,7 +101,7 @@ async function observe(stateDir: string, file: string | undefined) {
   return { cluster, stored, agents, revoked, update: await updateOf(cluster, stored, agents) };
 }
 
-/** Undefined if the state is current. */
+/** Returns undefined if the state is up to date. */
 async function updateOf(
   { state, topology }: Cluster,
   stored: ClusterRecord | undefined,
@@ -139,11 +139,11 @@ function changesOf(cluster: Cluster, { stored, newest, topology, enrolled, unide
       : [`cluster ID: ${stored?.clusterId ?? 'none'} -> ${clusterId}`]),
     ...differences(cluster.topology, topology).map(changeLine),
     ...enrolled.map(({ name }) => `${name}: new agent certificate`),
-    ...unidentified.map((name) => `${name}: agent certificate unknown until its agent answers`),
+    ...unidentified.map((name) => `${name}: agent certificate unknown until the agent is reachable`),
   ];
 }
 
-/** The record comes last: if this is interrupted, the state is still recognized as stale. */
+/** Writes the record last, so that the state is still recognized as stale after an interruption. */
 async function store({ state }: Cluster, update: Update, record: ClusterRecord): Promise<void> {
   for (const node of update.enrolled) {
     await burnToken(state, node.name);
@@ -156,7 +156,10 @@ async function store({ state }: Cluster, update: Update, record: ClusterRecord):
   await storeDigests(await openCluster(state.path), record, update.specs);
 }
 
-/** If the state now yields exactly the specs of all agents, there is nothing to publish. */
+/**
+ * Stores the digests if the refreshed state reproduces every agent's spec exactly, so that nothing needs to be
+ * republished.
+ */
 async function storeDigests(
   cluster: Cluster,
   record: ClusterRecord,

@@ -22,7 +22,7 @@ export async function writeExport(
     throw new Failure({
       exit: 'usage',
       what: `the passphrase is shorter than ${passphraseCharsMin} characters`,
-      cause: 'it guards the CA keys of the cluster',
+      cause: 'the passphrase protects the CA keys of the cluster',
     });
   }
   await state.whileLocked('coordinator state export', async () => {
@@ -67,7 +67,7 @@ async function collect(state: StateDir): Promise<StateFiles> {
   return files;
 }
 
-/** The topology last: a state with one is a whole state. */
+/** Writes the topology last, because its presence marks the state directory as complete. */
 async function restore(state: StateDir, files: StateFiles): Promise<void> {
   const names = Object.keys(files).sort(
     (a, b) => Number(a === 'cluster.yaml') - Number(b === 'cluster.yaml'),
@@ -80,7 +80,7 @@ async function restore(state: StateDir, files: StateFiles): Promise<void> {
   for (const name of names) await state.write(files[name]!, ...name.split('/'));
 }
 
-/** 0600, and never over an existing file. */
+/** Creates the file with mode 0600. Never overwrites an existing file. */
 async function writeNew(file: string, text: string): Promise<void> {
   try {
     const handle = await open(file, 'wx', 0o600);

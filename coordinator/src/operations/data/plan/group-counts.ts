@@ -1,13 +1,10 @@
-/**
- * Counting keys by the first segments of their paths, in memory that does not grow with the keys. Pure values, one counter at
- * a time.
- */
+/** Counts keys by their leading path segments, using bounded memory. Performs no I/O. */
 
-/** More groups than anybody reads, each some hundred bytes here. Keys without a path can make one each. */
+/** Bounds memory use: a group takes a few hundred bytes, and every key without a slash forms its own group. */
 const groupsMax = 10_000;
 const slash = 0x2f;
 
-/** The bytes of a key's first `depth` segments; the whole key where it has no more. A leading slash begins none. */
+/** Returns the first `depth` segments, or the whole key if it is no deeper. A leading slash is not a separator. */
 export function groupOf(key: Uint8Array, depth: number): Uint8Array {
   let at = key[0] === slash ? 1 : 0;
   for (let segment = 0; segment < depth; segment += 1) {
@@ -18,7 +15,7 @@ export function groupOf(key: Uint8Array, depth: number): Uint8Array {
   return key.subarray(0, at - 1);
 }
 
-/** Segments that a prefix names wholly; what follows is what a listing below it tells apart. */
+/** Counts the path segments in a prefix. By default, a listing groups keys by the next segment. */
 export function segmentsIn(prefix: Uint8Array): number {
   return (
     prefix.filter((byte, at) => byte === slash && at > 0).length +
@@ -38,21 +35,21 @@ export class GroupCounts {
   constructor(private readonly depth: number) {}
 
   add(key: Uint8Array): void {
-    // One character a byte, so that a group of any bytes is a string of its own.
+    // latin1 maps each byte to one character, so distinct byte sequences yield distinct strings.
     const group = Buffer.from(groupOf(key, this.depth)).toString('latin1');
     const before = this.counts.get(group);
     if (before === undefined && this.counts.size >= groupsMax) this.beyond += 1;
     else this.counts.set(group, (before ?? 0) + 1);
   }
 
-  /** In the order of the groups. */
+  /** Sorted by group, in byte order. */
   get groups(): readonly GroupCount[] {
     return [...this.counts]
       .map(([group, keys]) => ({ group: Buffer.from(group, 'latin1'), keys }))
       .sort((a, b) => Buffer.compare(a.group, b.group));
   }
 
-  /** Keys of groups that came after there were too many. */
+  /** The number of keys left ungrouped because the group limit was reached. */
   get beyondGroups(): number {
     return this.beyond;
   }

@@ -1,12 +1,12 @@
 /**
- * How many keys the next transaction deletes, and how long is waited before it: other clients' writes stand still while etcd
- * carries one out, on every member, and have the time between two for themselves. Pure.
+ * Chooses the batch size and delay for the next delete transaction. A transaction blocks other writes on every member
+ * while etcd applies it, so the delay lets other clients make progress. Pure.
  */
 
-/** Even where it is quick: more than this is more than other clients should wait for at once. */
+/** Caps the batch size even on a fast cluster, to limit how long other clients are blocked. */
 export const keysMax = 500;
 const keysMin = 10;
-/** A transaction that takes longer is followed by a smaller one. */
+/** The batch size is halved after a transaction that takes longer than this. */
 const longMs = 50;
 const pauseMsMin = 2;
 const pauseMsMax = 1_000;
@@ -16,12 +16,12 @@ export interface Pace {
   readonly pauseMs: number;
 }
 
-/** After a transaction over `keys` keys that took so long, its way there and back included. */
+/** Computes the next pace from the previous transaction's batch size and round-trip time. */
 export function paceAfter({ keys }: Pick<Pace, 'keys'>, tookMs: number): Pace {
   const next = tookMs > longMs ? keys / 2 : tookMs < longMs / 2 ? keys * 2 : keys;
   return {
     keys: Math.round(Math.min(keysMax, Math.max(keysMin, next))),
-    // As long as it took: half of the time is not ours.
+    // Pause for as long as the transaction took, leaving half the time to other clients.
     pauseMs: Math.min(pauseMsMax, Math.max(pauseMsMin, Math.round(tookMs))),
   };
 }

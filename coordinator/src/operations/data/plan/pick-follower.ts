@@ -1,4 +1,4 @@
-/** Which member is asked for keys. Pure. */
+/** Selects the member to send key requests to. Pure. */
 
 interface Endpoint {
   readonly name: string;
@@ -10,8 +10,8 @@ interface Endpoint {
 }
 
 /**
- * A healthy voter, a follower before the leader, `not` only where there is no other; undefined: nobody is healthy. Learners
- * answer no linearizable read and so are not healthy.
+ * Returns a healthy voter, or undefined if there is none. Prefers followers and uses the node named by `not` only as a
+ * last resort. Learners never count as healthy because they cannot serve linearizable reads.
  */
 export function pickFollower<T extends Endpoint>(
   { endpoints }: { readonly endpoints: readonly T[] },

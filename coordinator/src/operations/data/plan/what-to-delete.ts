@@ -1,25 +1,25 @@
-/** Which keys a deletion is about: what was named, made ranges, and what is refused before anything is asked of etcd. Pure. */
+/** Validates the prefixes to delete and converts them to key ranges, before etcd is contacted. Pure. */
 import { compareKeys, foreignRanges, type KeyRange, ownKeyPrefix, prefixRange } from '@etcd-agent/etcd';
 
-/** All that an OpenShift, as in the runbook, or another Kubernetes keeps, for one that is to begin anew. */
+/** The prefixes to delete in order to reset an OpenShift cluster (as in the runbook) or a Kubernetes cluster. */
 export const presets = {
   openshift: ['/openshift.io', '/kubernetes.io'],
   kubernetes: ['/registry/'],
 } as const;
 export type Preset = keyof typeof presets;
 
-/** Why nothing may be deleted by these words; undefined: nothing is against it. */
+/** Returns the reason these prefixes cannot be deleted, or undefined if they are valid. */
 export function refusalOf(prefixes: readonly Uint8Array[]): string | undefined {
-  if (prefixes.length === 0) return 'no prefix is named';
+  if (prefixes.length === 0) return 'no prefix was specified';
   if (prefixes.some(({ length }) => length === 0))
-    return 'an empty prefix is every key there is: an unset variable of a shell looks just like that';
+    return 'an empty prefix would match every key; check for an unset shell variable';
   const own = Buffer.from(ownKeyPrefix);
   if (prefixes.some((prefix) => compareKeys(prefix.subarray(0, own.length), own) === 0))
-    return `what is below ${ownKeyPrefix} is of the agents, and goes by itself`;
+    return `keys under ${ownKeyPrefix} belong to the agents and are cleaned up automatically`;
   return undefined;
 }
 
-/** Each key once, however the prefixes overlap; those of this product stay. */
+/** Merges overlapping prefixes into disjoint ranges and excludes etcd-agent's internal keys. */
 export function rangesOf(prefixes: readonly Uint8Array[]): readonly KeyRange[] {
   return foreignRanges(prefixes.map(prefixRange));
 }

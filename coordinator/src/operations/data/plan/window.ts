@@ -1,22 +1,22 @@
 /**
- * Windows over the keys. For a page of keys etcd looks at the index of the whole range that it is asked for, and writers wait
- * meanwhile: with a million keys that is a tenth of a second for each page. So each page is asked of a window that should hold
- * a few pages, reckoned from how close together the last keys lay. A wrong guess costs time and never a key. Pure.
+ * Narrows the key range of each page request. To return one page, etcd scans the index for the entire requested range
+ * and blocks writers meanwhile, about 100 ms for a million keys. Each request therefore covers a window of only a few
+ * pages, estimated from the density of the previous keys. A bad estimate costs time but never skips a key. Pure.
  */
 import { compareKeys, type KeyRange } from '@etcd-agent/etcd';
 
-/** How far apart keys lie: from the first to the last of some page, so many times over. */
+/** The window width: the distance between a page's first and last key, multiplied by `times`. */
 export interface Stride {
   readonly first: Uint8Array;
   readonly last: Uint8Array;
   readonly times: bigint;
 }
 
-/** A page of a window that holds more than so many is one of a window too wide. */
+/** A window that holds more pages than this is too wide. */
 const pagesMax = 8;
 const timesAtFirst = 4n;
 
-/** What the next window is reckoned with. `former` undefined: nothing is known, the first window is all of the range. */
+/** Estimates the next window width. `former` is undefined for the first page, whose window is the entire range. */
 export function nextStride(
   former: Stride | undefined,
   page: { readonly keys: readonly { readonly key: Uint8Array }[]; readonly count: number },
@@ -30,19 +30,19 @@ export function nextStride(
     return { first, last, times: wasTooWide && former.times <= timesAtFirst ? 1n : timesAtFirst };
   }
   if (former === undefined || keys.length * 2 >= limit) return former;
-  // A gap may be of any size: without a key in it the step grows by its own square.
+  // Gaps between keys can be arbitrarily large, so square the multiplier after an empty window.
   const times = keys.length === 0 ? former.times * former.times * 4n : former.times * 2n;
   return { ...former, times };
 }
 
-/** The window that begins at `from`; never empty, never beyond the range. */
+/** Returns the window starting at `from`. It always has a nonzero width and stays within the range. */
 export function windowAt(
   from: Uint8Array,
   { end }: Pick<KeyRange, 'end'>,
   stride: Stride | undefined,
 ): KeyRange {
   if (stride === undefined) return { from, end };
-  // Keys as numbers, to eight bytes behind what the two have in common.
+  // Treat keys as integers, truncated to eight bytes past their common prefix.
   const length = commonLength(stride.first, stride.last) + 8;
   const width = numberOf(stride.last, length) - numberOf(stride.first, length);
   const reach = numberOf(from, length) + (width > 0n ? width : 1n) * stride.times;

@@ -1,11 +1,11 @@
-/** What speaks against defragmenting a member, beyond what speaks against taking it out of service. Pure. */
+/** Safety checks for defragmentation, in addition to the general checks for taking a member out of service. Pure. */
 import { isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 
 /**
- * etcd 3.5.0 to 3.5.5 that dies while it defragments carries out entries twice afterwards, so that its revision is another than
- * that of the other members (etcd's pull request 14730). `force` is a person's word that this is known.
+ * If etcd 3.5.0 to 3.5.5 crashes during defragmentation, it reapplies entries on restart and its revision diverges from
+ * the other members (etcd pull request 14730). `force` means that the operator accepts this risk.
  */
 export function versionBlockers(members: readonly MemberState[], force: boolean): string[] {
   if (force) return [];
@@ -13,33 +13,33 @@ export function versionBlockers(members: readonly MemberState[], force: boolean)
     if (version === undefined) return [];
     const parsed = parseEtcdVersion(version);
     if (parsed === undefined)
-      return [`${node} runs etcd ${version}, which is not known here; --force goes on`];
+      return [`${node} runs an unrecognized etcd version (${version}); use --force to continue anyway`];
     const isAffected = isAtLeast(parsed, '3.5.0') && !isAtLeast(parsed, '3.5.6');
     return isAffected
       ? [
-          `${node} runs etcd ${version}: one that dies while it defragments comes back with another revision than the others (mended in 3.5.6); --force goes on`,
+          `${node} runs etcd ${version}, in which a crash during defragmentation can leave the member with an inconsistent revision (fixed in 3.5.6); use --force to continue anyway`,
         ]
       : [];
   });
 }
 
-/** etcd writes some of its own beside the copy. */
+/** Headroom for the other files that etcd writes while it copies the database. */
 const besideBytes = 64 * 1024 * 1024;
 
-/** Why its disk has no room for the copy, which is as large as what is in use. */
+/** Returns a message if there is not enough disk space to copy the in-use part of the database. */
 export function freeSpaceBlocker(
   { node, fileBytes = 0, usedBytes }: MemberState,
   freeBytes: number,
 ): string | undefined {
   const needed = (usedBytes ?? fileBytes) + besideBytes;
   if (freeBytes >= needed) return undefined;
-  return `the disk of ${node} has ${sizeText(freeBytes)} free, and the new file beside the old one takes up to ${sizeText(needed)}`;
+  return `${node} has ${sizeText(freeBytes)} of free disk space, but defragmentation needs up to ${sizeText(needed)} for a copy of the database`;
 }
 
 const baseMs = 60_000;
 const msPerGiB = 60_000;
 
-/** How long a defragmentation may take: disks of 20 MB/s are not uncommon. */
+/** The defragmentation timeout. Allows for disks as slow as 20 MB/s, which are not uncommon. */
 export function defragMsMax({ fileBytes = 0 }: Pick<MemberState, 'fileBytes'>): number {
   return baseMs + Math.ceil((fileBytes / 1024 ** 3) * msPerGiB);
 }

@@ -6,9 +6,9 @@ import { blockers, withoutNodes } from '../../rolling/plan/next-member.js';
 import { versionBlockers } from './defrag-rules.js';
 
 export interface DefragRequest {
-  /** Empty for all members. */
+  /** An empty list selects all members. */
   readonly nodes: readonly string[];
-  /** Ignore a known defect of the etcd version. */
+  /** Proceed even if the etcd version has a known defragmentation bug. */
   readonly force: boolean;
   /** Skip members that are down, unless they are named in `nodes`. Writes may then stop briefly. */
   readonly yes: boolean;
@@ -35,7 +35,7 @@ export function planDefrag(state: ClusterState, { nodes: named, force, yes }: De
     blockers(withoutNodes(state, down)).length === 0;
   throw new Failure({
     exit: 'refused',
-    what: 'no member is defragmented now: it takes a member out of service',
+    what: 'cannot defragment now: it is not safe to take a member out of service',
     where,
     ...(wouldSkippingHelp ? refusals.othersDown() : refusals.onlyWhenHealthy()),
   });

@@ -8,7 +8,7 @@ import { corruptReasons, noSpaceReasons } from '../../rolling/plan/disarm-rules.
 
 export interface DisarmInputs {
   readonly state: ClusterState;
-  /** The quota in the topology. */
+  /** The backend quota configured in the topology. */
   readonly quotaBytes: number | undefined;
   /** Empty unless a CORRUPT alarm is active. */
   readonly hashes: readonly MemberHash[];
@@ -23,13 +23,13 @@ export function planDisarm(inputs: DisarmInputs, type: string | undefined): read
   if (reasons.length === 0) return alarms;
   throw new Failure({
     exit: 'refused',
-    what: `${kind} is not disarmed: its cause is still there`,
+    what: `cannot disarm ${kind}: its cause has not been resolved`,
     where: reasons,
     ...(kind === 'NOSPACE' ? refusals.databaseFull() : refusals.alarmOf({ type: kind })),
   });
 }
 
-/** One type at a time, because each has its own cause. */
+/** Only one alarm type is disarmed at a time, because each type has a different cause. */
 function chosen(alarms: readonly Alarm[], type: string | undefined): readonly Alarm[] {
   const types = [...new Set(alarms.map((alarm) => alarm.type))];
   if (type !== undefined) return alarms.filter((alarm) => alarm.type === type);

@@ -152,7 +152,7 @@ it('CORRUPT stays active while hashes differ, or one is not told', () => {
   expect(corruptReasons([hash('a', 1), hash('b', undefined)])).toEqual([
     expect.stringContaining('b tells no hash'),
   ]);
-  // In the middle of an upgrade.
+  // Mixed versions, as during an upgrade.
   const newer = (value: number) => hash('c', value, '5', '3.6.17');
   expect(corruptReasons([hash('a', 1), hash('b', 1), newer(1)])).toEqual([]);
   expect(corruptReasons([hash('a', 1), hash('b', 1), newer(3)])).toEqual([

@@ -8,7 +8,7 @@ import { planReaddress, type ReaddressFacts } from './plan-readdress.js';
 const stopped = (at: number) => node(at, 3, { etcd: 'stopped' });
 const intact = [0, 1, 2].map(stopped);
 
-/** etcd0 and etcd1 move. */
+/** etcd0 and etcd1 get new addresses. */
 function facts(nodes: readonly ObservedNode[], freeBytes = 2 ** 40): ReaddressFacts {
   const address = (at: number, net: number) =>
     ({ name: `etcd${at}`, peerURL: `https://10.0.${net}.1${at}:2380` }) as NodeAddress;

@@ -1,8 +1,13 @@
 /**
- * Decides whether a cluster without a quorum can be rebuilt at new addresses without losing an acknowledged write. Pure.
+ * Decides whether a cluster without quorum can be rebuilt at new addresses without losing an acknowledged write. Pure.
  *
- * Preconditions: only addresses, ports and names change; every node that moves answers; no member serves a linearizable read;
- * a majority of the voters has intact data; all hosts have the same etcd minor version; the restore itself is possible.
+ * Preconditions:
+ * - Only addresses, ports and names change.
+ * - Every node that moves is reachable.
+ * - No member can serve a linearizable read.
+ * - A majority of the voters have intact data.
+ * - All hosts have the same etcd minor version.
+ * - The restore's own preconditions hold.
  */
 import { type EtcdVersion, minorOf, quorum } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -33,7 +38,7 @@ export interface ReaddressPlan {
   readonly steps: readonly string[];
 }
 
-/** The snapshot and its test restore need space next to the quarantined data. */
+/** The snapshot and its test restore each need disk space in addition to the quarantined data. */
 const databaseCopies = 2;
 
 export function planReaddress({ changes, moves, disks, restore, installed }: ReaddressFacts): ReaddressPlan {
@@ -60,13 +65,13 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
   const found = planRecover(disks);
   if (found.kind === 'quorum')
     throw refusal(
-      'the cluster has a quorum, so it is not rebuilt',
+      'refusing to rebuild: the cluster has a quorum',
       found.through.map((node) => `${node} serves reads`),
       refusals.clusterUnhealthy(),
     );
   if (found.kind !== 'start')
     throw refusal(
-      'no majority of the voters has intact data, so acknowledged writes could be lost',
+      'too few voters have intact data to form a majority, so acknowledged writes could be lost',
       silent.map(({ why }) => why),
       refusals.recoverBeforeMove(),
     );
@@ -99,8 +104,8 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
       ),
       `stop etcd on ${nodes.join(', ')} and move its data aside`,
       'take a snapshot of the most advanced log, which holds every acknowledged write',
-      `restore it at the new addresses, as a cluster of ${nodes.length} with new ids and the same revision`,
-      'start all members, write through each and compare their keys',
+      `restore it at the new addresses as a ${nodes.length}-member cluster with new IDs and the same revision`,
+      'start all members, test a write through each and compare their keys',
       ...without.map((name) => `leave out ${name}, which is unreachable; it can rejoin later`),
     ],
   };

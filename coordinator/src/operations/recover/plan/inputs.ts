@@ -1,10 +1,10 @@
-/** What a recovery is decided from: every wanted node's word on its disk, or that there is none. Plain values. */
+/** The inputs for planning a recovery, as plain data: each node's disk report, or the reason it is unavailable. */
 import type { DiskReport } from '@etcd-agent/protocol';
 import type { Contact } from '../../../cluster/core/plan/tls-failure.js';
 
 export type ObservedNode = { readonly name: string } & (
   | { readonly kind: 'reported'; readonly report: DiskReport }
-  /** `etcdAnswers`: its agent is silent, and its etcd was reached all the same. */
+  /** The agent is unreachable. `etcdAnswers` is true if etcd on that node still responds. */
   | { readonly kind: 'silent'; readonly why: string; readonly etcdAnswers: boolean }
 );
 
@@ -12,12 +12,12 @@ export interface RecoveryInputs {
   readonly cluster: { readonly name: string; readonly clusterId: string };
   /** The nodes that the cluster should have. */
   readonly nodes: readonly ObservedNode[];
-  /** Nodes through whose etcd a linearizable read of this coordinator went. */
+  /** Nodes that served a linearizable read to this coordinator. */
   readonly reads: readonly string[];
   /** The result of connecting to each member. */
   readonly contacts?: readonly Contact[];
-  /** Nodes that a person gives up: they are silent, and their data counts for nothing. */
+  /** Unreachable nodes that the operator passed to `--give-up`. Their data is ignored. */
   readonly givenUp: readonly string[];
-  /** The survivor that a person wants instead of the recommended one. */
+  /** The survivor that the operator chose instead of the recommended one. */
   readonly from: string | undefined;
 }

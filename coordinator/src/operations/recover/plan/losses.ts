@@ -1,22 +1,22 @@
 /**
- * What could be lost when the cluster goes on from one survivor. Only what is certain is said, and a number only where it is one.
+ * Describes the data that could be lost by recovering from one survivor. Reports only provable bounds, never estimates.
  *
- * How many entries the lost members went on to acknowledge without this one, nobody who is left can know: any count would be a
- * guess. What is known is a moment: a linearizable read through the survivor waits until it has applied all that was
- * acknowledged before the read began. So everything acknowledged before the last such read is in its data, and only
- * what came later can be missing. How far others were seen to be says the opposite: so much is missing at least.
+ * The survivors cannot know how many entries the lost members acknowledged without them, but two bounds are available:
+ * - A linearizable read waits until the member has applied every previously acknowledged write. The survivor therefore
+ *   has all writes acknowledged before its last such read.
+ * - The highest index observed on any member gives the minimum number of missing entries.
  */
 import type { ObservedNode } from './inputs.js';
 import { compareNumbers, type Survivor } from './survivors.js';
 
 export interface Losses {
-  /** Everything acknowledged before `before`, by this node's clock, is kept; or why no such moment is known. */
+  /** The time (on this node's clock) up to which all acknowledged writes are kept, or the reason it is unknown. */
   readonly kept: { readonly before: string } | { readonly notKnown: string };
-  /** Entries that a member was seen to have applied, and that this survivor does not have: at least so many are lost. */
+  /** Entries that a member is known to have applied but this survivor lacks. This is a lower bound on the loss. */
   readonly missing:
     | { readonly entries: string; readonly memberId: string; readonly index: string; readonly by: string }
     | undefined;
-  /** Entries at the end of its log of which it never heard that they were committed. They are not saved: "0", or a number. */
+  /** The number of entries past the survivor's commit index, as a decimal string. These entries are discarded. */
   readonly unconfirmed: string;
 }
 
@@ -29,13 +29,13 @@ export function lossesOf(survivor: Survivor, nodes: readonly ObservedNode[]): Lo
 }
 
 function keptOf({ node, memberId, committed, report: { served } }: Survivor): Losses['kept'] {
-  if (served === null) return { notKnown: `the agent of ${node} has never seen a read go through its etcd` };
+  if (served === null) return { notKnown: `the agent on ${node} has never recorded a successful read from its member` };
   if (served.memberId !== memberId)
-    return { notKnown: `what the agent of ${node} has seen was of its former member ${served.memberId}` };
-  // Its disk, or what it had not written down when it was cut off, is of before that read.
+    return { notKnown: `the last read recorded by the agent on ${node} was served by its previous member ${served.memberId}` };
+  // The data predates that read: the disk was rolled back, or etcd stopped before persisting its progress.
   if (compareNumbers(committed, served.index) < 0)
     return {
-      notKnown: `at ${served.at} it had everything up to entry ${served.index}, and now it knows of ${committed} only`,
+      notKnown: `the member had reached index ${served.index} at ${served.at}, but its commit index is now only ${committed}`,
     };
   return { before: served.at };
 }
@@ -45,7 +45,7 @@ function missingFrom({ committed, members }: Survivor, nodes: readonly ObservedN
   for (const seen of nodes) {
     if (seen.kind !== 'reported') continue;
     for (const { memberId, index } of seen.report.remembered) {
-      // Of another cluster, or one that was removed long ago.
+      // Skip members that belong to another cluster or have been removed.
       if (!members.some(({ id }) => id === memberId)) continue;
       const entries = BigInt(index) - BigInt(committed);
       if (entries <= 0n || (most !== undefined && BigInt(most.entries) >= entries)) continue;
@@ -59,7 +59,7 @@ function positive(value: bigint): bigint {
   return value > 0n ? value : 0n;
 }
 
-/** What going on from this survivor may cost, a sentence each. */
+/** Describes the potential data loss for this survivor, for display to the operator. */
 export function lossSentences({
   survivor: { node, committed },
   losses,
@@ -72,19 +72,19 @@ export function lossSentences({
 
 function keptSentence(node: string, { kept }: Losses): string {
   return 'before' in kept
-    ? `Everything acknowledged before ${kept.before} (clock of ${node}) is kept. Everything acknowledged after that may be lost; how much that is cannot be known.`
-    : `Until when everything is kept is not known: ${kept.notKnown}. Any acknowledged write may be lost.`;
+    ? `All writes acknowledged before ${kept.before} (${node}'s clock) are kept. An unknown number of later writes may be lost.`
+    : `The recovery point is unknown: ${kept.notKnown}. Any acknowledged write may be lost.`;
 }
 
 function furtherSentences(node: string, committed: string, { missing, unconfirmed }: Losses): string[] {
   const sentences: string[] = [];
   if (missing !== undefined)
     sentences.push(
-      `At least ${entries(missing.entries)} of the log are lost: the agent of ${missing.by} has seen member ${missing.memberId} at entry ${missing.index}, and ${node} knows of ${committed}.`,
+      `At least ${entries(missing.entries)} in the log will be lost: the agent on ${missing.by} saw member ${missing.memberId} at index ${missing.index}, but ${node} has only committed up to ${committed}.`,
     );
   if (unconfirmed !== '0')
     sentences.push(
-      `${entries(unconfirmed)} at the end of its log ${unconfirmed === '1' ? 'was' : 'were'} never confirmed to ${node} and will not be kept, though some may have been acknowledged.`,
+      `${entries(unconfirmed)} at the end of the log on ${node} ${unconfirmed === '1' ? 'was' : 'were'} never marked as committed and will be discarded. This may include acknowledged writes.`,
     );
   return sentences;
 }

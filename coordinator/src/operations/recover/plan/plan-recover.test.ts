@@ -124,7 +124,7 @@ describe('an older disk', () => {
           node(0, 3, { committed: 100 }),
           node(1, 3, { committed: 40, etcd: 'stopped' }),
           node(2, 3, 'wiped'),
-          // Its agent has seen member 1 far beyond what that has now.
+          // The agent on etcd0 has seen member 1 at a much higher index than that member has now.
         ].map((each, at) => (at === 0 ? node(0, 3, { committed: 100, remembers: { 1: 90 } }) : each)),
       ),
     );
@@ -303,13 +303,13 @@ describe('the screen', () => {
   });
 });
 
-/** The same node after its data is gone; what its agent remembers stays. */
+/** Returns the node with its data wiped. The log positions recorded by its agent are kept. */
 function noData(seen: ReturnType<typeof node>): ReturnType<typeof node> {
   if (seen.kind !== 'reported') return seen;
   return { ...seen, report: { ...seen.report, data: { kind: 'none', why: 'there is no WAL' } } };
 }
 
-/** etcd 3.5.1 to 3.5.19, every member repaired once: its database shows no voter. */
+/** Simulates etcd 3.5.1 to 3.5.19 after every member has been repaired once: the database lists only learners. */
 function asLearners(seen: ReturnType<typeof node>): ReturnType<typeof node> {
   if (seen.kind !== 'reported' || seen.report.data.kind !== 'wal') return seen;
   const { data } = seen.report;

@@ -1,9 +1,12 @@
 /**
- * What is to be done about a cluster without a quorum: nothing while there is one, starting what is there where that makes one,
- * and only then going on from one survivor's data.
+ * Plans the response to quorum loss. If starting the existing members would restore quorum, the plan recommends that.
+ * Rebuilding from one survivor's data is the last resort.
  *
- * Preconditions of a recovery, in this order: no linearizable read goes through anybody; the data of no majority is intact; every
- * node that is silent was given up by name; there is data.
+ * Preconditions for a rebuild, checked in this order:
+ * - No member can serve a linearizable read.
+ * - Too few voters have intact data to form a quorum.
+ * - The operator has passed every unreachable node to `--give-up`.
+ * - At least one node has data.
  */
 import { quorum } from '@etcd-agent/etcd';
 import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
@@ -17,10 +20,10 @@ export interface Candidate {
   readonly losses: Losses;
 }
 
-/** What both outcomes with a table show. */
+/** The fields shared by all outcomes that print the disk table. */
 export interface ObservedDisks {
   readonly candidates: readonly Candidate[];
-  /** Nodes that were reached and have nothing, with why. */
+  /** Reachable nodes that have no usable data, with the reason. */
   readonly empty: readonly { readonly node: string; readonly why: string }[];
   readonly silent: readonly {
     readonly node: string;
@@ -33,7 +36,7 @@ export interface ObservedDisks {
 
 export type RecoverPlan =
   | { readonly kind: 'quorum'; readonly through: readonly string[] }
-  /** A majority has its data: started, they are the cluster, and nothing is lost. */
+  /** A majority still has its data, so starting those members restores quorum without data loss. */
   | ({ readonly kind: 'start'; readonly intact: readonly Startable[] } & ObservedDisks)
   | ({
       readonly kind: 'silent';
@@ -41,7 +44,7 @@ export type RecoverPlan =
       readonly enough: boolean;
     } & ObservedDisks)
   | { readonly kind: 'notSilent'; readonly nodes: readonly string[] }
-  /** `aside`: the newest data of this cluster that each agent has moved aside, the newest of them first. */
+  /** `aside` lists each node's latest quarantined data for this cluster, newest first. */
   | ({ readonly kind: 'noData'; readonly aside: readonly QuarantinedData[] } & ObservedDisks)
   | { readonly kind: 'noSuchSurvivor'; readonly from: string; readonly survivors: readonly string[] }
   | ({
@@ -49,10 +52,10 @@ export type RecoverPlan =
       readonly chosen: Candidate;
       readonly recommended: Candidate;
       readonly reason: string;
-      /** The nodes that the new cluster begins with. */
+      /** The initial members of the new cluster. */
       readonly takePart: readonly string[];
       readonly givenUp: readonly string[];
-      /** The nodes given up are enough to be a quorum by themselves, if they still see each other. */
+      /** The abandoned nodes could form their own quorum if they can still reach each other. */
       readonly mayGoOn: boolean;
     } & ObservedDisks);
 
@@ -65,8 +68,9 @@ interface QuarantinedData {
 export type Recovery = Extract<RecoverPlan, { kind: 'recover' }>;
 
 /**
- * Whether what a person agreed to is still what there is: the same nodes take part, the chosen survivor has no less than it had, and
- * no other has more, unless that was `overruled`. Survivors with as much as one another may change places meanwhile.
+ * Whether the confirmed plan is still valid: the same nodes participate, the chosen survivor's commit index has not
+ * dropped, and no other survivor is ahead of it (unless the operator `overruled` the recommendation). The ranking of
+ * tied survivors may change.
  */
 export function isStillValid(before: Recovery, now: Recovery, overruled: boolean): boolean {
   const [was, is, best] = [before.chosen, now.chosen, now.recommended].map(({ survivor }) => survivor);
@@ -81,7 +85,7 @@ export function isStillValid(before: Recovery, now: Recovery, overruled: boolean
 interface Startable {
   readonly node: string;
   readonly runs: boolean;
-  /** What a person does about it, a command each. */
+  /** The commands that the operator should run to start the member. */
   readonly commands: readonly string[];
 }
 
@@ -160,7 +164,7 @@ function readsGoThrough({ etcd }: DiskReport): boolean {
   return etcd.kind === 'answers' && etcd.healthy;
 }
 
-/** A host that was installed and enrolled anew: without a quorum no bootstrap can configure it. */
+/** True for a reinstalled and re-enrolled host, which bootstrap cannot configure without quorum. */
 function isUnconfigured({ spec }: DiskReport): boolean {
   return spec.kind === 'none';
 }
@@ -168,7 +172,7 @@ function isUnconfigured({ spec }: DiskReport): boolean {
 function movedAside({ nodes, cluster }: RecoveryInputs): QuarantinedData[] {
   const newest = nodes.flatMap((each) => {
     if (each.kind !== 'reported') return [];
-    // The oldest comes first in a report.
+    // Reports list quarantined data oldest first.
     const last = each.report.quarantines.findLast(
       ({ clusterId, at }) => clusterId === cluster.clusterId && at !== null,
     );
@@ -185,7 +189,7 @@ function startable({ node, report }: Survivor): Startable {
   if (service.kind === 'masked') commands.push(refusals.etcdMasked({ node }).next);
   else if (service.kind === 'inactive' && service.detail === 'success')
     commands.push(refusals.etcdStopped({ node }).next);
-  // An agent starts its etcd by itself, unless it is held up by what it says there.
+  // The agent normally starts etcd automatically, so suggest the command that shows what is blocking it.
   else if (!paused) commands.push(refusals.memberUnhealthy({ node }).next);
   return { node, runs: false, commands };
 }

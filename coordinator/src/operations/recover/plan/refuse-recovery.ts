@@ -1,4 +1,4 @@
-/** Refusals of a recovery that have no table of disks to show. Pure. */
+/** Refuses a recovery in the cases that have no disk table to print. Pure. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { RecoveryInputs } from './inputs.js';
@@ -12,19 +12,19 @@ export function requireReport(cluster: string, plan: RecoverPlan): RecoveryRepor
     case 'quorum':
       throw new Failure({
         exit: 'refused',
-        what: `cluster ${cluster} still has a quorum: reads go through ${plan.through.join(', ')}`,
+        what: `cluster ${cluster} still has a quorum: reads succeed on ${plan.through.join(', ')}`,
         ...refusals.quorumStands(),
       });
     case 'notSilent':
       throw new Failure({
         exit: 'usage',
-        what: `${plan.nodes.join(', ')} cannot be given up: its agent answers, and it takes part`,
+        what: `cannot give up ${plan.nodes.join(', ')}: nodes with a reachable agent must take part in the recovery`,
         ...refusals.agentsAnswer(),
       });
     case 'noSuchSurvivor':
       throw new Failure({
         exit: 'usage',
-        what: `${plan.from} has no data of the cluster to go on from`,
+        what: `cannot recover from ${plan.from}: it has no usable data for this cluster`,
         ...refusals.noSuchSurvivor({ nodes: plan.survivors }),
       });
     default:
@@ -38,13 +38,13 @@ export function requireUnchanged(before: Recovery, inputs: RecoveryInputs): Reco
   if (now.kind === 'recover' && isStillValid(before, now, inputs.from !== undefined)) return now;
   throw new Failure({
     exit: 'refused',
-    what: 'the nodes are not as they were when this was agreed to; no data was moved',
+    what: 'the state of the nodes changed after the plan was confirmed; no data was moved',
     ...refusals.changedMeanwhile(),
     cause:
       now.kind === 'recover'
-        ? `another survivor goes further now, or other nodes answer: ${now.recommended.survivor.node}, with ${now.takePart.join(', ')}`
+        ? `the most up-to-date survivor or the set of reachable nodes has changed (recommended: ${now.recommended.survivor.node}; reachable: ${now.takePart.join(', ')})`
         : now.kind === 'quorum'
-          ? `there is a quorum again: reads go through ${now.through.join(', ')}`
-          : 'others answer now, or their data counts again',
+          ? `the cluster has a quorum again: reads succeed on ${now.through.join(', ')}`
+          : 'a different set of nodes is now reachable or has usable data',
   });
 }

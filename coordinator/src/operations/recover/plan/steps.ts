@@ -8,11 +8,11 @@ export function stepsOf({ chosen, candidates, takePart }: Recovery): string[] {
   return [
     ...(stopped.length === 0
       ? []
-      : [`start etcd on ${stopped.join(', ')}, so that the end of its log is in what is saved`]),
-    `save a snapshot of ${candidates.map(({ survivor }) => survivor.node).join(', ')} to this host${candidates.length > 1 ? ', each into a file of its own' : ''}`,
-    `try the one of ${chosen.survivor.node} on every node that takes part`,
-    `move all data of ${takePart.join(', ')} aside; nothing is deleted`,
-    `restore that snapshot on ${takePart.join(', ')}, as a cluster with a new id`,
-    'start them, and compare them',
+      : [`start etcd on ${stopped.join(', ')} so that the snapshot includes the latest log entries`]),
+    `save a snapshot of ${candidates.map(({ survivor }) => survivor.node).join(', ')} to this host${candidates.length > 1 ? ', one file per node' : ''}`,
+    `test the snapshot of ${chosen.survivor.node} on every participating node`,
+    `move all data on ${takePart.join(', ')} aside; nothing is deleted`,
+    `restore that snapshot on ${takePart.join(', ')} with a new cluster ID`,
+    'start all members and compare their keys',
   ];
 }

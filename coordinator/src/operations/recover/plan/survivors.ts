@@ -1,8 +1,8 @@
 /**
- * Who has data of the cluster, how far each goes, and which of them goes furthest.
+ * Finds the nodes that still have cluster data and ranks them by how up to date they are.
  *
- * What counts is how far a survivor knows its log to be committed: so much of it is saved and restored. Committed logs are
- * beginnings of one another, so that whoever knows the most has all that any other survivor would bring.
+ * The commit index decides, because only committed entries are saved and restored. Committed logs are prefixes of one
+ * another, so the survivor with the highest commit index has every entry that the others could contribute.
  */
 import { comparePositions, isBehind, type WalPosition } from '@etcd-agent/etcd';
 import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
@@ -12,26 +12,26 @@ export interface Survivor {
   readonly node: string;
   readonly memberId: string;
   /**
-   * `runs`: its etcd answers. Of the others the files were read. `silent`: it runs, and serves nobody, as one does that was
-   * started without a quorum; it has written to its database what it knows to be committed.
+   * `runs` means that etcd responds; otherwise the values come from its files. `silent` means that etcd is running but
+   * not serving, as happens when it starts without quorum. It has then applied its committed entries to the database.
    */
   readonly etcd: 'runs' | 'silent' | 'stopped';
-  /** The store's revision; of one that does not answer, what its database has, to which its log may add. */
+  /** The store revision. If etcd does not respond, this is read from the database and may lag behind the log. */
   readonly revision: string;
-  /** How far it knows its log to be committed. */
+  /** The highest log index known to be committed on this member. */
   readonly committed: string;
-  /** The end of its log. */
+  /** The term and index of the last log entry. */
   readonly lastTerm: string;
   readonly lastIndex: string;
-  /** When its log was last written to; undefined where that could not be read. */
+  /** The log's modification time, or undefined if it could not be read. */
   readonly changedAt: string | undefined;
   readonly members: readonly ReportedMember[];
-  /** The agent that remembers more of this member than it has: its disk is an older one. */
+  /** Set if an agent has seen this member at a later log position, which means that its disk was rolled back. */
   readonly behind: { readonly by: string; readonly index: string } | undefined;
   readonly report: DiskReport;
 }
 
-/** The furthest one first. */
+/** Returns the survivors, most up to date first. */
 export function survivorsOf({ cluster, nodes }: RecoveryInputs): Survivor[] {
   const found = nodes.flatMap((node) => {
     const survivor = node.kind === 'reported' ? survivorIn(node.report, cluster.clusterId, nodes) : undefined;
@@ -39,21 +39,21 @@ export function survivorsOf({ cluster, nodes }: RecoveryInputs): Survivor[] {
   });
   found.sort(furtherFirst);
   const members = found[0]?.members ?? [];
-  // Data of a member that was removed since is not of the cluster any more.
+  // Ignore data from members that have since been removed from the cluster.
   return found.filter(({ memberId }) => members.some(({ id }) => id === memberId));
 }
 
-/** Why a node that was reached has nothing to offer. */
+/** Explains why a reachable node has no usable data. */
 export function whyNoData(report: DiskReport, clusterId: string): string {
   const { data, etcd } = report;
   if (etcd.kind === 'answers' && etcd.clusterId !== clusterId)
-    return `its etcd is of another cluster (${etcd.clusterId})`;
+    return `its etcd belongs to another cluster (${etcd.clusterId})`;
   switch (data.kind) {
     case 'none':
     case 'unknown':
       return data.why;
     case 'wal':
-      if (data.clusterId !== clusterId) return `its data is of another cluster (${data.clusterId})`;
+      if (data.clusterId !== clusterId) return `its data belongs to another cluster (${data.clusterId})`;
       if (data.end.kind === 'unreadable') return `its log cannot be read: ${data.end.why}`;
       if (data.database.kind === 'notRead' && etcd.kind !== 'answers')
         return `its database cannot be read: ${data.database.why}`;
@@ -110,8 +110,9 @@ function survivorIn(
 }
 
 /**
- * Rows of a database say too little of who votes, and an etcd that runs has long had no learner but one that is just joining: each
- * counts as a voter, since a majority that is looked for in vain costs a start, and one that is overlooked costs data.
+ * Treats all members listed in the database as voters, because its learner flags are unreliable and real learners are
+ * short-lived. This is the safe choice: wrongly assuming a majority only wastes a start attempt, while overlooking one
+ * loses data.
  */
 function membersIn({
   members,
@@ -139,25 +140,25 @@ function furtherFirst(a: Survivor, b: Survivor): number {
   if (byLog !== 0) return byLog;
   const byRevision = compareNumbers(b.revision, a.revision);
   if (byRevision !== 0) return byRevision;
-  // One that runs has nothing to be started for.
+  // Prefer a running member, which does not need to be started first.
   return readiness.indexOf(a.etcd) - readiness.indexOf(b.etcd) || (a.node < b.node ? -1 : 1);
 }
 
-/** What takes the least to be saved comes first. */
+/** Ordered by how easily a snapshot can be taken, easiest first. */
 const readiness: readonly Survivor['etcd'][] = ['runs', 'silent', 'stopped'];
 
-/** Why the first is recommended over the second, in words. */
+/** Explains to the operator why `first` is recommended over `second`. */
 export function reasonFor(first: Survivor, second: Survivor | undefined): string {
-  if (second === undefined) return 'it is the only one that has data';
+  if (second === undefined) return 'it is the only node that has data';
   if (first.committed !== second.committed)
-    return `it knows of more committed entries than any other (${first.committed}, ${second.node} ${second.committed}), and so has all that they have`;
+    return `it has the highest commit index (${first.committed}, compared with ${second.committed} on ${second.node}), so it has all of the other survivors' committed entries`;
   if (comparePositions(logEnd(first), logEnd(second)) !== 0)
-    return `all know of as many committed entries, and its log goes on furthest (${first.lastIndex} of term ${first.lastTerm})`;
+    return `it is tied for the highest commit index and has the most up-to-date log (index ${first.lastIndex}, term ${first.lastTerm})`;
   if (first.revision !== second.revision)
-    return `all know of as many committed entries, and its revision is the highest`;
+    return 'it is tied for the highest commit index and has the highest revision';
   if (first.etcd !== second.etcd)
-    return `it has as much as any other, and its etcd ${first.etcd === 'runs' ? 'answers' : 'runs'}`;
-  return 'it has as much as any other';
+    return `it is as up to date as any other survivor, and its etcd is ${first.etcd === 'runs' ? 'responding' : 'running'}`;
+  return 'it is as up to date as any other survivor';
 }
 
 function logEnd({ lastTerm: term, lastIndex: index }: Survivor) {

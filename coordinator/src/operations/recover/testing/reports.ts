@@ -1,4 +1,4 @@
-/** Only for tests: what nodes of a cluster may say of their disks. */
+/** Disk report fixtures for the recovery tests. */
 import type { DiskReport } from '@etcd-agent/protocol';
 import type { ObservedNode, RecoveryInputs } from '../plan/inputs.js';
 
@@ -12,18 +12,18 @@ export function memberIdOf(at: number): string {
 export interface Disk {
   readonly etcd?: 'runs' | 'stopped';
   readonly healthy?: boolean;
-  /** Entries that it knows to be committed; its log has `more` beyond. */
+  /** The commit index. The log has `more` uncommitted entries after it. */
   readonly committed?: number;
   readonly more?: number;
   readonly term?: number;
-  /** "member:index" as its agent remembers them, in the term of this disk. */
+  /** The log index that the agent has recorded for each member. All entries use this disk's term. */
   readonly remembers?: Readonly<Record<number, number>>;
   readonly servedIndex?: number;
   readonly paused?: boolean;
   readonly service?: DiskReport['service']['kind'];
 }
 
-/** A node of a cluster of `voters` that was reached. */
+/** A reachable node in a cluster with `voters` voting members. */
 export function node(at: number, voters: number, disk: Disk | 'wiped'): ObservedNode {
   const name = `etcd${at}`;
   return { name, kind: 'reported', report: report(at, voters, disk) };

@@ -1,8 +1,8 @@
-/** What a restore does to authentication. Pure. */
+/** Warns about how a restore will change the authentication settings. Pure. */
 import { type AuthSettings, divergesWithAuth, type EtcdVersion } from '@etcd-agent/etcd';
 import { authChanges, divergenceText, type KnownAuth } from '../../../cluster/core/plan/authentication.js';
 
-/** `before` is undefined if the cluster does not answer and the state has no record. */
+/** `before` is undefined if the cluster is unreachable and the state directory has no record of the settings. */
 export function authWarnings(
   before: KnownAuth | undefined,
   snapshot: AuthSettings,
@@ -13,7 +13,7 @@ export function authWarnings(
     before === undefined
       ? [`authentication is ${enabled ? 'enabled' : 'disabled'}; the current setting cannot be read`]
       : authChanges(before, snapshot);
-  if (enabled) changes.push('users, passwords and permissions are those of the snapshot');
+  if (enabled) changes.push('users, passwords and permissions revert to those in the snapshot');
   return [
     ...changes.map((change) => `after the restore, ${change}`),
     ...(enabled && divergesWithAuth(etcd) ? [divergenceText(etcd)] : []),

@@ -1,10 +1,10 @@
-/** Decides which etcd a restored cluster runs. Pure. */
+/** Decides which etcd version a restored cluster runs. Pure. */
 import { compareVersions, type EtcdVersion, isOlderMinor, judgeVersion } from '@etcd-agent/etcd';
 import { oldestOf } from '../../../cluster/core/plan/versions.js';
 import type { EtcdPrograms } from '../../../store/state/records.js';
 
 export interface EtcdBinary {
-  /** The SHA-256 of its file, or `package`. */
+  /** The SHA-256 of the etcd file, or `package` if etcd was installed from a package. */
   readonly program: string;
   readonly version: EtcdVersion;
 }
@@ -12,11 +12,14 @@ export interface EtcdBinary {
 export interface RestoreEtcd {
   /** The oldest version in the restored cluster. */
   readonly version: EtcdVersion;
-  /** Omitted if the nodes keep their etcd. */
+  /** Omitted if the nodes keep their installed etcd version. */
   readonly change?: { readonly program: string; readonly from: EtcdPrograms; readonly to: EtcdPrograms };
 }
 
-/** A restore switches to the topology's etcd only to return to an older, supported minor version: any other change has to pass the checks of `upgrade`. */
+/**
+ * A restore switches to the topology's etcd version only to downgrade to a supported minor version. Any other version
+ * change must go through the checks in `upgrade`.
+ */
 export function chooseEtcd(
   installed: readonly (EtcdBinary & { readonly node: string })[],
   named: EtcdBinary | undefined,

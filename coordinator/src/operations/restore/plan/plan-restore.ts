@@ -1,6 +1,6 @@
 /**
- * Whether a restore may begin, what would be lost by it, and what would be done. Pure: the same facts give the same plan, which
- * is printed before anybody is asked.
+ * Plans a restore: checks its preconditions and lists the expected data loss and the steps. The plan is printed before
+ * the confirmation prompt. Pure.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
@@ -11,12 +11,12 @@ import { Failure } from '../../../base/failure.js';
 
 import { changesSince, type Revisions, raiseAbove, watchingClients } from './revisions.js';
 
-/** A node as it was found before a restore. `why` it is silent names it, too. */
+/** A node's state before a restore. For an unreachable node, `why` includes the node name. */
 export type NodeFacts = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
       readonly kind: 'linked';
-      /** 0: its agent was enrolled and has never been told what to run. */
+      /** 0 if the agent is enrolled but has never received a member spec. */
       readonly generation: number;
       readonly dataDir: string;
       readonly data:
@@ -24,32 +24,32 @@ export type NodeFacts = { readonly name: string } & (
         | { readonly kind: 'foreign' | 'unknown'; readonly why: string };
       readonly fileSystem: 'same' | 'other' | 'neverSeen';
       readonly freeBytes: number;
-      /** The revision that its etcd tells; undefined: it does not answer. */
+      /** The revision reported by etcd, or undefined if etcd does not respond. */
       readonly revision: string | undefined;
     }
 );
 
 export interface RestoreFacts {
   readonly nodes: readonly NodeFacts[];
-  /** Nodes that the operator names as not taking part. */
+  /** Nodes that the operator excluded from the restore. */
   readonly without: readonly string[];
-  /** The option that names them. */
+  /** The command-line option for excluding nodes. */
   readonly leaveOut: LeaveOut;
-  /** Nodes whose member was removed on purpose. */
+  /** Nodes that the operator has removed from the cluster. */
   readonly unwanted: readonly string[];
   readonly snapshot: {
     readonly bytes: number;
     readonly seal: 'right' | 'none';
     readonly isKubernetes: boolean;
-    /** What a test restore of it served; undefined: it was not tried yet. */
+    /** The result of the test restore, or undefined if it has not run yet. */
     readonly content: { readonly revision: string; readonly keys: number } | undefined;
   };
-  /** A copy of a database that nothing vouches for is taken all the same. */
+  /** Accept a raw database copy, which has no checksum to verify. */
   readonly allowNoChecksum: boolean;
-  /** How far the operator wants the revision raised; undefined: above all that any member has had. */
+  /** The amount to raise the revision by. Defaults to enough to exceed the highest revision that any member has reached. */
   readonly bumpRevision: number | undefined;
   readonly revisions: Revisions;
-  /** The etcd of the cluster can raise it. */
+  /** Whether the cluster's etcd version can raise the revision during a restore. */
   readonly canBump: boolean;
   /** The etcd version to which the nodes switch, if any. */
   readonly switchesTo?: string | undefined;
@@ -62,7 +62,7 @@ export interface Refusal {
   readonly next: string;
 }
 
-/** Of all of them at once: what is to be done about several is told once. */
+/** Merges refusals into one message and removes duplicate advice. */
 export function combineRefusals(refusals: readonly Refusal[]) {
   return {
     where: refusals.map(({ what }) => what),
@@ -70,7 +70,7 @@ export function combineRefusals(refusals: readonly Refusal[]) {
   };
 }
 
-/** Plans the restore, or throws Failure with the headline `what` and every reason against it. */
+/** Plans the restore, or throws a Failure with `what` as its headline and a list of all failed preconditions. */
 export function requireRestorable(facts: RestoreFacts, what: string): RestorePlan {
   const plan = planRestore(facts);
   if (plan.kind === 'restore') return plan;
@@ -80,15 +80,15 @@ export function requireRestorable(facts: RestoreFacts, what: string): RestorePla
 export interface RestorePlan {
   readonly nodes: readonly string[];
   readonly bumpRevision: number;
-  /** The data goes on at or below a revision that clients have seen: what watches keys has to be stopped before. */
+  /** The restored revision is no higher than one that clients have seen, so watchers must be stopped first. */
   readonly goesBack: boolean;
-  /** What the cluster has now against what it will have, a sentence each. */
+  /** Sentences that compare the current data with the snapshot. */
   readonly losses: readonly string[];
   readonly warnings: readonly string[];
   readonly steps: readonly string[];
 }
 
-/** The data dir, the first file of its WAL, and what else is on that disk. */
+/** Headroom for the data directory, its first WAL segment and other files on the same disk. */
 const reserveBytes = 128 * 1024 ** 2;
 
 export function planRestore(
@@ -100,7 +100,7 @@ export function planRestore(
   const wanted = facts.nodes.filter(({ name }) => !left.includes(name));
   const refusals = [...wanted.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(wanted, facts)];
   const overQuota = quotaProblems(facts);
-  // `quota set` needs every member, so a damaged cluster is restored first.
+  // Refuse only if all members are up. `quota set` needs every member, so a damaged cluster must be restored first.
   if (
     wanted.every((node) => node.kind === 'linked' && node.revision !== undefined) &&
     facts.without.length === 0
@@ -113,7 +113,7 @@ export function planRestore(
   const bumpRevision = facts.bumpRevision ?? (facts.canBump ? raiseAbove(highest, revision) : 0);
   const goesBack = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
   // The computed amount grows with every write, and the steps must not change while the operator reads them.
-  const raised = facts.bumpRevision === undefined ? 'above all that clients have seen' : `by ${bumpRevision}`;
+  const raised = facts.bumpRevision === undefined ? 'above any that clients have seen' : `by ${bumpRevision}`;
   return {
     kind: 'restore',
     nodes,
@@ -123,17 +123,17 @@ export function planRestore(
     warnings: [
       ...(goesBack ? [goesBackWarning(facts, revision, bumpRevision)] : []),
       ...warningsOf(facts, nodes),
-      ...overQuota.map(({ what, next }) => `${what}; afterwards run: ${next}`),
+      ...overQuota.map(({ what, next }) => `${what}; after the restore, run: ${next}`),
     ],
     steps: [
-      `pause every agent: nothing is started or repaired on ${nodes.join(', ')} but by this restore`,
-      `stop etcd on ${nodes.join(', ')} and move its data aside, where ${coordinator()} restore undo finds it`,
+      `pause every agent, suspending automatic starts and repairs on ${nodes.join(', ')}`,
+      `stop etcd on ${nodes.join(', ')} and move its data aside, keeping it for ${coordinator()} restore undo`,
       ...(facts.switchesTo === undefined
         ? []
-        : [`switch to etcd ${facts.switchesTo}, which the topology names`]),
-      `restore the snapshot on each, as a cluster of ${nodes.length} with new ids${bumpRevision === 0 ? '' : `, its revision raised ${raised} and marked as compacted`}`,
-      'start all, write through each and compare their keys',
-      ...facts.without.map((name) => `${name} rejoins by itself when it is back`),
+        : [`switch to etcd ${facts.switchesTo}, as specified in the topology`]),
+      `restore the snapshot on each node as a ${nodes.length}-member cluster with new IDs${bumpRevision === 0 ? '' : `; raise the revision ${raised} and mark it as compacted`}`,
+      'start all members, test a write through each and compare their keys',
+      ...facts.without.map((name) => `${name} rejoins automatically when it is back online`),
     ],
   };
 }
@@ -157,7 +157,7 @@ function refusalsOf(node: NodeFacts, { snapshot, leaveOut }: RestoreFacts): Refu
   const refusals: Refusal[] = [];
   if (node.generation === 0)
     refusals.push({
-      what: `${name} has no member spec yet: it was enrolled and never configured`,
+      what: `${name} has no member spec yet: it was enrolled but never configured`,
       ...advice.nodeNotConfigured(inTheWay),
     });
   if (node.data.kind === 'foreign' || node.data.kind === 'unknown')
@@ -167,12 +167,12 @@ function refusalsOf(node: NodeFacts, { snapshot, leaveOut }: RestoreFacts): Refu
     });
   if (node.fileSystem === 'other')
     refusals.push({
-      what: `${name}: another file system than before is under ${node.dataDir}: it may be an unmounted volume`,
+      what: `${name}: the file system under ${node.dataDir} has changed; check for an unmounted volume`,
       ...advice.otherFileSystem(inTheWay),
     });
   if (node.freeBytes < snapshot.bytes + reserveBytes)
     refusals.push({
-      what: `${name} has ${sizeText(node.freeBytes)} free under ${node.dataDir}, and the restore takes ${sizeText(snapshot.bytes + reserveBytes)} beside the data that is there`,
+      what: `${name} has ${sizeText(node.freeBytes)} free under ${node.dataDir}, but the restore needs ${sizeText(snapshot.bytes + reserveBytes)} in addition to the existing data`,
       ...advice.noSpaceToRestore(inTheWay),
     });
   return refusals;
@@ -189,23 +189,23 @@ function refusalsOfAll(wanted: readonly NodeFacts[], facts: RestoreFacts): Refus
     });
   if (wanted.length === 0)
     refusals.push({
-      what: 'no node is left to restore on',
+      what: 'all nodes are excluded from the restore',
       ...advice.noNodeLeft({ leaveOut, unwanted }),
     });
   if (snapshot.seal === 'none' && !allowNoChecksum)
     refusals.push({
-      what: 'the file has no SHA-256 at its end: it is a copy of a database and no snapshot, and nothing vouches for it',
+      what: 'the file has no SHA-256 checksum, so it cannot be verified: it is a raw database copy, not a snapshot',
       ...advice.noChecksum(),
     });
   if ((bumpRevision ?? 0) > 0 && !canBump)
     refusals.push({
-      what: 'the etcd of this cluster cannot raise the revision of a snapshot: 3.4.27, 3.5.10 and 3.6 can',
+      what: 'this etcd version cannot raise the revision of a snapshot (requires 3.4.27+, 3.5.10+ or 3.6+)',
       ...advice.revisionNotRaised(),
     });
   return refusals;
 }
 
-/** By what each member tells now. What a member that does not answer has, nobody knows. */
+/** Computes the data loss from each member's current revision. The loss is unknown for members that do not respond. */
 function lossesOf({ nodes, snapshot, revisions }: RestoreFacts): string[] {
   const { content } = snapshot;
   if (content === undefined) return [];
@@ -219,14 +219,14 @@ function lossesOf({ nodes, snapshot, revisions }: RestoreFacts): string[] {
     const behind = changesSince(String(revision), content.revision, revisions);
     lines.push(
       behind > 0n
-        ? `${name} is at revision ${revision}: the ${behind} newest revisions are lost`
-        : `${name} is at revision ${revision}: nothing of it is newer than the snapshot`,
+        ? `${name} is at revision ${revision}: the ${behind} newest revisions will be lost`
+        : `${name} is at revision ${revision}: it has no changes newer than the snapshot`,
     );
   }
   const silent = nodes.filter(({ name }) => !told.some((each) => each.name === name)).map(({ name }) => name);
   if (silent.length > 0)
     lines.push(
-      `etcd of ${silent.join(', ')} does not answer: what it has beyond the snapshot is not known, and is lost`,
+      `etcd is not responding on ${silent.join(', ')}: any changes there that are newer than the snapshot will be lost`,
     );
   return lines;
 }
@@ -238,13 +238,13 @@ function goesBackWarning(
 ): string {
   const to =
     snapshot.content === undefined
-      ? `may go back below ${highest}`
+      ? `may drop below ${highest}`
       : `goes back from ${highest} to ${BigInt(revision) + BigInt(bumpRevision)}`;
   const why = canBump
-    ? 'leave --bump-revision out, and it is raised above that'
-    : 'this etcd cannot raise it: 3.4.27, 3.5.10 and 3.6 can';
-  const whose = snapshot.isKubernetes ? 'these look like the keys of Kubernetes; ' : '';
-  return `the revision ${to} (${why}): ${whose}stop ${watchingClients} before, and start them after`;
+    ? 'omit --bump-revision to avoid this'
+    : 'raising it requires etcd 3.4.27+, 3.5.10+ or 3.6+';
+  const whose = snapshot.isKubernetes ? 'the snapshot appears to contain Kubernetes data; ' : '';
+  return `the revision ${to} (${why}): ${whose}stop ${watchingClients} before the restore, and restart them afterward`;
 }
 
 function warningsOf({ nodes, without, unwanted }: RestoreFacts, taking: readonly string[]): string[] {
@@ -255,14 +255,14 @@ function warningsOf({ nodes, without, unwanted }: RestoreFacts, taking: readonly
   const answering = wanted.filter((node) => node.kind === 'linked' && node.revision !== undefined).length;
   if (members > 0 && answering < quorum(members) && answering + down.length >= quorum(members))
     warnings.push(
-      `${down.join(', ')}: the data is there, and etcd does not answer; once it is started there may be a quorum again, and nothing is lost: ${coordinator()} recover --dry-run says so`,
+      `${down.join(', ')}: etcd is not responding, but its data still exists; starting etcd may restore quorum without data loss; check with ${coordinator()} recover --dry-run`,
     );
   if (without.length > members / 2)
     warnings.push(
-      `${without.join(', ')} are a majority: while they see each other and nobody has told them, they may go on acknowledging writes, which are lost when they rejoin`,
+      `${without.join(', ')} are a majority: if they can reach each other, they may keep acknowledging writes until they are notified of the restore; those writes will be lost when they rejoin`,
     );
   if (taking.length < 3)
-    warnings.push(`a cluster of ${taking.length} cannot lose a member until the others are back`);
+    warnings.push(`a ${taking.length}-member cluster cannot tolerate a member failure until the other nodes rejoin`);
   return warnings;
 }
 

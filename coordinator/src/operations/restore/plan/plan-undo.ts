@@ -1,26 +1,26 @@
 /**
- * Whether a restore can be taken back: what it has moved aside must be there, on enough nodes for a quorum, and be more than what
- * a repair had begun there. Pure.
+ * Plans how to undo a restore. The data that the restore moved aside must still exist on a quorum of nodes, not
+ * counting nodes with an unfinished repair. Pure.
  */
 import { comparePositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
 import { refusals as advice } from '../../../base/advice/refusals.js';
 import type { Refusal } from './plan-restore.js';
 
-/** A node as it was found before a restore is taken back. `why` it is silent names it, too. */
+/** A node's state before an undo. For an unreachable node, `why` includes the node name. */
 export type UndoNode = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
       readonly kind: 'linked';
-      /** Cluster of what the restore has moved aside here; null: nothing that has a WAL. */
+      /** The cluster ID of the data that the restore quarantined, or null if no WAL was quarantined. */
       readonly quarantined: string | null;
-      /** Where the log of that ends; undefined: its agent cannot make a snapshot of it. */
+      /** The last position in the quarantined log, or undefined if the agent cannot take a snapshot of that data. */
       readonly log?: RaftPosition | undefined;
-      /** Cluster of what is in its data dir now; null: none that can be read. */
+      /** The cluster ID in the current data directory, or null if it is missing or unreadable. */
       readonly data: string | null;
-      /** A repair of its former member had not ended: it has data, and perhaps no vote. */
+      /** The previous member had an unfinished repair, so it has data but may not be a voter. */
       readonly repairing: boolean;
       readonly fileSystem: 'same' | 'other' | 'neverSeen';
-      /** The revision that its etcd tells now; undefined: it does not answer. */
+      /** The revision reported by etcd, or undefined if etcd does not respond. */
       readonly revision: string | undefined;
     }
 );
@@ -33,13 +33,13 @@ export interface UndoFacts {
     readonly members: readonly string[];
     readonly unwanted: readonly string[];
   };
-  /** The restore itself, or its undoing, has not ended. */
+  /** The restore or its undo is still in progress. */
   readonly unfinished: boolean;
-  /** Data is being put back already. */
+  /** An earlier undo has already started moving the data back. */
   readonly begun: boolean;
-  /** The etcd that is installed can raise the revision of a snapshot. */
+  /** Whether the installed etcd version can raise the revision during a restore. */
   readonly canBump: boolean;
-  /** The etcd version before the restore, if the restore changed it. The installed etcd cannot open the old data then. */
+  /** The previous etcd version, if the restore changed it. In that case the installed etcd cannot open the old data. */
   readonly switchesTo?: string | undefined;
   /** Peer URLs have changed, so the member list in the old data is unusable. */
   readonly moved?: boolean;
@@ -49,15 +49,15 @@ export type UndoPlan =
   | { readonly kind: 'refuse'; readonly refusals: readonly Refusal[] }
   | {
       readonly kind: 'undo';
-      /** Those that take part, and those of them that have data of the former cluster. */
+      /** The participating nodes. `dataNodes` is the subset that has data from the previous cluster. */
       readonly nodes: readonly string[];
       readonly dataNodes: readonly string[];
       /**
-       * The node whose former data is restored everywhere with its revision raised; undefined: each node's own is put back as it was,
-       * since clients have seen nothing of the restore, or etcd cannot raise it.
+       * The node whose previous data is restored on all nodes with a raised revision. If undefined, each node moves its
+       * own data back unchanged, because clients never saw the restored cluster or etcd cannot raise the revision.
        */
       readonly source: string | undefined;
-      /** Clients see revisions again that they have seen: what watches keys has to be stopped before. */
+      /** Revisions that clients have already seen will be reused, so watchers must be stopped first. */
       readonly goesBack: boolean;
       readonly losses: readonly string[];
       readonly steps: readonly string[];
@@ -77,7 +77,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
     return node.fileSystem === 'other'
       ? [
           {
-            what: `${node.name}: another file system than before is under its data dir: it may be an unmounted volume`,
+            what: `${node.name}: the file system under the data directory has changed; check for an unmounted volume`,
             ...advice.otherFileSystem({ node: node.name }),
           },
         ]
@@ -92,7 +92,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   const voting = dataNodes.length - half.length;
   if (refusals.length === 0 && voting < needed)
     refusals.push({
-      what: `data of the former cluster ${former.clusterId} is on ${voting} of its ${members.length} nodes${half.length === 0 ? '' : ` (${half.join(', ')} was being repaired, and may have no vote)`}, and ${needed} are needed for a quorum`,
+      what: `data from the previous cluster ${former.clusterId} exists on ${voting} of its ${members.length} nodes${half.length === 0 ? '' : ` (excluding ${half.join(', ')}, which may be non-voting after an unfinished repair)`}, but a quorum requires ${needed}`,
       ...advice.formerDataGone(),
     });
   if (refusals.length > 0) return { kind: 'refuse', refusals };
@@ -114,7 +114,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
     losses: wanted.flatMap((node) =>
       node.kind === 'linked' && node.revision !== undefined && node.data !== former.clusterId
         ? [
-            `${node.name} is at revision ${node.revision} of the restored cluster: what was written since the restore is moved aside`,
+            `${node.name} is at revision ${node.revision} of the restored cluster: data written since the restore will be moved aside`,
           ]
         : [],
     ),
@@ -122,7 +122,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   };
 }
 
-/** Whether a client may have seen the restored cluster: it starts when its data is on every node. */
+/** Whether clients may have used the restored cluster, which starts once every node has the restored data. */
 function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFacts): boolean {
   return (
     !unfinished ||
@@ -130,7 +130,7 @@ function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFact
   );
 }
 
-/** Of a majority the log that goes furthest holds all that was ever acknowledged. */
+/** In any majority, the most up-to-date log contains every acknowledged write. */
 function furthest(dataNodes: readonly UndoNode[], needed: number): string | undefined {
   const logs = dataNodes.flatMap((node) =>
     node.kind === 'linked' && !node.repairing && node.log !== undefined
@@ -143,10 +143,10 @@ function furthest(dataNodes: readonly UndoNode[], needed: number): string | unde
 
 function stepsAnew(names: readonly string[], source: string, { canBump }: UndoFacts): string[] {
   return [
-    `make a snapshot of the data that ${source} had before the restore, and try it on ${names.join(', ')}`,
+    `take a snapshot of the data that ${source} had before the restore, and test it on ${names.join(', ')}`,
     `pause every agent; stop etcd on ${names.join(', ')} and move the restored data aside`,
-    `restore that snapshot on each, as a cluster with new ids${canBump ? ', its revision raised above all that clients have seen' : ''}`,
-    'start all, write through each and compare their keys',
+    `restore that snapshot on each node as a cluster with new IDs${canBump ? '; raise the revision above any that clients have seen' : ''}`,
+    'start all members, test a write through each and compare their keys',
   ];
 }
 
@@ -156,16 +156,16 @@ function stepsBack(
   { unfinished, switchesTo }: UndoFacts,
 ): string[] {
   return [
-    `pause every agent: nothing is started or repaired on ${names.join(', ')} but by this`,
+    `pause every agent, suspending automatic starts and repairs on ${names.join(', ')}`,
     unfinished
-      ? `stop etcd; move what the unfinished restore has put there aside; put the former data back on ${bearing.join(', ')}`
-      : `stop etcd and move the restored data aside; put the former data back on ${bearing.join(', ')}`,
+      ? `stop etcd and move aside any data from the unfinished restore; put the previous data back on ${bearing.join(', ')}`
+      : `stop etcd and move the restored data aside; put the previous data back on ${bearing.join(', ')}`,
     ...(switchesTo === undefined ? [] : [`switch back to etcd ${switchesTo}`]),
-    `start etcd on ${bearing.join(', ')} and write through each`,
+    `start etcd on ${bearing.join(', ')} and test a write through each member`,
     ...(names.length === bearing.length
       ? []
       : [
-          `${names.filter((name) => !bearing.includes(name)).join(', ')} rejoin by themselves: they have none of the former data`,
+          `${names.filter((name) => !bearing.includes(name)).join(', ')} will rejoin automatically (no previous data to put back)`,
         ]),
   ];
 }

@@ -23,7 +23,7 @@ describe('revisions across restores', () => {
   it('the last restore counts where all data is gone since, and nobody tells a revision', () => {
     const first = revisionsAfter(revisionsNow(['1437'], undefined, 0), '1400', billion);
     const { highest } = revisionsNow([], first, 1);
-    // Clients have seen some thousand writes after that restore.
+    // Clients have seen a few thousand writes since that restore.
     expect(1400 + raiseAbove(highest, '1400')).toBeGreaterThan(1400 + billion + 5_000);
   });
 
@@ -31,18 +31,18 @@ describe('revisions across restores', () => {
     const first = revisionsAfter(revisionsNow(['600'], undefined, 0), '500', billion);
     expect(first.raises).toEqual([{ from: '500', to: String(billion + 500) }]);
     const now = String(billion + 1070);
-    // The same snapshot, an older one, and one that was saved since.
+    // Compare with the restored snapshot, an older snapshot, and a snapshot saved after the restore.
     expect(changesSince(now, '500', first)).toBe(570n);
     expect(changesSince(now, '430', first)).toBe(640n);
     expect(changesSince(now, String(billion + 1000), first)).toBe(70n);
-    // One of the cluster that there was before, with writes that are not in the data of today.
+    // A snapshot of the previous cluster, containing writes that the current data lacks.
     expect(changesSince(now, '590', first)).toBe(570n);
   });
 
   it('so it is after a restore that was taken back, whose data is of the restore before', () => {
     let revisions = revisionsNow(['12'], undefined, 0);
     let now = 12n;
-    /** Puts data at `from` in place, and writes 10 times. */
+    /** Simulates restoring a snapshot at revision `from`, followed by 10 writes. */
     const restore = (from: bigint) => {
       const bump = raiseAbove(revisions.highest, String(from));
       now = from + BigInt(bump) + 10n;

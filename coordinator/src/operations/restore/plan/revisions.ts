@@ -1,40 +1,40 @@
 /**
- * Revisions across restores. Programs that watch keys, or keep a cache of them, rely on revisions that only rise: one that has seen
- * revision 900 asks for what came after it, and never learns that other data took the place of the first 900. So what is put in the place
- * of data begins above the highest revision that any member has had. Pure.
+ * Tracks revisions across restores. Clients that watch or cache keys assume that revisions only increase. A client at
+ * revision 900 requests only later changes, so it would not notice that the earlier history was replaced. Restored data
+ * therefore starts above the highest revision that any member has reached. Pure.
  */
 import { bumpRevisionMax } from '@etcd-agent/protocol';
 
-/** The data of a snapshot at revision `from` went on at revision `to`. */
+/** A restore raised a snapshot's revision from `from` to `to`. */
 interface Raise {
   readonly from: string;
   readonly to: string;
 }
 
-/** What is remembered of a cluster whose data was put in another's place. Revisions are decimal. */
+/** The revision history of a restored cluster. Revisions are decimal strings. */
 export interface Revisions {
-  /** The highest that any member ever had, before the data of today too. */
+  /** The highest revision that any member has reached, including before earlier restores. */
   readonly highest: string;
-  /** All that there were, the oldest first: what is restored next may be data that is not of today. */
+  /** All revision bumps, oldest first. Old entries are kept because the next snapshot may predate earlier restores. */
   readonly raises: readonly Raise[];
-  /** The data of today began at a revision that clients had seen with other data. */
+  /** The current data started at a revision that clients had already seen with different data. */
   readonly repeated?: boolean;
-  /** There were restores before this was noted. Each raised the revision by a thousand million, if at all. */
+  /** Some restores predate revision tracking. Each raised the revision by either one billion or zero. */
   readonly unnoted?: boolean;
 }
 
-/** As etcd's documentation recommends. It also covers what is written until the members stop. */
+/** The amount recommended by the etcd documentation. It also covers writes made before the members stop. */
 const raiseBy = 1_000_000_000n;
 const raisesMax = 50;
 
-/** `seen`: revisions of members now; `formerClusters`: how many the record names. */
+/** `seen` holds the members' current revisions. `formerClusters` is the number of previous clusters in the record. */
 export function revisionsNow(
   seen: readonly string[],
   remembered: Revisions | undefined,
   formerClusters: number,
 ): Revisions {
   let highest = BigInt(remembered?.highest ?? '0');
-  // Where nobody has any data left to tell, clients have still seen where the last restore began.
+  // Even if all members have lost their data, clients have seen the starting revision of the last restore.
   const began = remembered?.raises.slice(-1).map(({ to }) => to) ?? [];
   for (const revision of [...seen, ...began].map(BigInt)) if (revision > highest) highest = revision;
   if (remembered !== undefined) return { highest: String(highest), raises: remembered.raises };
@@ -42,14 +42,14 @@ export function revisionsNow(
   return { highest: String(highest + raised), raises: [], unnoted: formerClusters > 0 };
 }
 
-/** How far data at `revision` is raised, so that nobody sees a revision twice. */
+/** Returns the amount to raise `revision` by so that no client sees a revision twice. */
 export function raiseAbove(highest: string, revision: string): number {
   const gap = BigInt(highest) - BigInt(revision);
   const raise = (gap > 0n ? gap : 0n) + raiseBy;
   return Number(raise > BigInt(bumpRevisionMax) ? BigInt(bumpRevisionMax) : raise);
 }
 
-/** How many changes data at `now` has that a snapshot at `file` lacks. What a restore has skipped was never a change. */
+/** Counts the changes between the snapshot revision `file` and revision `now`, excluding revisions skipped by restores. */
 export function changesSince(now: string, file: string, { raises, unnoted }: Revisions): bigint {
   const wanted = BigInt(file);
   let at = BigInt(now);
@@ -63,19 +63,19 @@ export function changesSince(now: string, file: string, { raises, unnoted }: Rev
   return changes + (at > wanted ? at - wanted : 0n);
 }
 
-/** What is to be remembered once data at `from`, raised by `bump`, is in place. */
+/** Returns the history to record after restoring a snapshot at revision `from`, raised by `bump`. */
 export function revisionsAfter({ highest, raises }: Revisions, from: string, bump: number): Revisions {
   const began = BigInt(from) + BigInt(bump);
   const repeated = began <= BigInt(highest);
-  // A revision tells whose data it is for as long as none comes again.
+  // Reused revisions are ambiguous, so drop the bumps that came after the snapshot.
   const known = repeated ? raises.filter(({ to }) => BigInt(to) <= BigInt(from)) : raises;
   const next = bump === 0 ? known : [...known, { from, to: String(began) }];
   return { highest, raises: next.slice(-raisesMax), repeated };
 }
 
-/** Who has to be stopped before, where the revision cannot be kept from going back. */
+/** The clients that must be stopped before the revision moves backward. */
 export const watchingClients =
-  "Kubernetes' API servers, Patroni, and whatever else watches keys or keeps a cache of them";
+  'Kubernetes API servers, Patroni, and any other clients that watch or cache keys';
 
-/** Before the question whether to go on. */
-export const stopWatchersFirst = `The revision goes back. Stop ${watchingClients} first.\n`;
+/** Prepended to the confirmation prompt. */
+export const stopWatchersFirst = `The revision will move backward. First stop ${watchingClients}.\n`;

@@ -1,22 +1,22 @@
-/** From which member a snapshot is taken: what reading a whole database costs should not be the leader's. Pure. */
+/** Selects the member to take a snapshot from. Avoids the leader, because reading the whole database is expensive. Pure. */
 import type { EndpointView } from '../../../cluster/core/probe-members.js';
 
 export interface Source {
   readonly name: string;
   readonly endpoint: string;
-  /** `out of touch`: a person named it though no linearizable read goes through it. */
+  /** `out of touch` means that the operator chose a member that cannot serve a linearizable read. */
   readonly role: 'follower' | 'leader' | 'alone' | 'out of touch';
-  /** Entries that it had not applied yet when it was asked. */
+  /** The number of entries that the member had not yet applied when it was queried. */
   readonly behind: number;
   readonly version: string;
 }
 
-/** A follower with more entries outstanding than this is catching up: what it has is not what clients were told. */
+/** A follower that lags by more entries than this is still catching up and lacks acknowledged writes. */
 const behindMax = 1_000;
 
 /**
- * The follower that is the least behind; of several, the quickest. The leader where there is no such follower. Only members
- * that serve a linearizable read are asked: others may have lost touch with the cluster. Undefined where there is none.
+ * Returns the follower with the least lag, breaking ties by response time and falling back to the leader. Only members
+ * that serve a linearizable read qualify, because the others may be partitioned. Returns undefined if none qualifies.
  */
 export function pickSource(endpoints: readonly EndpointView[]): Source | undefined {
   const healthy = endpoints.flatMap(({ name, endpoint, health, status }) =>
@@ -34,7 +34,7 @@ export function pickSource(endpoints: readonly EndpointView[]): Source | undefin
     behind: Math.max(0, newest - appliedBy(status)),
   }));
   const followers = sources.filter(({ role, behind }) => role === 'follower' && behind <= behindMax);
-  // Some entries more or less are only the moment of the question.
+  // A difference of a few entries is just timing noise.
   followers.sort((a, b) => Math.floor((a.behind - b.behind) / 10) || a.tookMs - b.tookMs);
   const best = followers[0] ?? sources.find(({ role }) => role !== 'follower');
   if (best === undefined) return undefined;
@@ -49,7 +49,7 @@ function roleOf({ leader, memberId }: Status, members: number): Source['role'] {
   return leader === memberId ? 'leader' : 'follower';
 }
 
-/** Servers older than 3.4 do not say what they have applied. */
+/** etcd versions before 3.4 do not report their applied index. */
 function appliedBy({ raftAppliedIndex, raftIndex }: Status): number {
   return Number(raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex);
 }

@@ -12,7 +12,7 @@ export interface SpecFacts {
   /** The refreshed topology. */
   readonly topology: Topology;
   readonly newest: MemberSpec;
-  /** Of every agent that answered. */
+  /** The specs of all agents that responded. */
   readonly specs: readonly MemberSpec[];
   /** Nodes whose current certificate is neither stored nor available from their agent. */
   readonly unidentified: readonly string[];
