@@ -1,10 +1,7 @@
-/**
- * Numbers and booleans that a person has put in quotes. Where the schema wants one and finds a text that is one, the text stands for it;
- * whether it does only the schema can say, so it is asked again.
- */
+/** Converts quoted numbers and booleans if the schema expects those types. The caller must validate the result again. */
 import type { z } from 'zod';
 
-/** A copy of `body` in which the texts that these issues complain of are what they say; undefined where none is one. */
+/** Returns a copy of `body` with the strings flagged by `issues` converted, or undefined if none could be converted. */
 export function unquoted(body: unknown, issues: readonly z.core.$ZodIssue[]): unknown {
   const copy = structuredClone(body);
   let changed = false;
@@ -24,7 +21,7 @@ export function unquoted(body: unknown, issues: readonly z.core.$ZodIssue[]): un
       if (['number', 'int', 'boolean'].includes(issue.expected))
         change(holder, key, (value) => typeof value === type);
     }
-    // Which of its parts are numbers a union does not say.
+    // A union error does not identify the numeric fields, so try all of them.
     if (issue.code === 'invalid_union') {
       const parts = partOf(holder, key);
       if (isContainer(parts)) for (const part of Object.keys(parts)) change(parts, part, () => true);

@@ -1,6 +1,6 @@
 /**
- * YAML that a person wrote, against a schema: either the value, or every problem at once with its line. Both programs
- * read their files through it. It knows nothing of what the files mean.
+ * Parses hand-written YAML against a schema, returning either the value or all problems with their line numbers. Shared
+ * by the agent and the coordinator, and independent of any particular file format.
  */
 import { isMap, isNode, LineCounter, type ParsedNode, parseDocument } from 'yaml';
 import type { z } from 'zod';
@@ -9,9 +9,9 @@ import { type Cause, strangeSpaceIn, syntaxCause, visibly } from './mistyped.js'
 
 export { type Decoded, decodeText } from './decode-text.js';
 
-/** One thing that is wrong, or doubtful, in a file. */
+/** An error or warning in a file. */
 export interface Problem {
-  /** `cluster.yaml:12`, or the file's name alone where no line can be named. */
+  /** A location such as `cluster.yaml:12`, or just the file name if the line is unknown. */
   readonly where: string;
   /** Dotted path of the key, empty for the file as a whole. */
   readonly path: string;
@@ -24,12 +24,12 @@ export type Reading<T> =
   | { readonly kind: 'ok'; readonly value: T; readonly locate: (path: Path) => string }
   | { readonly kind: 'problems'; readonly problems: readonly Problem[] };
 
-/** Bytes of a file that this reader takes: a topology of nine nodes is under 8 KiB. */
+/** Maximum file size. For comparison, a nine-node topology is under 8 KiB. */
 export const fileBytesMax = 256 * 1024;
 
-/** Reads `written` strictly. `label` is the file's name as the person knows it. */
+/** Parses and validates `written`. `label` is the file name to show in messages. */
 export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: string): Reading<T> {
-  // A line's end to YAML and to old programs, and none to the parser.
+  // A lone CR is a valid YAML line break, but the parser does not recognize it.
   const text = written.replace(/\r(?!\n)/g, '\n');
   if (Buffer.byteLength(text) > fileBytesMax) {
     return {
@@ -38,7 +38,7 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
     };
   }
   const lines = new LineCounter();
-  // maxAliasCount 0: a bomb of aliases is refused, and no file of ours needs one.
+  // Aliases are rejected below (maxAliasCount: 0) to prevent alias bombs. Our files do not need them.
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: true });
   const lineAt = (offset: number) => lines.linePos(offset).line;
   const because = ({ line, message }: Cause): Reading<T> => ({
@@ -46,7 +46,7 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
     problems: [{ where: `${label}:${line}`, path: '', message }],
   });
   const twice = document.errors.filter(({ code }) => code === 'DUPLICATE_KEY');
-  // The first one only: what comes after it is mostly its consequence.
+  // Report only the first syntax error, since later errors usually result from it.
   const [broken] = document.errors.filter((error) => !twice.includes(error));
   if (broken !== undefined) {
     const message = broken.message.split('\n')[0]!;
@@ -56,7 +56,7 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
     const problems = twice.map(({ pos: [at] }) => ({
       where: `${label}:${lineAt(at)}`,
       path: '',
-      message: `the key ${/^[^:\s]*/.exec(text.slice(at))![0]} is there twice`,
+      message: `duplicate key ${/^[^:\s]*/.exec(text.slice(at))![0]}`,
     }));
     return { kind: 'problems', problems };
   }
@@ -68,11 +68,11 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
   try {
     body = document.toJS({ maxAliasCount: 0 });
   } catch {
-    // Only an alias makes a document that was parsed without error fail here.
+    // The document parsed successfully, so the error must be caused by an alias.
     const alias = /^[^#]*?\*\w/m.exec(text);
     const where =
       alias === null ? label : `${label}:${lines.linePos(alias.index + alias[0].length - 1).line}`;
-    const message = 'has a YAML alias (*name), which is not taken here: write the value out';
+    const message = 'has a YAML alias (*name), which is not supported: replace it with the value';
     return { kind: 'problems', problems: [{ where, path: '', message }] };
   }
   let parsed = schema.safeParse(body ?? {});
@@ -88,7 +88,7 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
   return { kind: 'problems', problems: problems.sort((a, b) => lineIn(a) - lineIn(b)) };
 }
 
-/** The schema's complaints, an unknown key each on its own line. */
+/** Converts schema issues to problems, reporting each unknown key separately. */
 function problemsOf(
   issues: readonly z.core.$ZodIssue[],
   body: unknown,
@@ -109,7 +109,7 @@ function problemsOf(
   });
 }
 
-/** The complaint together with what stands there, so that it can be understood without opening the file. */
+/** Includes the offending value so that the message makes sense without opening the file. */
 function messageOf(issue: z.core.$ZodIssue, value: unknown): string {
   const shown = quoted(value);
   switch (issue.code) {
@@ -131,7 +131,7 @@ function messageOf(issue: z.core.$ZodIssue, value: unknown): string {
 
 const quotedCharsMax = 80;
 
-/** A scalar as JSON, cut short; undefined for what has parts. */
+/** Formats a scalar as JSON, truncated if necessary. Returns undefined for lists and mappings. */
 function quoted(value: unknown): string | undefined {
   if (value === undefined || (typeof value === 'object' && value !== null)) return undefined;
   const text = typeof value === 'string' ? visibly(value) : JSON.stringify(value);
@@ -160,7 +160,7 @@ function article(type: string): string {
   return names[type] ?? `a ${type}`;
 }
 
-/** `nodes[2].address`. */
+/** Formats a path, for example `nodes[2].address`. */
 export function dotted(path: Path): string {
   return path.reduce<string>((text, part) => {
     if (typeof part === 'number') return `${text}[${part}]`;
@@ -168,7 +168,7 @@ export function dotted(path: Path): string {
   }, '');
 }
 
-// The line of the key at `path`, or of the closest parent that is really in the file.
+// Returns the line of the key at `path`, or of its nearest ancestor present in the file.
 function lineOf(root: unknown, path: Path, lines: LineCounter): number | undefined {
   let node = root as ParsedNode | null;
   let offset = isNode(node) ? node.range?.[0] : undefined;

@@ -1,4 +1,4 @@
-/** Files as people save and mistype them: what can be read is read, and of what cannot the one cause is named, with its line. */
+/** Tests common encodings and typos. Each file must either parse or produce a single error with a line number. */
 import { describe, expect, it } from 'vitest';
 import * as z from 'zod';
 import { decodeText, readStrictYaml } from './index.js';
@@ -25,7 +25,7 @@ const lines = [
 ];
 const good = `${lines.join('\n')}\n`;
 
-/** `line message` of every problem; the value where there is none. */
+/** Returns each problem as `line message`, or the parsed value if there are no problems. */
 function told(text: string): unknown {
   const reading = readStrictYaml(text, schema, 'c');
   if (reading.kind === 'ok') return reading.value;

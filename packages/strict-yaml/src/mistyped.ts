@@ -1,6 +1,6 @@
 /**
- * Why a person's YAML is not read as it was meant, in words about what they typed: the parser's own complaint names its rule, and often
- * a line that is fine. Lines are counted from 1.
+ * Explains YAML syntax errors in terms of the likely typo. The parser's own messages cite grammar rules and often point
+ * to the wrong line. Line numbers start at 1.
  */
 
 export interface Cause {
@@ -8,19 +8,19 @@ export interface Cause {
   readonly message: string;
 }
 
-/** A space that is none to YAML: in the indentation, after a dash or after a key. */
+/** Matches a Unicode space that YAML does not treat as whitespace, in indentation or after a dash or key. */
 const strangeSpace = /^[ \t]*(?:- *)?(?:[\w.-]+:)?[ \t]*([\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff])/;
 
-/** Characters that look like YAML's own, where YAML's own belong: they come from word processors, chats and input methods. */
+/** Characters that resemble YAML punctuation. They typically come from word processors, chat apps and input methods. */
 const lookalikes: readonly (readonly [where: RegExp, advice: string])[] = [
   [strangeSpace, 'type a plain space instead'],
   [/^[ \t]*(?:- *)?[\w.-]+ *(：)/, 'type a plain colon and a space instead'],
   [/^[ \t]*([–—‐‑−•])/, 'type a plain dash and a space instead'],
-  [/[:,[{-][ \t]*([“”„‘’‚«»])/, 'type plain quotes instead, or none'],
+  [/[:,[{-][ \t]*([“”„‘’‚«»])/, 'type plain quotes instead, or remove the quotes'],
   [/[[{][^#"']*(，)/, 'type a plain comma instead'],
 ];
 
-/** The first such space: the parser takes it for a part of a key or of a value. */
+/** Finds the first Unicode space that the parser would treat as part of a key or value. */
 export function strangeSpaceIn(text: string): Cause | undefined {
   return firstOf(text, lookalikes.slice(0, 1), () => true);
 }
@@ -40,21 +40,21 @@ function firstOf(
   return undefined;
 }
 
-/** What a syntax error means whose code is `code`, and which the parser has found in this line. */
+/** Determines the likely cause of the parser error `code` reported at `line`. */
 export function syntaxCause(text: string, line: number, code: string, message: string): Cause {
   const lookalike = firstOf(text, lookalikes, (each) => Math.abs(each - line) <= 1);
   if (lookalike !== undefined) return lookalike;
   const lines = linesOf(text);
   const here = lines[line - 1] ?? '';
-  if (/^\s*(```|~~~)/.test(here)) return { line, message: 'is a fence of Markdown: delete it' };
+  if (/^\s*(```|~~~)/.test(here)) return { line, message: 'is a Markdown code fence: delete it' };
   if (code === 'TAB_AS_INDENT' || /^ *\t/.test(here))
-    return { line, message: 'is indented by a tab: use spaces' };
+    return { line, message: 'is indented with a tab: use spaces' };
   if (/^\s*-[\w"']/.test(here)) return { line, message: 'needs a space after the dash' };
   if (/^\s*(?:- +)?[\w.-]+:[^\s/]/.test(here)) return { line, message: 'needs a space after the colon' };
   if (code === 'MISSING_CHAR' && message.includes('closing')) {
     const quote = message.slice(-1) === "'" ? "'" : '"';
     const opened = lines.findIndex((each) => (each.split(quote).length - 1) % 2 === 1);
-    return { line: opened === -1 ? line : opened + 1, message: `has a ${quote} that is not closed` };
+    return { line: opened === -1 ? line : opened + 1, message: `has an unclosed ${quote}` };
   }
   if (!indentation.has(code) && !message.startsWith('Sequence item')) return { line, message };
   const next = lines.findIndex((each, at) => at >= line && /^\s*[^\s#]/.test(each));
@@ -62,15 +62,15 @@ export function syntaxCause(text: string, line: number, code: string, message: s
   return hasValue && next !== -1 && indentOf(lines[next]!) > /^\s*(?:- +)?/.exec(here)![0].length
     ? {
         line: next + 1,
-        message: `is indented deeper than line ${line}, which has its value already: begin both in the same column`,
+        message: `is indented deeper than line ${line}, which already has a value: align the two lines`,
       }
     : {
         line,
-        message: 'begins in another column than what it belongs to: indent it like its neighbours',
+        message: 'has inconsistent indentation: align it with the other entries in its block',
       };
 }
 
-/** In a column in which a line before it began, or deeper than the last one. */
+/** Whether the line aligns with an earlier line or is indented further than the previous line. */
 function beginsWell(lines: readonly string[], line: number): boolean {
   const before = lines.slice(0, line - 1).filter((each) => /^\s*[^\s#]/.test(each));
   const indent = indentOf(lines[line - 1]!);
@@ -79,7 +79,7 @@ function beginsWell(lines: readonly string[], line: number): boolean {
   );
 }
 
-/** Complaints of the parser that are nearly always about the column in which a line begins. */
+/** Parser error codes that almost always indicate incorrect indentation. */
 const indentation = new Set(['BLOCK_AS_IMPLICIT_KEY', 'MULTILINE_IMPLICIT_KEY']);
 
 function indentOf(line: string): number {
@@ -90,7 +90,7 @@ function linesOf(text: string): string[] {
   return text.split(/\r\n|\r|\n/);
 }
 
-/** A character as it can be talked about, seen or not. */
+/** Describes a character, which may be invisible, for use in an error message. */
 function named(character: string): string {
   const code = `U+${character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')}`;
   if (character === '\u00a0') return `a no-break space (${code})`;
@@ -99,7 +99,7 @@ function named(character: string): string {
 
 const unseen = /[\p{Cc}\p{Cf}\p{Zs}\p{Zl}\p{Zp}]/u;
 
-/** Text as JSON, with an escape for each character but the plain space that shows nothing. */
+/** Quotes text as JSON, escaping all invisible characters except the plain space. */
 export function visibly(text: string): string {
   return JSON.stringify(text).replace(
     /(?! )[\p{Cc}\p{Cf}\p{Zs}\p{Zl}\p{Zp}]/gu,

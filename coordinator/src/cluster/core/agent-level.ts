@@ -1,4 +1,7 @@
-/** What an agent supports. Releases before level 3 all report version 0.1.0, so their methods identify them. */
+/**
+ * Detects an agent's feature level. Releases before level 3 all report version 0.1.0, so they are identified by the
+ * methods they support.
+ */
 import { Fault } from '@etcd-agent/protocol';
 import type { Reached } from '../link/connect.js';
 import type { NodeLink } from '../link/dial-node.js';
@@ -15,7 +18,7 @@ export async function agentLevel(link: NodeLink): Promise<number> {
   return (await unlessUnknown(link.call('etcd.tryOptions', { options: {} }))) === undefined ? 1 : 2;
 }
 
-/** By node. Agents that do not answer are left out. */
+/** Returns the levels by node name, omitting agents that do not respond. */
 export async function agentLevels(reached: Reached): Promise<ReadonlyMap<string, number>> {
   const { answered } = await askAgents(reached, agentLevel);
   return new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));

@@ -1,4 +1,4 @@
-/** One question to many agents at once: who answered what, and who did not and why. */
+/** Sends a request to several agents in parallel and collects the responses and failures. */
 import type { ExitName, Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
@@ -16,13 +16,16 @@ export interface Silent {
   readonly failure: Failure;
 }
 export interface Answers<T> {
-  /** In the order of the links. */
+  /** In the same order as the links. */
   readonly answered: readonly Answered<T>[];
-  /** Nodes that were not reached, and nodes that failed to answer. */
+  /** Nodes that were unreachable or whose request failed. */
   readonly silent: readonly Silent[];
 }
 
-/** Links to these nodes, closed when `act` has ended. Enrols nobody and burns no token. `mayBeExpired`: see ReachOptions. */
+/**
+ * Connects to the nodes for the duration of `act`. Never enrols a node or consumes a token. See ReachOptions for
+ * `mayBeExpired`.
+ */
 export async function withAgents<T>(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],
@@ -54,7 +57,7 @@ export async function reachAgents(
   });
 }
 
-/** Without the silent ones among nodes whose member was removed: their hosts may be gone for good. */
+/** Ignores connection failures for removed members, whose hosts may have been decommissioned. */
 export function ofWanted({ links, failures }: Reached, record: Pick<ClusterRecord, 'unwanted'>): Reached {
   return {
     links,
@@ -62,7 +65,7 @@ export function ofWanted({ links, failures }: Reached, record: Pick<ClusterRecor
   };
 }
 
-/** Never rejects for a node. */
+/** Per-node failures are returned in `silent` rather than thrown. */
 export async function askAgents<T>(
   { links, failures }: Reached,
   ask: (link: NodeLink) => Promise<T>,
@@ -82,7 +85,7 @@ export async function askAgents<T>(
   };
 }
 
-/** How a command ends that needed an answer from everybody. */
+/** Returns the exit status for a command that needs a response from every agent. */
 export function exitOfAnswers({
   answered,
   silent,
@@ -96,7 +99,7 @@ export function exitOfAnswers({
   return all('identity') ? 'identity' : all('refused') ? 'refused' : 'unreachable';
 }
 
-/** The silent ones for stderr, a line each, then what to do about them. */
+/** Formats one stderr line per failed node, followed by the suggested commands. */
 export function silentNotes(silent: readonly Silent[], consequence = ''): string[] {
   const lines = silent.map(
     ({ nodeAddress, failure }) =>

@@ -1,6 +1,6 @@
 /**
- * etcd stores authentication with its data, so a restore replaces it too. The settings from before a restore stay on record until the cluster
- * has them again, or until `auth enable` or `auth disable` confirms the new ones.
+ * etcd stores authentication settings with its data, so a restore replaces them too. The previous settings stay on
+ * record until the cluster matches them again, or until `auth enable` or `auth disable` confirms the new ones.
  */
 import * as z from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
@@ -32,7 +32,7 @@ export function confirmAuth(state: StateDir, enabled: boolean): Promise<void> {
   return state.writeJson({ enabled }, ...file);
 }
 
-/** The settings to compare a restore with. An unconfirmed earlier restore does not count. */
+/** Returns the settings expected after a restore, ignoring unconfirmed changes from an earlier restore. */
 export async function expectedAuth(cluster: Cluster, record: ClusterRecord): Promise<KnownAuth | undefined> {
   const stored = await readAuthRecord(cluster.state);
   return stored?.unconfirmed === true ? stored : ((await tryReadAccess(cluster, record)) ?? stored);
@@ -42,7 +42,7 @@ export function recordAuthBeforeRestore(state: StateDir, { enabled, users }: Kno
   return state.writeJson({ enabled, users, unconfirmed: true }, ...file);
 }
 
-/** Asks etcd only after an unconfirmed restore. With `confirmIfSame`, the caller holds the state lock. */
+/** Queries etcd only after an unconfirmed restore. If `confirmIfSame` is set, the caller must hold the state lock. */
 export async function authDrift(
   cluster: Cluster,
   record: ClusterRecord | undefined,

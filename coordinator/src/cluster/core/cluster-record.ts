@@ -1,4 +1,4 @@
-/** Making and keeping the bootstrap record. */
+/** Creates and saves the cluster record. */
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
@@ -6,8 +6,8 @@ import { expectedIds } from '../../store/topology/node-addresses.js';
 import type { Cluster } from './open-cluster.js';
 
 /**
- * A fresh bootstrap: id and token are random, so that its member and cluster ids are those of no earlier one, even over
- * the same peer URLs. Generation and digest are the caller's to set.
+ * Creates the record for a new bootstrap. The bootstrap ID and token are random, so member and cluster IDs are unique
+ * even if the peer URLs are reused. The caller sets the generation and digest.
  */
 export function newRecord(
   { topology, nodeAddresses }: Cluster,
@@ -26,7 +26,7 @@ export function newRecord(
   };
 }
 
-/** Replaces the record; the one of a bootstrap that was reset, or of a cluster that was restored, stays beside it. */
+/** Replaces the stored record. After a reset or restore, the previous record is kept as a backup. */
 export async function keepRecord(
   state: StateDir,
   record: ClusterRecord,
@@ -43,7 +43,7 @@ export async function keepRecord(
   await state.writeJson(record, 'bootstrap.json');
 }
 
-/** The file that the record before an operation is kept in. */
+/** Returns the file name of the backup taken before `operation`. */
 export function recordFileBefore(operation: string): string {
   return `bootstrap.before-${operation}.json`;
 }

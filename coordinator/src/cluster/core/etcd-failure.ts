@@ -1,9 +1,12 @@
-/** What a person is told where etcd itself refuses, or does not answer, what a command asked of it. */
+/** Converts etcd errors and timeouts into user-facing failures. */
 import { EtcdError, type EtcdErrorKind } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { type ExitName, Failure } from '../../base/failure.js';
 
-/** `what` failed, such as "the keys cannot be listed"; `next` where the error itself has no better advice. */
+/**
+ * `what` describes the failure, such as "cannot list keys". `next` is the fallback if there is no specific advice for
+ * the error.
+ */
 export function etcdFailure(error: EtcdError, what: string, { next }: { next: string }): Failure {
   const told = words()[error.kind];
   return new Failure(
@@ -25,9 +28,9 @@ interface Words {
 }
 
 const words = (): Partial<Record<EtcdErrorKind, Words>> => ({
-  unreachable: { exit: 'unreachable', cause: 'no member could be reached for that long' },
-  deadline: { exit: 'unreachable', cause: 'etcd did not answer in time' },
-  noLeader: { exit: 'noQuorum', cause: 'the members have no leader: a quorum of them is missing' },
+  unreachable: { exit: 'unreachable', cause: 'no member was reachable before the timeout' },
+  deadline: { exit: 'unreachable', cause: 'the etcd request timed out' },
+  noLeader: { exit: 'noQuorum', cause: 'the cluster has no leader because quorum is lost' },
   permissionDenied: {
     exit: 'identity',
     ...refusals.accessDenied(),
@@ -36,7 +39,7 @@ const words = (): Partial<Record<EtcdErrorKind, Words>> => ({
     exit: 'failed',
     ...refusals.alarmActive(),
   },
-  tls: { exit: 'identity', cause: 'the certificates do not fit' },
+  tls: { exit: 'identity', cause: 'certificate verification failed' },
 });
 
 /** A rejection handler that converts an EtcdError and rethrows anything else. */

@@ -1,4 +1,7 @@
-/** Which etcd the nodes have now. The record names the one that there was when it was written, and hosts are upgraded by any means. */
+/**
+ * Reads the current etcd versions from the nodes. The recorded version may be stale, because etcd can be upgraded
+ * outside the coordinator.
+ */
 import { type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Reached } from '../link/connect.js';
@@ -7,7 +10,7 @@ import { oldestOf, versionToRecord } from './plan/versions.js';
 
 type Links = Pick<Reached, 'links'>;
 
-/** By node, the etcd that its next start takes. Nodes that cannot tell are left out. */
+/** Returns the version that each node will run after its next restart. Omits nodes whose version is unknown. */
 export async function installedEtcds({ links }: Links): Promise<ReadonlyMap<string, EtcdVersion>> {
   const { answered } = await askAgents({ links, failures: [] }, (link) => link.call('install.look', {}));
   return new Map(
@@ -18,7 +21,7 @@ export async function installedEtcds({ links }: Links): Promise<ReadonlyMap<stri
   );
 }
 
-/** The oldest etcd that is installed on these nodes; where none of them tells, the one on record. */
+/** Returns the oldest version installed on `nodes`, or the recorded version if no node reports one. */
 export async function oldestInstalled(
   { links }: Links,
   nodes: readonly string[],
@@ -30,7 +33,7 @@ export async function oldestInstalled(
   return oldestOf([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
 }
 
-/** What the record is to say once all members run another etcd than it says; `wanted`: their nodes. */
+/** Returns the version to record, based on the versions running on the `wanted` nodes. */
 export async function versionNow(
   { links }: Links,
   wanted: readonly string[],

@@ -1,35 +1,35 @@
-/** The record of a cluster that has been bootstrapped to the end: what every command about a living cluster begins with. */
+/** Loads the cluster record for commands that require a completed bootstrap. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type Cluster, readClusterRecord } from './open-cluster.js';
 
-/** Throws Failure where the bootstrap was not begun or not finished, and while a restore is under way. */
+/** Throws Failure if the bootstrap has not completed or a restore is in progress. */
 export async function finishedRecord({ state, topology }: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);
   refuseWhileUnderWay(record);
   if (record?.completedAt !== undefined && record.resetting === undefined) return record;
   throw new Failure({
     exit: 'failed',
-    what: `cluster ${topology.name} is not bootstrapped ${record === undefined ? 'yet' : 'to the end yet'}`,
+    what: `cluster ${topology.name} is not ${record === undefined ? 'bootstrapped' : 'fully bootstrapped'} yet`,
     ...refusals.notBootstrapped(),
   });
 }
 
-/** For every command that changes the cluster: a restore that was cut short goes on, or is taken back, before anything else. */
+/** An interrupted restore must be resumed or rolled back before any other command changes the cluster. */
 export function refuseWhileUnderWay(record: Pick<ClusterRecord, 'underWay' | 'undoes'> | undefined): void {
   if (record?.underWay === undefined) return;
   const { id, kind, command, nodes } = record.underWay;
   throw new Failure({
     exit: 'refused',
-    what: `${kind === 'undo' || record.undoes !== undefined ? 'the undoing of a restore' : 'a restore'} has not ended: operation ${id}`,
+    what: `${kind === 'undo' || record.undoes !== undefined ? 'the rollback of a restore' : 'a restore'} has not finished: operation ${id}`,
     where: [`on ${nodes.join(', ')}`],
     ...refusals.restoreUnderWay({ command, operation: id }),
   });
 }
 
-/** The nodes that the cluster should have: those of the topology but the ones whose member was removed on purpose. */
+/** Returns the nodes in the topology, excluding members that the operator removed. */
 export function wantedNodes(
   nodeAddresses: readonly NodeAddress[],
   record: Pick<ClusterRecord, 'unwanted'> | undefined,

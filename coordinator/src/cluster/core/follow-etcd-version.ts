@@ -1,4 +1,4 @@
-/** After an upgrade of etcd, by whatever means: the agents are told the version that all members run now. */
+/** Publishes the running etcd version to the agents after an upgrade, including upgrades done outside the coordinator. */
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Reached } from '../link/connect.js';
 import { versionNow } from './etcd-versions.js';
@@ -6,7 +6,7 @@ import { wantedNodes } from './finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from './open-cluster.js';
 import { publish } from './publish-specs.js';
 
-/** The record as it is now; undefined before the first bootstrap. Where nothing was upgraded, nothing is written or sent. */
+/** Returns the current record, or undefined before the first bootstrap. Has no side effects if the version is unchanged. */
 export async function followEtcd(cluster: Cluster, reached: Reached): Promise<ClusterRecord | undefined> {
   const { state, nodeAddresses } = cluster;
   const record = await readClusterRecord(state);
@@ -14,7 +14,7 @@ export async function followEtcd(cluster: Cluster, reached: Reached): Promise<Cl
   const wanted = wantedNodes(nodeAddresses, record).map(({ name }) => name);
   if ((await versionNow(reached, wanted, record)) === record.etcdVersion) return record;
   return state.whileLocked('coordinator check', async () => {
-    // Another command may have changed topology and record since they were read.
+    // Another command may have changed the topology or the record since they were read.
     const now = await readClusterRecord(state);
     return isSettled(now) ? (await publish(await openCluster(state.path), now, reached)).record : now;
   });

@@ -1,4 +1,4 @@
-/** What a member serves over plain HTTPS beside its API: metrics, and the keys of etcd 2. */
+/** Fetches a member's non-gRPC HTTPS endpoints, such as metrics and v2 keys. */
 import { get } from 'node:https';
 import type { AdminCredentials } from './probe-members.js';
 
@@ -7,7 +7,7 @@ export interface TextLimits {
   readonly bytesMax: number;
 }
 
-/** '' for another status than 200. Rejects where it does not answer in time, or at greater length. */
+/** Returns '' for any status other than 200. Rejects on timeout or if the response is too large. */
 export function getText(
   url: string,
   { ca, cert, key }: AdminCredentials,
@@ -20,7 +20,7 @@ export function getText(
     const request = get(url, options, (answer) => {
       answer.on('data', (chunk: Buffer) => {
         bytes += chunk.length;
-        if (bytes > bytesMax) request.destroy(new Error(`the answer has more than ${bytesMax} bytes`));
+        if (bytes > bytesMax) request.destroy(new Error(`the response exceeds ${bytesMax} bytes`));
         else chunks.push(chunk);
       });
       answer.on('end', () => resolve(answer.statusCode === 200 ? Buffer.concat(chunks).toString() : ''));

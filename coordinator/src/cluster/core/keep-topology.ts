@@ -1,4 +1,4 @@
-/** The topology that is in force, with copies of the cfssl files that it names. */
+/** Saves the active topology and copies of the cfssl files it references. */
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { TopologyReading } from '../../store/topology/read.js';
 import { storedName } from './open-cluster.js';
@@ -10,6 +10,6 @@ export async function keepTopology(
   const { 'cluster.yaml': text, ...cfssl } = Object.fromEntries(sources);
   if (Object.keys(cfssl).length > 0) await state.makeDirectory('cfssl');
   for (const [name, content] of Object.entries(cfssl)) await state.write(content, 'cfssl', storedName(name));
-  // Last: a state with one is a whole state.
+  // Write this file last, because its presence marks the state directory as complete.
   await state.write(text!, 'cluster.yaml');
 }

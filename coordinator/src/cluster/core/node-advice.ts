@@ -1,4 +1,4 @@
-/** What there is to say about nodes, from what their agents tell: `explain` shows it of one, `status` of all. Pure. */
+/** Derives the advice shown by `explain` and `status` from agent reports. Pure. */
 import type { HealStatus } from '@etcd-agent/protocol';
 import { type Advice, adviceOn, adviceOnWait, type Situation } from '../../base/advice/advice.js';
 import type { About } from '../../base/advice/row.js';
@@ -6,7 +6,10 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 const tlsSymptoms: readonly Situation[] = ['quorumLost', 'quorum', 'certificate'];
 
-/** By what is so, in the order in which the agent's rules are asked; each cause once. `tlsRemedy` replaces the advice for symptoms of a TLS failure. */
+/**
+ * Returns one entry per cause, in the order the agent evaluates its rules. `tlsRemedy` replaces the advice for symptoms
+ * of a TLS failure.
+ */
 export function adviceOnNode(
   about: About,
   status: HealStatus,
@@ -30,7 +33,7 @@ export interface SharedAdvice extends Advice {
   readonly nodes: readonly string[];
 }
 
-/** The same of many nodes: each cause once, with the nodes that it holds for and the commands of the first of them. */
+/** Groups advice by cause. Each entry lists the affected nodes and the commands for the first node. */
 export function adviceOnNodes(
   statuses: readonly HealStatus[],
   nodeAddresses: readonly NodeAddress[],

@@ -1,4 +1,4 @@
-/** How much room there is: every member's sizes and quota, who leads, what alarms are active. Each asked on its own, at once. */
+/** Queries all members in parallel for database size, quota, leadership and active alarms. */
 import {
   type Alarm,
   connectEtcd,
@@ -14,7 +14,10 @@ import { runningQuota } from './running-quota.js';
 
 const callMsMax = 5_000;
 
-/** @param detailBytesMin the used size and the running quota are read only for databases this large, because they cost more than all the rest */
+/**
+ * @param detailBytesMin minimum database size for reading the in-use size and the running quota, which are the most
+ * expensive queries
+ */
 export async function observeMembers(
   nodeAddresses: readonly NodeAddress[],
   credentials: AdminCredentials,
@@ -58,20 +61,21 @@ export async function observeMembers(
   const healthy = members.find((member) => member.healthy);
   const listed = view.members ?? [];
   if (healthy === undefined) return { members, listed, alarms: [] };
-  // From 3.4 on, a status without errors rules out alarms. Asking for them goes through raft.
+  // Since etcd 3.4, a status without errors means that no alarm is active. This avoids the alarm request, which goes
+  // through raft.
   const { status } = view.endpoints.find(({ name }) => name === healthy.node)!;
   if (status?.errors.length === 0 && status.raftAppliedIndex !== '0') return { members, listed, alarms: [] };
   try {
     return { members, listed, alarms: await readAlarms(healthy.endpoint, credentials) };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // It failed since it was looked at.
+    // The member failed after its health check.
     const failed = { ...healthy, healthy: false, why: error.reason };
     return { members: members.map((member) => (member === healthy ? failed : member)), listed, alarms: [] };
   }
 }
 
-/** A client of one member for one act. */
+/** Connects to one member for the duration of `act`. */
 export async function withMaintenanceClient<T>(
   endpoint: string,
   credentials: AdminCredentials,

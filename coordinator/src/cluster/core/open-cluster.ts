@@ -12,7 +12,7 @@ export interface Cluster {
   readonly nodeAddresses: readonly NodeAddress[];
 }
 
-/** Reads the topology kept in the state. Throws Failure where it is missing or was damaged by hand. */
+/** Reads the topology from the state directory. Throws Failure if it is missing or invalid. */
 export async function openCluster(path: string): Promise<Cluster> {
   const state = await StateDir.open(path);
   const record = await readClusterRecord(state);
@@ -26,7 +26,7 @@ export async function openCluster(path: string): Promise<Cluster> {
   return { state, topology, nodeAddresses };
 }
 
-/** Resolves the files that the topology names to their copies in the state. */
+/** Resolves file references in the topology to their copies in the state directory. */
 export async function parseStoredTopology(state: StateDir, text: string): Promise<Topology> {
   const named = new Map<string, string>();
   for (const name of await state.names('cfssl')) named.set(name, (await state.text('cfssl', name)) ?? '');
@@ -35,19 +35,19 @@ export async function parseStoredTopology(state: StateDir, text: string): Promis
     if (found !== undefined) return found;
     throw new Failure({
       exit: 'failed',
-      what: `the copy of ${name} is missing in ${state.file('cfssl')}`,
+      what: `the copy of ${name} is missing from ${state.file('cfssl')}`,
       ...refusals.stateFileUnusable(),
     });
   });
   return topology;
 }
 
-/** The name under which a cfssl file is kept: its path with nothing that could lead elsewhere. */
+/** Converts the path of a cfssl file to a file name that cannot escape its directory. */
 export function storedName(name: string): string {
   return name.replace(/[^A-Za-z0-9._-]/g, '_').replace(/^\.+/, '_');
 }
 
-/** Throws Failure where there is no such node; `command` is what the person may run with another name. */
+/** Throws Failure if the node does not exist. `command` is the subcommand to suggest in the error. */
 export function nodeAddressOf({ nodeAddresses }: Cluster, name: string, command: string): NodeAddress {
   const nodeAddress = nodeAddresses.find((each) => each.name === name);
   if (nodeAddress !== undefined) return nodeAddress;

@@ -1,4 +1,4 @@
-/** From a state directory to a cluster whose room can be looked at. */
+/** Opens a cluster for maintenance commands. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -14,13 +14,13 @@ import type { AdminCredentials } from './probe-members.js';
 export interface Maintenance {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
-  /** Of the wanted members. */
+  /** Excludes removed members. */
   readonly nodeAddresses: readonly NodeAddress[];
   readonly credentials: AdminCredentials;
   readonly observe: () => Promise<ClusterState>;
 }
 
-/** Throws Failure where there is no cluster yet. */
+/** Throws Failure if the cluster is not bootstrapped yet. */
 export async function openMaintenance(stateDir: string): Promise<Maintenance> {
   const cluster = await openCluster(stateDir);
   const record = await finishedRecord(cluster);
@@ -35,7 +35,7 @@ export async function openMaintenance(stateDir: string): Promise<Maintenance> {
   };
 }
 
-/** A follower where one is healthy. Throws Failure where nobody is. */
+/** Prefers a follower. Throws Failure if no member is healthy. */
 export function healthyMember({ members }: ClusterState): MemberState {
   const healthy = members.filter((member) => member.healthy);
   const found = healthy.find(({ isLeader }) => isLeader !== true) ?? healthy[0];
@@ -43,7 +43,7 @@ export function healthyMember({ members }: ClusterState): MemberState {
   refuseTlsFailure(members);
   throw new Failure({
     exit: members.some(({ answers }) => answers) ? 'noQuorum' : 'unreachable',
-    what: 'no member answers a linearizable read',
+    what: 'no member can serve a linearizable read',
     where: members.map(({ node, why }) => `${node}: ${why}`),
     ...refusals.clusterUnhealthy(),
   });

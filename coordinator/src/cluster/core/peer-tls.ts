@@ -1,10 +1,13 @@
-/** Members that reject each other's certificates look like a lost quorum. Only the agents have peer certificates to check that with. */
+/**
+ * When members reject each other's certificates, the symptoms resemble quorum loss. The agents run this check because
+ * only they have peer certificates.
+ */
 import type { Reached } from '../link/connect.js';
 import { unlessUnknown } from './agent-level.js';
 import { askAgents } from './ask-agents.js';
 import type { ClusterView } from './probe-members.js';
 
-/** Adds the handshake failures on the peer ports to a view in which no member is healthy. */
+/** Adds peer port handshake errors to the view if no member is healthy. */
 export async function withPeerErrors(view: ClusterView, reached: Reached): Promise<ClusterView> {
   if (view.endpoints.some(({ health }) => health.kind === 'healthy')) return view;
   const { answered } = await askAgents(reached, (link) => unlessUnknown(link.call('pki.peerError', {})));

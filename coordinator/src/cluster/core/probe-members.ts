@@ -1,13 +1,11 @@
-/**
- * The cluster as etcd itself tells it: every endpoint asked on its own, at once, with the operator's certificate.
- */
+/** Queries all etcd endpoints directly and in parallel, using the operator certificate. */
 import type { EtcdErrorKind } from '@etcd-agent/etcd';
 import { connectReader, EtcdError, type EtcdReader, type Member, type MemberStatus } from '@etcd-agent/etcd';
 import { handshakeError, openGrpc } from '@etcd-agent/platform';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Contact } from './plan/tls-failure.js';
 
-/** Longest wait for one endpoint: etcdctl's own command timeout. */
+/** Per-endpoint timeout. Matches etcdctl's default command timeout. */
 const endpointMsMax = 5_000;
 
 export interface AdminCredentials {
@@ -19,24 +17,27 @@ export interface AdminCredentials {
 export interface EndpointView {
   readonly name: string;
   readonly endpoint: string;
-  /** A linearizable read, as `etcdctl endpoint health` does it. */
+  /** The result of a linearizable read, as in `etcdctl endpoint health`. */
   readonly health:
     | { readonly kind: 'healthy'; readonly tookMs: number }
     | { readonly kind: 'unhealthy'; readonly why: string; readonly error?: EtcdErrorKind };
   readonly status: MemberStatus | undefined;
   /** Set by `viewCluster` if the TLS handshake failed. */
   readonly tlsError?: string | undefined;
-  /** Why a write failed although reads succeed. Set only if writes were probed. */
+  /** The error from the write probe. Set only if writes were probed and reads succeed. */
   readonly writeError?: EtcdError | undefined;
 }
 
 export interface ClusterView {
   readonly endpoints: readonly EndpointView[];
-  /** From the first endpoint that could tell; linearizable where there is a quorum. */
+  /** Taken from the first endpoint that returns a list. Linearizable if the cluster has quorum. */
   readonly members: readonly Member[] | undefined;
 }
 
-/** One that moves serves at either place; its host may have lost the former address. */
+/**
+ * During an address change, a member may serve on either address. The previous address may no longer exist, so its
+ * timeout is short.
+ */
 const formerMsMax = 1_000;
 
 export async function viewCluster(
@@ -57,7 +58,7 @@ export async function viewCluster(
   ]);
   try {
     const view = await viewThrough(clients);
-    // Only after a successful read: without a quorum, the request would stay in the log of an isolated leader.
+    // Probe writes only after a successful read. Without quorum, the request would remain in an isolated leader's log.
     const views = await Promise.all(
       view.endpoints.map(async (each, at) =>
         probeWrites && each.health.kind === 'healthy'
@@ -82,7 +83,7 @@ export function contactsOf(endpoints: readonly EndpointView[]): Contact[] {
 
 const neverConnected = /^(connect|getaddrinfo) E|^no connection in time/;
 
-/** A rejected certificate can look like a dropped connection, so those get a second handshake. */
+/** A rejected certificate can look like a dropped connection, so repeat the handshake to distinguish the two. */
 async function withTlsError(view: EndpointView, credentials: AdminCredentials): Promise<EndpointView> {
   const { health, status, endpoint } = view;
   if (health.kind === 'healthy' || status !== undefined) return view;
@@ -108,7 +109,7 @@ function whereItAnswers(name: string, views: readonly EndpointView[]): EndpointV
   return own.find(({ status }) => status !== undefined) ?? own[0]!;
 }
 
-/** The same over clients that are there already; they stay open. */
+/** Like `viewCluster`, but uses existing clients and leaves them open. */
 export async function viewThrough(
   clients: readonly { readonly name: string; readonly admin: EtcdReader }[],
 ): Promise<ClusterView> {
@@ -136,7 +137,7 @@ async function healthOf(admin: EtcdReader): Promise<EndpointView['health']> {
   }
 }
 
-// With quorum the list is linearizable; without, whatever one member remembers is better than nothing.
+// The list is linearizable if there is quorum. Otherwise, fall back to one member's local copy.
 async function memberList(
   views: readonly EndpointView[],
   admins: readonly EtcdReader[],

@@ -1,4 +1,4 @@
-/** What agents are told, in which generation, and what is on disk before they are. */
+/** Tests which specs and generations are published, and that the record is saved first. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';

@@ -1,6 +1,6 @@
 /**
- * Tells the agents of a finished cluster what follows from topology and record now: in a new generation where that differs
- * from what was sent last, in the same one where only some agents have not heard of it yet.
+ * Publishes member specs to the agents of a bootstrapped cluster. Changed specs get a new generation. Unchanged specs
+ * are resent only to agents that missed them.
  */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -15,19 +15,19 @@ import type { Cluster } from './open-cluster.js';
 import { memberSpecs, specDigests } from './specs.js';
 
 export interface Published {
-  /** As it is on disk now. */
+  /** The record as saved on disk. */
   readonly record: ClusterRecord;
-  /** Names of the nodes that have this generation now. */
+  /** The nodes that now have this generation. */
   readonly updated: readonly string[];
-  /** Nodes that still act by what they were told before. */
+  /** The nodes that are still using an earlier spec. */
   readonly missed: readonly Silent[];
 }
 
 /**
- * `given` may differ from the one on disk: it is written, and synced, before any agent hears of it. It follows the etcd that the
- * members run by now, but for an operation, whose record says what it begins with.
- * `keep` writes the topology, and that first: a run that is cut short finds what it has to send in the digests. Nothing is written where
- * this is refused.
+ * `given` may differ from the stored record, and is synced to disk before any agent receives it. Its etcd version is
+ * updated to match the running members, unless an operation is in progress.
+ * `keep` saves the topology first, so that after an interruption the digests show what still has to be sent. Nothing is
+ * written if the state is rejected as stale.
  */
 export async function publish(
   cluster: Cluster,
@@ -47,7 +47,7 @@ export async function publish(
     state,
     nodeAddresses.map(({ name }) => name),
   );
-  // A node that is new in the topology has no agent yet: the bootstrap that enrols it tells all of them.
+  // Skip new nodes that are not enrolled yet. The bootstrap that enrols them republishes to all agents.
   const known = nodeAddresses.filter(({ name }) => certificates.has(name) || !isToJoin(name, record));
   const inputs = { topology, nodeAddresses: known, record, certificates };
   const digests = specDigests(inputs);
@@ -68,14 +68,14 @@ export async function publish(
   };
 }
 
-/** The same where every agent has to hear of it. Returns the record; throws the Failure of the first that did not. */
+/** Like `publish`, but throws the first Failure if any agent was not updated. Returns the record. */
 export async function publishToAll(...order: Parameters<typeof publish>): Promise<ClusterRecord> {
   const { record, missed } = await publish(...order);
   if (missed[0] !== undefined) throw missed[0].failure;
   return record;
 }
 
-/** An agent that knows a newer generation was told it by another copy of this state. */
+/** If an agent has a newer generation, the cluster was changed from another copy of the state directory. */
 export function refuseOlderState({ generation }: ClusterRecord, { links }: Reached): void {
   const ahead = links.filter(({ hello }) => hello.generation > generation);
   if (ahead.length === 0) return;
@@ -87,7 +87,7 @@ export function refuseOlderState({ generation }: ClusterRecord, { links }: Reach
   });
 }
 
-// Without certificates of its own a node must not be configured: the bootstrap does both.
+// A node must not be configured before it has certificates. Bootstrap handles both steps.
 function withoutSpec(name: string): Failure {
   return new Failure({
     exit: 'failed',

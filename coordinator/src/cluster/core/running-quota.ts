@@ -1,14 +1,14 @@
 /**
- * The quota that an etcd runs with, by its metrics: what is configured counts from its next start only, and no call of its
- * API tells it before 3.6.
+ * Reads the effective quota from etcd's metrics. The configured value only takes effect after a restart, and the API
+ * does not expose the quota before 3.6.
  */
 import { getText } from './get-text.js';
 import type { AdminCredentials } from './probe-members.js';
 
-/** They are some hundred kilobytes. */
+/** A typical metrics response is a few hundred kilobytes. */
 const metricsLimits = { msMax: 5_000, bytesMax: 8 * 1024 * 1024 };
 
-/** Bytes; undefined where it does not answer, or does not tell. */
+/** Returns the quota in bytes, or undefined if the member is unreachable or does not report it. */
 export async function runningQuota(
   endpoint: string,
   credentials: AdminCredentials,
@@ -16,7 +16,7 @@ export async function runningQuota(
   return quotaIn(await getText(`${endpoint}/metrics`, credentials, metricsLimits).catch(() => ''));
 }
 
-/** As Go prints a float: `2.147483648e+09`. */
+/** The value uses Go's float format, such as `2.147483648e+09`. */
 export function quotaIn(metrics: string): number | undefined {
   const found = /^etcd_server_quota_backend_bytes (\S+)$/m.exec(metrics)?.[1];
   const bytes = Number(found ?? Number.NaN);

@@ -1,4 +1,4 @@
-/** Specs follow from topology, record and certificates, and from nothing else; the wire takes every one of them. */
+/** Tests that specs depend only on the topology, record and certificates, and always satisfy the wire schema. */
 import { memberSpecSchema } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -59,7 +59,7 @@ describe('the specs of any valid topology', () => {
         expect(specDigests(inputsOf(written, 'c1-another-token')).settingsSha256).not.toBe(settingsSha256);
         const quota = { ...written, etcd: { ...written.etcd, snapshotCount: 200_001 } };
         expect(specDigests(inputsOf(quota)).settingsSha256).not.toBe(settingsSha256);
-        // A node that was enrolled again: agents must hear of it, etcd need not.
+        // Re-enrolling a node changes the specs but not the etcd settings.
         const enrolled = specDigests({
           ...inputs,
           certificates: new Map([...inputs.certificates, [inputs.nodeAddresses[0]!.name, pinned('f')]]),

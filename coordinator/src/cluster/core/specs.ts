@@ -1,6 +1,6 @@
 /**
- * The member specs of a bootstrap: what follows from topology, record and the certificates that nodes hold. Pure, so that a
- * resume arrives at the same specs.
+ * Builds member specs from the topology, the cluster record and the node certificates. Pure, so a resumed bootstrap
+ * produces identical specs.
  */
 import { createHash } from 'node:crypto';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -20,13 +20,13 @@ export interface SpecInputs {
     'bootstrapId' | 'token' | 'clusterId' | 'members' | 'etcdVersion' | 'unwanted' | 'replaces'
   > &
     Partial<Pick<ClusterRecord, 'previous' | 'underWay' | 'pinsKeys' | 'rollout'>>;
-  /** By node name. */
+  /** Keyed by node name. */
   readonly certificates: ReadonlyMap<string, Enrolled>;
 }
 
 /**
- * One spec per node, in the order of the topology. An unwanted node that was never enrolled has none. Throws if any other node has no
- * certificate, since its agent would be refused by the others.
+ * Returns one spec per node in topology order, skipping unwanted nodes that were never enrolled. Throws if any other
+ * node has no certificate, since its peers would reject it.
  */
 export function memberSpecs(
   { topology, nodeAddresses: all, record, certificates }: SpecInputs,
@@ -35,14 +35,15 @@ export function memberSpecs(
   const nodeAddresses = all.filter(({ name }) => certificates.has(name) || !record.unwanted.includes(name));
   const agents = nodeAddresses.map(({ name, address, agentPort, clientURL, formerClientURL }) => {
     const enrolled = certificates.get(name);
-    if (enrolled === undefined) throw new RangeError(`no certificate of ${name}`);
+    if (enrolled === undefined) throw new RangeError(`no certificate for ${name}`);
     const { certificateSha256, publicKeySha256 } = enrolled;
     const pins = { certificateSha256, ...(record.pinsKeys === true ? { publicKeySha256 } : {}) };
     const clientURLs = formerClientURL === undefined ? [clientURL] : [clientURL, formerClientURL];
     return { name, address, port: agentPort, ...pins, clientURLs };
   });
   const healing = healingPolicy(topology.healing);
-  // A move writes the record and then the topology. If it was interrupted in between, the topology decides.
+  // An address change writes the record and then the topology. If it was interrupted in between, the topology takes
+  // precedence.
   const movingTo = (name: string) => {
     const moving = all.find((each) => each.name === name && each.formerClientURL !== undefined);
     return moving && [moving.peerURL];
@@ -63,7 +64,8 @@ export function memberSpecs(
       version: record.etcdVersion,
       ...etcdSettingsOf(tuningOfNode(topology, record, nodeAddress.name), nodeAddress),
     },
-    // Spelled out: a record just made and the same one read back may hold their keys in another order, and a digest sees that.
+    // List the keys explicitly. Their order affects the digest and can differ between a new record and one read from
+    // disk.
     initialCluster: record.members.map(({ name, memberId, peerURLs }) => ({
       name,
       memberId,
@@ -78,7 +80,7 @@ export function memberSpecs(
   }));
 }
 
-/** Left out where there are none, so that the specs of a cluster that was never restored are what they were before restores. */
+/** Omits an empty list, so that clusters that were never restored keep the same specs as in older releases. */
 function previousOf({ previous = [] }: SpecInputs['record']): Pick<MemberSpec['cluster'], 'previous'> {
   return previous.length === 0
     ? {}
@@ -93,10 +95,10 @@ function replacesOf(
   return former === undefined ? {} : { replaces: former.memberId };
 }
 
-/** Digests of the specs, generation left out: equal digests mean that nothing has to be sent. */
+/** Spec digests, excluding the generation. If they are unchanged, nothing needs to be sent. */
 export interface SpecDigests {
   readonly specsSha256: string;
-  /** What etcd itself runs with: another policy, or a host enrolled again or not wanted any more, changes nothing of it. */
+  /** Covers only etcd's own settings. Policy changes, re-enrolment and member removal do not affect it. */
   readonly settingsSha256: string;
 }
 

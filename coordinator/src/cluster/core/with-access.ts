@@ -14,7 +14,7 @@ import { oldestRunning } from './plan/versions.js';
 const callMsMax = 10_000;
 
 export interface Access extends AuthSettings {
-  /** etcd 3.3 has no users without a password. */
+  /** etcd 3.3 does not support passwordless users. */
   readonly needsPasswords: boolean;
 }
 
@@ -49,7 +49,7 @@ export async function readAccess(access: AccessClient): Promise<Access> {
   };
 }
 
-/** For commands that must also work without a running cluster: undefined if no member answers. */
+/** Returns undefined if no member responds. Used by commands that must also work while the cluster is down. */
 export async function tryReadAccess(
   { state, nodeAddresses }: Cluster,
   record: ClusterRecord | undefined,

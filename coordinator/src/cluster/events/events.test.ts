@@ -1,4 +1,4 @@
-/** Events of many agents: what is asked for, in the order of time, and nothing twice though agents go and come. */
+/** Tests that events from several agents are filtered, ordered by time and not duplicated after a reconnect. */
 import type { AgentEvent } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -21,7 +21,7 @@ function event(seq: number, second = seq): AgentEvent {
   };
 }
 
-/** An agent with these events, as the real one reads them. */
+/** Creates a fake agent that pages through `log` like a real agent. */
 function agentWith(log: readonly AgentEvent[], index = 0): NodeLink {
   return fakeLink(three[index]!, {
     'events.read': ({ after, limit }) => ({

@@ -1,4 +1,4 @@
-/** Following the events of many agents, each over a link of its own that is dialled again for as long as it takes. */
+/** Follows events from several agents. Each agent has its own link, which reconnects indefinitely. */
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { NodeLink } from '../link/dial-node.js';
 import {
@@ -9,23 +9,22 @@ import {
   readNewestEvents,
 } from './read-events.js';
 
-/** Between two looks. */
 const pollMs = 1_000;
 
 export interface FollowOptions {
   readonly nodeAddresses: readonly NodeAddress[];
   readonly reach: (nodeAddress: NodeAddress) => Promise<NodeLink>;
-  /** What to show of the past before following. */
+  /** Selects the past events to show before following. */
   readonly filter: EventFilter;
-  /** Events in the order of their time, a batch a look. */
+  /** Receives one batch per poll, in chronological order. */
   readonly emit: (events: readonly NodeEvent[]) => void;
-  /** An agent went away, or came back. */
+  /** Called when an agent disconnects or reconnects. */
   readonly notify: (text: string) => void;
   readonly signal: AbortSignal;
   readonly sleep?: (ms: number, signal: AbortSignal) => Promise<void>;
 }
 
-/** Resolves when the signal comes. Agents may go and come: what they wrote meanwhile is shown when they are back. */
+/** Resolves when the signal is aborted. Events logged while an agent is disconnected are emitted once it reconnects. */
 export async function followAgents(options: FollowOptions): Promise<void> {
   const { nodeAddresses, emit, signal, sleep = sleepUnlessAborted } = options;
   const arrived: NodeEvent[] = [];
@@ -33,7 +32,7 @@ export async function followAgents(options: FollowOptions): Promise<void> {
     followOne(nodeAddress, options, (events) => arrived.push(...events)),
   );
   while (!signal.aborted) {
-    // Agents that are slow to answer hold nobody up: what has arrived by now is shown in its order.
+    // Emit the events received so far, so that a slow agent does not delay the others.
     await sleep(pollMs, signal);
     if (arrived.length > 0) emit(mergeByTime(arrived.splice(0)));
   }
@@ -56,12 +55,12 @@ async function followOne(
         after === undefined ? await readNewestEvents(link, filter) : await readEventsAfter(link, after);
       after = read.newest;
       arrive(read.events);
-      if (isSilent) notify(`${nodeAddress.name} answers again`);
+      if (isSilent) notify(`${nodeAddress.name} is responding again`);
       isSilent = false;
     } catch (error) {
       link?.close();
       link = undefined;
-      if (!isSilent) notify(`${nodeAddress.name} does not answer: ${(error as Error).message}`);
+      if (!isSilent) notify(`${nodeAddress.name} is not responding: ${(error as Error).message}`);
       isSilent = true;
     }
     await sleep(pollMs, signal);

@@ -6,7 +6,7 @@ import { reachNode } from '../link/reach-node.js';
 import { followAgents } from './follow.js';
 import { mergeByTime, readNewestEvents } from './read-events.js';
 
-/** Events shown where neither --since nor --limit says otherwise: about two screens. */
+/** About two screens of events. Applies if neither --since nor --limit is given. */
 const limitDefault = 100;
 
 export interface EventQuery {
@@ -67,7 +67,7 @@ function limitOf({ limit, sinceMs }: EventQuery): number | undefined {
   return limit ?? (sinceMs === undefined ? limitDefault : undefined);
 }
 
-/** The moment by the clock of an agent that is so much ahead of ours. */
+/** Converts --since to a timestamp on the agent's clock, which is `offsetMs` ahead of ours. */
 function momentOf({ sinceMs }: EventQuery, offsetMs: number): number | undefined {
   return sinceMs === undefined ? undefined : Date.now() + offsetMs - sinceMs;
 }

@@ -1,20 +1,19 @@
-/** Reading what one agent has written down: the newest of it, or what is new since the last look. */
+/** Reads one agent's event log, either the latest events or those added since the previous poll. */
 import { type AgentEvent, eventsPageMax } from '@etcd-agent/protocol';
 import type { NodeLink } from '../link/dial-node.js';
 
-/** An event with the node it happened on. */
 export type NodeEvent = AgentEvent & { readonly node: string };
 
 export interface EventFilter {
-  /** Nothing before this moment, by the agent's own clock, milliseconds since 1970. */
+  /** The earliest time to include, in Unix milliseconds on the agent's clock. */
   readonly sinceMs: number | undefined;
-  /** At most so many, the newest. */
+  /** The maximum number of events. The most recent are kept. */
   readonly limit: number | undefined;
 }
 
 type Agent = Pick<NodeLink, 'call' | 'nodeAddress'>;
 
-/** Reads backwards in pages, so that an agent with a long past is asked for what is wanted only. */
+/** Pages backward from the end to avoid fetching the whole log. */
 export async function readNewestEvents(
   agent: Agent,
   { sinceMs, limit }: EventFilter,
@@ -27,7 +26,7 @@ export async function readNewestEvents(
     const page = (await readPage(agent, after)).filter(({ seq }) => seq <= above);
     found.unshift(...page);
     const [first] = page;
-    // Nothing there: older ones are no longer kept.
+    // An empty page means that older events have been discarded.
     if (first === undefined || (sinceMs !== undefined && Date.parse(first.at) < sinceMs)) break;
     above = after;
   }
@@ -35,7 +34,10 @@ export async function readNewestEvents(
   return { events: limit === undefined ? wanted : wanted.slice(-limit), newest };
 }
 
-/** Everything above `after`. An agent whose state began anew counts from one again: then all it has. */
+/**
+ * Returns the events with a sequence number above `after`. If the agent's state was reset and its numbering restarted,
+ * returns all events.
+ */
 export async function readEventsAfter(
   agent: Agent,
   after: number,
@@ -58,7 +60,7 @@ async function readPage(agent: Agent, after: number): Promise<NodeEvent[]> {
   return events.map((event) => ({ ...event, node: agent.nodeAddress.name }));
 }
 
-/** By time; what one node wrote at one moment stays in its order. */
+/** Sorts by time. Events with the same node and timestamp keep their original order. */
 export function mergeByTime(events: readonly NodeEvent[]): NodeEvent[] {
   return [...events].sort(
     (a, b) => Date.parse(a.at) - Date.parse(b.at) || a.node.localeCompare(b.node) || a.seq - b.seq,

@@ -1,4 +1,4 @@
-/** Links to all nodes at once; everything that failed, in one error. */
+/** Connects to all nodes in parallel and combines their failures into one error. */
 import { Failure } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { nodeFailure } from './dial-error.js';
@@ -11,7 +11,7 @@ export interface Reached {
   readonly failures: readonly { readonly nodeAddress: NodeAddress; readonly failure: Failure }[];
 }
 
-/** Never rejects for a node; the failures say why. */
+/** Per-node errors are returned in `failures` rather than thrown. */
 export async function reachAll(
   nodeAddresses: readonly NodeAddress[],
   options: ReachOptions,
@@ -33,7 +33,10 @@ export async function reachAll(
   };
 }
 
-/** Acts on all of them at once and waits for all. Throws Failure where one has failed, with every such node's own words. */
+/**
+ * Runs `act` on all links in parallel and waits for every call to settle. If any fail, throws a Failure that lists each
+ * node's error.
+ */
 export async function onEvery<T>(
   links: readonly NodeLink[],
   act: (link: NodeLink) => Promise<T>,
@@ -49,7 +52,7 @@ export async function onEvery<T>(
   return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
 }
 
-/** One Failure for several nodes: the gravest exit code, every node's own words. */
+/** Combines node failures into one Failure, keeping each message and the most severe exit code. */
 export function failureOf(failures: Reached['failures'], next?: string): Failure {
   const [first, ...rest] = failures;
   if (first !== undefined && rest.length === 0) return first.failure;

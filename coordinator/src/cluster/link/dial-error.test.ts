@@ -1,4 +1,4 @@
-/** What a person is told where an agent does not let the coordinator in, or does not know what it asks. */
+/** Tests the errors shown when an agent rejects the coordinator or does not support a request. */
 import { DialError } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';

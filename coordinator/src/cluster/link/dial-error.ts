@@ -1,4 +1,4 @@
-/** Turns what went wrong on the way to an agent into the error that a person needs. */
+/** Converts agent connection errors into user-facing failures. */
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
 import { withState } from '../../base/advice/coordinator.js';
@@ -19,12 +19,12 @@ function partsOf(nodeAddress: NodeAddress, error: unknown): FailureParts {
   if (error instanceof LinkError) {
     return {
       exit: 'unreachable',
-      what: `the link to ${nodeAddress.name} failed: ${error.message}`,
+      what: `the connection to ${nodeAddress.name} failed: ${error.message}`,
       ...refusals.linkBroken(),
     };
   }
   if (error instanceof Fault) {
-    // Agents take no parameter that they do not know: this program checks its own before it sends them.
+    // The coordinator validates parameters before sending them, so a rejected parameter indicates an older agent.
     const older = error.kind === 'invalidParams' ? refusals.agentOlder({ node: nodeAddress.name }) : {};
     return {
       exit: error.kind === 'refused' || error.kind === 'staleGeneration' ? 'refused' : 'failed',
@@ -46,7 +46,7 @@ function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
     case 'timeout':
       return {
         exit: 'unreachable',
-        what: `the agent of ${nodeAddress.name} cannot be reached: ${error.message || error.code}`,
+        what: `the agent on ${nodeAddress.name} cannot be reached: ${error.message || error.code}`,
         ...refusals[error.code === 'ECONNREFUSED' ? 'agentPortClosed' : 'agentNotReached'](about),
       };
     case 'tls':
@@ -54,14 +54,14 @@ function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
     case 'identity':
       return {
         exit: 'identity',
-        what: `what answers for ${nodeAddress.name} is not its agent: ${error.message}`,
+        what: `the server at ${nodeAddress.name}'s address is not the expected agent: ${error.message}`,
         ...refusals.otherIdentity(about),
       };
     case 'refused':
       return (
         clockParts(nodeAddress, error.offsetMs) ?? {
           exit: 'identity',
-          what: `the agent of ${nodeAddress.name} does not let this coordinator in: ${error.message}`,
+          what: `the agent on ${nodeAddress.name} rejected this coordinator: ${error.message}`,
           ...refusals[refusalOf(error)](about),
         }
       );
@@ -70,7 +70,8 @@ function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
 
 function refusalOf({ status, message }: DialError) {
   if (status === 403) return 'notEnrolled';
-  // The coordinator verified its own chain before dialling, so the expired certificate is the agent's copy of the CA.
+  // The coordinator verified its own chain before connecting, so the expired certificate must be the agent's copy of
+  // the CA.
   return message.includes('CERT_HAS_EXPIRED') ? 'agentCaExpired' : 'enrolledByOtherState';
 }
 
@@ -79,7 +80,7 @@ export function isForeignCa({ stage, status, code = '' }: DialError): boolean {
   return status === 401 || (stage === 'tls' && foreignCertificate.test(code));
 }
 
-/** OpenSSL's names for a certificate that does not chain to our CA; an agent without identity shows such a one. */
+/** OpenSSL error codes for a certificate that does not chain to our CA, such as the one an unenrolled agent presents. */
 const foreignCertificate =
   /^(INVALID_PURPOSE|DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|CERT_SIGNATURE_FAILURE|UNABLE_TO_.*)$/;
 
@@ -89,7 +90,7 @@ function tlsParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
     const state = code === 'CERT_HAS_EXPIRED' ? 'has expired' : 'is not valid yet';
     return {
       exit: 'identity',
-      what: `the certificate of ${nodeAddress.name}'s agent ${state}`,
+      what: `the agent certificate on ${nodeAddress.name} ${state}`,
       ...refusals[code === 'CERT_HAS_EXPIRED' ? 'agentCertificateExpired' : 'certificateNotOfNow']({
         node: nodeAddress.name,
       }),
@@ -98,13 +99,13 @@ function tlsParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
   if (foreignCertificate.test(code)) {
     return {
       exit: 'identity',
-      what: `what answers for ${nodeAddress.name} shows a certificate that is not of this cluster's agent CA (${message})`,
+      what: `${nodeAddress.name} presented a certificate that was not issued by this cluster's agent CA (${message})`,
       ...refusals.otherAgentCa({ node: nodeAddress.name }),
     };
   }
   return {
     exit: 'identity',
-    what: `what answers for ${nodeAddress.name} is not its agent: ${message}`,
+    what: `the server at ${nodeAddress.name}'s address is not the expected agent: ${message}`,
     ...refusals.portTaken({ node: nodeAddress.name, port: nodeAddress.agentPort }),
   };
 }

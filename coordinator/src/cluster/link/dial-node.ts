@@ -1,6 +1,6 @@
 /**
- * An authenticated link to one agent: TLS with the agent CA on both sides, and a certificate that says it is that very
- * node of this cluster.
+ * Opens a link to one agent using mutual TLS with the agent CA. The agent's certificate must identify the expected node
+ * and cluster.
  */
 import { type Certificate, certificatePem, readCertificate } from '@etcd-agent/pki';
 import { DialError, dialLink } from '@etcd-agent/platform';
@@ -28,7 +28,7 @@ export interface NodeLink extends RpcClient<AgentMethods> {
   /** The agent's certificate, as PEM. */
   readonly certificate: string;
   readonly certificateSha256: string;
-  /** The agent's clock less ours, and how sure that is (half the round trip). Milliseconds. */
+  /** The agent's clock minus ours, and the uncertainty (half the round-trip time), in milliseconds. */
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
   close(): void;
 }
@@ -37,8 +37,11 @@ export interface NodeLink extends RpcClient<AgentMethods> {
 type Pin = Pick<MemberSpec['agents'][number], 'certificateSha256' | 'publicKeySha256'>;
 
 /**
- * Dials and says hello. `current`: the certificate that the node was enrolled with last, or its pin, if known; one that renews it has the same key.
- * `mayBeExpired`: to renew it. The key is what proves then who answers.
+ * Connects and calls `agent.hello`.
+ * @param current the node's latest enrolment certificate or its pin, if known. Renewed certificates also match, because
+ * they keep the key.
+ * @param mayBeExpired accept an expired certificate so that it can be renewed. The pinned key still authenticates the
+ * agent.
  */
 export async function dialNode(
   nodeAddress: NodeAddress,
@@ -74,7 +77,7 @@ export async function dialNode(
     const hello = await caller.call('agent.hello', { coordinatorVersion: version });
     const receivedAt = Date.now();
     if (hello.cluster !== cluster || hello.node !== nodeAddress.name) {
-      throw new DialError('identity', `it says it is ${hello.node} of ${hello.cluster}`);
+      throw new DialError('identity', `it identifies itself as ${hello.node} in cluster ${hello.cluster}`);
     }
     const clock = {
       offsetMs: Math.round(Date.parse(hello.now) - (sentAt + receivedAt) / 2),
@@ -107,10 +110,10 @@ function objection(
 ): string | undefined {
   const identity = identityOf(certificate.uris);
   if (identity === undefined || identity.cluster !== cluster)
-    return 'its certificate names no node of this cluster';
+    return 'its certificate does not identify a node in this cluster';
   if (identity.role !== 'agent' || identity.name !== nodeAddress.name)
-    return `it is ${identity.role} ${identity.name}`;
+    return `its certificate belongs to ${identity.role} ${identity.name}`;
   if (current !== undefined && !matchesPin(certificate, current))
-    return 'its certificate is not the one this node was enrolled with last';
+    return "its certificate does not match the node's most recent enrolment";
   return undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * The coordinator's side of an enrolment: prove first, check the answer, write down what is signed before the agent gets
- * it. The same token and the same key give the same certificate, however often; another key is refused.
+ * The coordinator's side of enrolment. It sends its proof, verifies the agent's proof, and saves the signed certificate
+ * before sending it. Retries with the same token and key return the same certificate. A different key is rejected.
  */
 import { certificateSha256, readRequest } from '@etcd-agent/pki';
 import { dialLink } from '@etcd-agent/platform';
@@ -32,10 +32,13 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { keepToken } from './join-tokens.js';
 import { keepNode } from './node-records.js';
 
-/** Longer than the agent holds back a refusal. */
+/** Must exceed the agent's delay before it rejects an enrolment. */
 const answerMsMax = limits.enrolmentRefusalDelayMs + 10_000;
 
-/** Enrols `place` with its pending token. `onClock` hears of its clock less ours, where it tells. Throws DialError, Fault, LinkError or Failure; every refusal is audited. */
+/**
+ * Enrols a node with its pending token. `onClock` receives the agent's clock minus ours, if known. Throws DialError,
+ * Fault, LinkError or Failure. Every rejection is written to the audit log.
+ */
 export async function enrolNode(
   state: StateDir,
   nodeAddress: NodeAddress,
@@ -52,7 +55,7 @@ export async function enrolNode(
     subprotocol: subprotocols.enrolment,
     certificate: credentials.certificate,
     key: credentials.key,
-    // The agent has no identity to check yet; it proves that it holds the token, on this very connection.
+    // The agent has no identity to verify yet. Instead, it sends a proof of the token that is bound to this connection.
     trust: { kind: 'nobody' },
     limits,
   });
@@ -75,7 +78,7 @@ export async function enrolNode(
     if (!proofsEqual(answer.proof, agentProof(key, token, publicKeySha256))) {
       throw refused(
         nodeAddress,
-        'it does not know the secret of the token, or somebody relays the connection',
+        'the agent does not have the token secret, or the connection is being intercepted',
       );
     }
     const certificate = await certify(state, nodeAddress, cluster, record, answer.request, publicKeySha256);
@@ -98,14 +101,14 @@ export async function enrolNode(
       node: nodeAddress.name,
       outcome: error instanceof Failure || error instanceof Fault ? 'refused' : 'failed',
       detail: { tokenId: token.id, why: (error as Error).message },
-    }).catch(() => {}); // What went wrong first is what a person must see.
+    }).catch(() => {}); // Do not mask the original error.
     throw error;
   } finally {
     channel.close(closeCodes.normal, '');
   }
 }
 
-/** Bound, then told: the certificate is on disk with the key's hash before the agent can have it. */
+/** Binds the token to the key by saving the certificate and key hash before the agent receives the certificate. */
 async function certify(
   state: StateDir,
   nodeAddress: NodeAddress,
@@ -116,7 +119,7 @@ async function certify(
 ): Promise<string> {
   if (record.bound !== undefined) {
     if (record.bound.publicKeySha256 === publicKeySha256) return record.bound.certificate;
-    throw refused(nodeAddress, 'the token was already used by another key');
+    throw refused(nodeAddress, 'the token was already used with a different key');
   }
   const now = new Date();
   const authority = await readAuthority(state, 'agent', now);

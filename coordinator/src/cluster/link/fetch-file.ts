@@ -1,4 +1,4 @@
-/** A snapshot that an agent keeps, piece by piece into a file of this host, which has its name only when it is whole. */
+/** Downloads a snapshot from an agent in chunks. The file is renamed into place only when it is complete. */
 import { createHash } from 'node:crypto';
 import { PartialFile } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -7,7 +7,7 @@ import type { NodeLink } from './dial-node.js';
 
 const pieceMsMax = 60_000;
 
-/** Throws Failure where what came is not what `sha256` says; nothing of the file is left then. */
+/** Deletes the partial file and throws Failure if the checksum does not match `sha256`. */
 export async function fetchSnapshot(link: NodeLink, sha256: string, path: string): Promise<void> {
   const growing = await PartialFile.begin(`${path}.part`);
   try {
@@ -25,7 +25,7 @@ export async function fetchSnapshot(link: NodeLink, sha256: string, path: string
     if (hash.digest('hex') !== sha256)
       throw new Failure({
         exit: 'failed',
-        what: `what ${link.nodeAddress.name} sent is not the snapshot ${sha256.slice(0, 12)}`,
+        what: `checksum mismatch in snapshot ${sha256.slice(0, 12)} downloaded from ${link.nodeAddress.name}`,
         ...refusals.fileAltered(),
       });
     await growing.publish(path);

@@ -1,5 +1,6 @@
 /**
- * Join tokens: made for one node, bound to one key when they are used, burnt when the new identity has answered.
+ * A join token is issued for one node, bound to a key on first use, and deleted once the agent responds with its new
+ * identity.
  */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { certificateSha256 } from '@etcd-agent/pki';
@@ -7,7 +8,7 @@ import { encodeToken, type JoinToken } from '@etcd-agent/protocol';
 import { type TokenRecord, tokenRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 
-/** Makes a token for a node; an earlier one for the same node is worth nothing from now on. Returns its text. */
+/** Creates a token and invalidates any earlier token for the same node. `text` is the encoded token. */
 export async function makeToken(
   state: StateDir,
   cluster: string,
@@ -29,7 +30,7 @@ export async function makeToken(
   return { text: encodeToken(token), token };
 }
 
-/** The token that is out for a node, expired or not; undefined where there is none. */
+/** Returns the node's pending token, even if expired, or undefined if there is none. */
 export function readToken(state: StateDir, node: string): Promise<TokenRecord | undefined> {
   return state.json(tokenRecordSchema, 'tokens', `${node}.json`);
 }

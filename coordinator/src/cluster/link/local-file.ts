@@ -1,15 +1,15 @@
-/** A file of this host that goes to agents: read piece by piece, by every sender for itself. */
+/** A local file to upload to agents. Each upload reads its chunks independently. */
 import { open } from 'node:fs/promises';
 
 export interface LocalFile {
   readonly sha256: string;
   readonly bytes: number;
-  /** Up to `wanted` bytes from `offset`. */
+  /** Reads up to `wanted` bytes starting at `offset`. */
   read(offset: number, wanted: number): Promise<Buffer>;
   close(): Promise<void>;
 }
 
-/** `about` was found out by reading all of it. */
+/** The caller must already have read the whole file to compute the size and checksum in `about`. */
 export async function openLocalFile(
   path: string,
   about: Pick<LocalFile, 'sha256' | 'bytes'>,

@@ -1,4 +1,7 @@
-/** Determines which side of a rejected link missed a rotation of the agent CA. The result selects advice and grants no trust. */
+/**
+ * Determines which side of a rejected connection missed an agent CA rotation. The result is used only for advice, never
+ * for trust decisions.
+ */
 import { PkiError, readCertificate } from '@etcd-agent/pki';
 import { DialError, probeTls } from '@etcd-agent/platform';
 import { identityOf } from '@etcd-agent/protocol';

@@ -1,4 +1,4 @@
-/** The nodes that have an identity, as the coordinator knows them. */
+/** The coordinator's records of enrolled nodes. */
 import { readCertificate } from '@etcd-agent/pki';
 import { type NodeRecord, nodeRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
@@ -12,13 +12,13 @@ export async function keepNode(state: StateDir, record: NodeRecord): Promise<voi
   await state.writeJson(record, 'nodes', `${record.name}.json`);
 }
 
-/** By which others know an agent: the certificate that it was enrolled with last, and its key, which stays when that is renewed. */
+/** Identifies an agent by its latest enrolment certificate and by its public key, which does not change on renewal. */
 export interface Enrolled {
   readonly certificateSha256: string;
   readonly publicKeySha256: string;
 }
 
-/** By name; nodes never enrolled are left out. */
+/** Returns the identities by node name, omitting nodes that were never enrolled. */
 export async function enrolledNodes(
   state: StateDir,
   names: readonly string[],

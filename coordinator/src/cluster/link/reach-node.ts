@@ -1,6 +1,6 @@
 /**
- * From a node's name to a link, enrolling on the way where a token is out for it. The order matters: an agent that was
- * enrolled but whose confirmation was lost is reached with the certificate that its token is bound to.
+ * Connects to a node, enrolling it first if it has a pending token. The certificate bound to the token is tried first,
+ * in case an earlier enrolment succeeded but its confirmation was lost.
  */
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
@@ -19,13 +19,13 @@ export interface ReachOptions {
   readonly state: StateDir;
   readonly cluster: string;
   readonly credentials: LinkCredentials;
-  /** False for commands that only look: nothing is enrolled and no token burnt. */
+  /** False for read-only commands, which must not enrol nodes or consume tokens. */
   readonly mayEnrol: boolean;
-  /** To renew the certificates of agents. */
+  /** Accept expired agent certificates so that they can be renewed. */
   readonly mayBeExpired?: boolean;
 }
 
-/** Throws DialError, LinkError, Fault or Failure: `nodeFailure` makes them readable. */
+/** Throws DialError, LinkError, Fault or Failure. Use `nodeFailure` to convert them for display. */
 export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions): Promise<NodeLink> {
   const { state, cluster, credentials } = options;
   const [node, token] = await Promise.all([
@@ -36,7 +36,7 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
     if (node === undefined) throw notEnrolled(nodeAddress, token !== undefined);
     return dialNode(nodeAddress, cluster, credentials, node.certificate, options.mayBeExpired);
   }
-  // A used token whose burning was cut short: the agent already has the identity.
+  // An earlier run was interrupted before it deleted the used token, so the agent may already be enrolled.
   if (token.bound !== undefined) {
     const link = await tryDial(nodeAddress, cluster, credentials, token.bound.certificate);
     if (link !== undefined) return burnt(state, nodeAddress, link, token.bound.certificate);
@@ -51,7 +51,7 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
       const link = await dialNode(nodeAddress, cluster, credentials, enrolled?.certificate);
       return await burnt(state, nodeAddress, link, enrolled!.certificate);
     } catch (error) {
-      // A token made for a node that is enrolled and has not got it yet: the old identity still counts.
+      // An enrolled node may not have received its new token yet. Its previous identity is still valid.
       const link =
         node === undefined || !mayStillBeOld(error)
           ? undefined
@@ -63,7 +63,7 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
   if (node !== undefined) return dialNode(nodeAddress, cluster, credentials, node.certificate);
   throw new Failure({
     exit: 'identity',
-    what: `the join token of ${nodeAddress.name} expired at ${token.token.expiresAt}`,
+    what: `the join token for ${nodeAddress.name} expired at ${token.token.expiresAt}`,
     ...refusals.notEnrolled({ node: nodeAddress.name }),
   });
 }
@@ -115,7 +115,7 @@ function tokenRefused(nodeAddress: NodeAddress, offsetMs: number | undefined): F
   if (clock !== undefined) return new Failure({ where, ...clock });
   return new Failure({
     exit: 'identity',
-    what: `the agent of ${nodeAddress.name} refused the enrolment`,
+    what: `the agent on ${nodeAddress.name} refused the enrolment`,
     where,
     ...refusals.tokenRefused({ node: nodeAddress.name }),
   });

@@ -1,16 +1,22 @@
-/** A file over one link, piece by piece: the next one goes when the one before is on the other side's disk. */
+/** Uploads a file in chunks, waiting for the agent to write each chunk to disk before sending the next. */
 import { pieceBytesMax } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { NodeLink } from './dial-node.js';
 import type { LocalFile } from './local-file.js';
 
-/** A MiB over a line of 1 MBit/s, or to a disk that takes its time. */
+/** Allows enough time for 1 MiB over a 1 Mbit/s link or to a slow disk. */
 const pieceMsMax = 60_000;
-/** Answers that bring it no further: something else writes there, or removes it. */
+/**
+ * Limit on consecutive responses without progress. A stall suggests that another process is modifying or deleting the
+ * file.
+ */
 const standstillsMax = 3;
 
-/** Begins where an earlier attempt was broken off. `what` it is says which methods take it; `onProgress`: bytes that are there. */
+/**
+ * Resumes any interrupted upload. `what` selects the RPC methods. `onProgress` is called with the number of bytes
+ * received so far.
+ */
 export async function sendFile(
   link: NodeLink,
   what: 'install' | 'snapshot',
@@ -32,7 +38,7 @@ export async function sendFile(
     if (standstills > standstillsMax) {
       throw new Failure({
         exit: 'failed',
-        what: `the file does not arrive at ${link.nodeAddress.name}: it stays at ${received} of ${bytes} bytes`,
+        what: `the upload to ${link.nodeAddress.name} stalled at ${received} of ${bytes} bytes`,
         ...refusals.fileStandsStill(),
       });
     }

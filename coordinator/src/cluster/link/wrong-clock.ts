@@ -1,13 +1,16 @@
-/** A host whose clock is far off refuses certificates and tokens that are good: the difference is what a person has to know. */
+/** Reports clock skew that is large enough for a host to reject valid certificates and tokens. */
 import { refusals } from '../../base/advice/refusals.js';
 import { ageText } from '../../base/durations.js';
 import type { FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Certificates begin five minutes before they are made: a clock that is less off than that refuses none. */
+/** Certificates are backdated by five minutes, so a smaller skew cannot cause a rejection. */
 const offMsMax = 5 * 60_000;
 
-/** `offsetMs`: the agent's clock less this host's. Undefined: the clocks are no reason for a refusal. */
+/**
+ * `offsetMs` is the agent's clock minus the local clock. Returns undefined if clock skew does not explain the
+ * rejection.
+ */
 export function clockParts(
   { name }: Pick<NodeAddress, 'name'>,
   offsetMs: number | undefined,
@@ -16,7 +19,7 @@ export function clockParts(
   const difference = `${ageText(Math.abs(offsetMs))} ${offsetMs < 0 ? 'behind' : 'ahead of'}`;
   return {
     exit: 'identity',
-    what: `the clock of ${name} is ${difference} that of this host, so its agent refuses certificates and tokens`,
+    what: `the clock on ${name} is ${difference} this host's clock, so its agent rejects certificates and tokens`,
     ...refusals.clockOff({ node: name }),
   };
 }

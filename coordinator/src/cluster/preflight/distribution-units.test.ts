@@ -1,6 +1,6 @@
 /**
- * Units as distributions ship them, from their text to what an operator reads. The agent reads the loaded unit from
- * systemd; here the same two functions see the shipped text.
+ * Tests the findings for the etcd units that distributions ship. The agent normally reads the loaded unit from systemd;
+ * these tests pass the packaged unit text to the same two functions.
  */
 import { classifyUnit, parseUnit } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';

@@ -1,8 +1,8 @@
-/** What a preflight is judged from, and what it comes to. */
+/** Input and result types for preflight checks. */
 import type { PreflightFacts, ProbeResult } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** What is looked at. docs/troubleshooting.md explains each. */
+/** Check names. Each is documented in docs/troubleshooting.md. */
 export const checks = [
   'agent',
   'clock',
@@ -32,13 +32,13 @@ export const checks = [
 ] as const;
 export type Check = (typeof checks)[number];
 
-/** One line of a preflight: what was looked at on which node, and how it is. */
+/** The result of one check on one node. */
 export interface Finding {
   readonly node: string;
   readonly check: Check;
   readonly result: 'ok' | 'warn' | 'fail';
   readonly message: string;
-  /** What to do about it. */
+  /** The suggested fix. */
   readonly next?: string;
 }
 
@@ -47,16 +47,16 @@ export interface NodeReport {
   readonly facts: PreflightFacts;
   readonly probes: readonly ProbeResult[];
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
-  /** What the etcd that is there says against etcd.options. */
+  /** Errors that the installed etcd reports for etcd.options. */
   readonly optionProblems?: readonly string[];
 }
 
-/** What a resume expects; undefined before the first record. */
+/** The recorded state that a resumed bootstrap must match. Absent before the first bootstrap. */
 export interface Expectation {
   readonly bootstrapId: string;
-  /** The oldest etcd that any member was known to run. */
+  /** The oldest etcd version last seen on any member. */
   readonly etcdVersion: string;
-  /** When its members were all healthy; undefined: it has not ended. */
+  /** The time at which all members became healthy. Undefined if the bootstrap has not finished. */
   readonly completedAt?: string | undefined;
 }
 

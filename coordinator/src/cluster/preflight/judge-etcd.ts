@@ -1,4 +1,4 @@
-/** The checks of etcd itself on a node: program, version, unit, account, data dir. Pure. */
+/** Preflight checks for the etcd binary, version, unit, account and data directory. Pure. */
 import {
   compareVersions,
   featuresOf,
@@ -19,7 +19,7 @@ export function etcdBinary({ nodeAddress, facts: { etcd } }: NodeReport): Findin
     case 'found':
       return finding(nodeAddress, 'etcd', 'ok', `${etcd.path} ${etcd.version}`);
     case 'missing':
-      return finding(nodeAddress, 'etcd', 'fail', `there is no ${etcd.path}`, refusals.noEtcd());
+      return finding(nodeAddress, 'etcd', 'fail', `${etcd.path} does not exist`, refusals.noEtcd());
     case 'broken':
       return finding(
         nodeAddress,
@@ -31,8 +31,8 @@ export function etcdBinary({ nodeAddress, facts: { etcd } }: NodeReport): Findin
   }
 }
 
-// The same version everywhere: a cluster that begins mixed begins as its oldest member, and nobody meant that. One that runs is
-// upgraded member by member.
+// A new cluster needs the same version on every node, or it would silently run at the oldest member's version. An
+// existing cluster may have mixed versions during a rolling upgrade.
 export function etcdVersion(
   { nodeAddress, facts }: NodeReport,
   reports: readonly NodeReport[],
@@ -44,7 +44,7 @@ export function etcdVersion(
       nodeAddress,
       check,
       'fail',
-      'not known without an etcd that runs',
+      'cannot determine the version without a working etcd binary',
       refusals.seeEtcdCheck(),
     );
   const version = parseEtcdVersion(facts.etcd.version)!;
@@ -65,7 +65,7 @@ export function etcdVersion(
       nodeAddress,
       check,
       'fail',
-      `${version.text} is installed, but the members run ${recorded.text}: the agent will not start an etcd that skips a minor version`,
+      `${version.text} is installed, but the members run ${recorded.text}; the agent will not start etcd because this upgrade skips a minor version`,
       refusals.etcdSkipsMinor({ minor: `${recorded.major}.${recorded.minor + 1}` }),
     );
   const others = reports.flatMap(({ facts: { etcd }, nodeAddress: other }) => {
@@ -95,7 +95,7 @@ export function etcdVersion(
     : finding(nodeAddress, check, 'ok', version.text);
 }
 
-/** Told only where there is something to tell. */
+/** Returns no findings if there is nothing to report. */
 export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): Finding[] {
   return optionProblems.map((problem) =>
     finding(nodeAddress, 'etcd-options', 'fail', problem, refusals.optionsWrong()),
@@ -103,8 +103,8 @@ export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): F
 }
 
 /**
- * Whether agents compare the members' keys by themselves. One finding for all: their databases are about as large. etcd 3.6 and later
- * compare what they compact.
+ * Warns if the database is too large for the agents' automatic key comparison. Returns at most one finding, because all
+ * members have similar sizes. etcd 3.6 and later run their own check on compaction.
  */
 export function comparedKeys(members: readonly { nodeAddress: NodeAddress; etcd: EtcdView }[]): Finding[] {
   const large = members.flatMap(({ nodeAddress, etcd }) => {
@@ -117,22 +117,22 @@ export function comparedKeys(members: readonly { nodeAddress: NodeAddress; etcd:
   })[0];
   if (large === undefined) return [];
   const size = (large.bytes / 1024 ** 3).toFixed(1);
-  const message = `its database has ${size} GiB: agents compare members' keys up to 1 GiB, and larger ones only while CORRUPT is active`;
+  const message = `the database is ${size} GiB; above 1 GiB, agents compare keys across members only while a CORRUPT alarm is active`;
   return [finding(large.nodeAddress, 'keys', 'warn', message, refusals.keysNotCompared())];
 }
 
 export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
   const { unit: found } = service;
   const message = found.detail === '' ? found.style : `${service.manager}: ${found.detail}`;
-  // Debian's package starts an etcd of its own when it is installed. It would go on under our unit's name, with its own
-  // data and its own configuration, and nothing would start ours.
+  // Installing the Debian package starts etcd. That process would keep running under our unit name with its own data
+  // and configuration, and ours would never start.
   const runs = ['active', 'activating', 'restarting'].includes(service.state.kind);
   if (service.manager === 'systemd' && found.style !== 'ours' && runs) {
     return finding(
       nodeAddress,
       'unit',
       'fail',
-      `etcd.service runs already, and not for this cluster (${found.detail})`,
+      `etcd.service is already running but does not belong to this cluster (${found.detail})`,
       refusals.otherEtcdRuns({ node: nodeAddress.name }),
     );
   }
@@ -146,7 +146,7 @@ export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
         nodeAddress,
         'unit',
         'warn',
-        `${message}; our drop-in replaces its command line`,
+        `${message}; the etcd-agent drop-in replaces its command line`,
         refusals.settingsIgnored(),
       );
     case 'configFile':
@@ -154,7 +154,7 @@ export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
         nodeAddress,
         'unit',
         'warn',
-        `${message}; our drop-in replaces its command line, and etcd will no longer read that file`,
+        `${message}; the etcd-agent drop-in replaces its command line, and etcd will no longer read that file`,
         refusals.settingsIgnored(),
       );
     case 'unknown':
@@ -162,7 +162,7 @@ export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
   }
 }
 
-/** Told only where there is something to tell. */
+/** Returns no findings if there is nothing to report. */
 export function environment({ nodeAddress, facts: { environment: found } }: NodeReport): Finding[] {
   const check = 'environment';
   const { proxies = [], overridden = [] } = found ?? {};
@@ -177,13 +177,13 @@ export function environment({ nodeAddress, facts: { environment: found } }: Node
         nodeAddress,
         check,
         'warn',
-        `etcd does not get ${named.join('; ')}: the agent's own configuration wins; other variables there count`,
+        `the agent's configuration overrides ${named.join('; ')}; other variables still apply`,
         refusals.settingsIgnored(),
       ),
     ];
   }
   if (proxies.length === 0) return [];
-  return [finding(nodeAddress, check, 'ok', `etcd does not use the proxy that ${proxies.join(', ')} sets`)];
+  return [finding(nodeAddress, check, 'ok', `etcd does not use the proxy set by ${proxies.join(', ')}`)];
 }
 
 export function account({ nodeAddress, facts: { account: found } }: NodeReport): Finding {
@@ -194,7 +194,7 @@ export function account({ nodeAddress, facts: { account: found } }: NodeReport):
           nodeAddress,
           'account',
           'fail',
-          `${found.name} may not enter ${found.closed}, which its etcd has to`,
+          `user ${found.name} cannot access ${found.closed}, which etcd requires`,
           refusals.directoryClosed({ node: nodeAddress.name, path: found.closed }),
         );
       return finding(nodeAddress, 'account', 'ok', `${found.name} (${found.uid})`);
@@ -205,7 +205,7 @@ export function account({ nodeAddress, facts: { account: found } }: NodeReport):
         nodeAddress,
         'account',
         'fail',
-        `there is no user ${found.name}`,
+        `user ${found.name} does not exist`,
         refusals.noAccount({ node: nodeAddress.name }),
       );
   }
@@ -224,16 +224,16 @@ export function dataDir(
         nodeAddress,
         check,
         'ok',
-        `${nodeAddress.dataDir} is ${found.kind === 'missing' ? 'not there yet' : 'empty'}`,
+        `${nodeAddress.dataDir} ${found.kind === 'missing' ? 'does not exist yet' : 'is empty'}`,
       );
     case 'ours': {
       const same = expected !== undefined && found.bootstrapId === expected.bootstrapId;
-      if (same) return finding(nodeAddress, check, 'ok', `${nodeAddress.dataDir} is of this bootstrap`);
+      if (same) return finding(nodeAddress, check, 'ok', `${nodeAddress.dataDir} belongs to this cluster`);
       return finding(
         nodeAddress,
         check,
         'fail',
-        `${nodeAddress.dataDir} holds data of bootstrap ${found.bootstrapId ?? 'unknown'}`,
+        `${nodeAddress.dataDir} contains data from a different bootstrap (${found.bootstrapId ?? 'unknown'})`,
         expected === undefined ? refusals.otherState() : refusals.formerData(),
       );
     }

@@ -1,20 +1,20 @@
-/** The checks of the host under etcd: clock, disk, memory, and what snapshots need. Pure. */
+/** Preflight checks for the host's clock, disk, memory and snapshot prerequisites. Pure. */
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { type Finding, finding, type NodeReport } from './findings.js';
 
-/** Peers warn from one second on; certificates and leases of the cluster do not survive much more. Milliseconds. */
+/** etcd warns at one second of clock skew. Much more than that causes problems with certificates and leases. */
 const clockWarnMs = 1_000;
 const clockFailMs = 5_000;
-/** etcd's own defaults: a WAL segment is 64 MB preallocated, twice; with less than this it stops within hours. */
+/** By default, etcd preallocates two 64 MB WAL segments. With less free space than this, it fails within hours. */
 const freeFailBytes = 256 * 1024 ** 2;
 /** Twice etcd's default quota of 2 GiB, for the data and one copy of it. */
 const freeWarnBytes = 4 * 1024 ** 3;
-/** etcd's advice for the disk under its WAL: p99 below 10 ms. */
+/** etcd recommends a p99 WAL fsync latency below 10 ms. */
 const fsyncWarnMs = 10;
-/** etcd maps its whole database, 2 GiB at its default quota, and keeps an index of all keys besides. */
+/** etcd memory-maps its whole database (2 GiB at the default quota) and also keeps an index of all keys in memory. */
 const memoryWarnBytes = 1024 ** 3;
-/** More than what any host swaps out at its start and never needs again. */
+/** High enough to ignore idle pages that are swapped out after boot. */
 const swapWarnBytes = 256 * 1024 ** 2;
 
 export function clock({ nodeAddress, clock: { offsetMs, uncertainMs } }: NodeReport): Finding {
@@ -42,7 +42,7 @@ export function disk({ nodeAddress, facts: { disk: found } }: NodeReport): Findi
           nodeAddress,
           'disk-free',
           'fail',
-          `${free}: etcd needs at least ${sizeText(freeFailBytes)} to begin`,
+          `${free}: etcd needs at least ${sizeText(freeFailBytes)} to start`,
           refusals.diskTooFull(nodeAddress),
         )
       : finding(
@@ -60,7 +60,7 @@ export function disk({ nodeAddress, facts: { disk: found } }: NodeReport): Findi
       nodeAddress,
       'disk-fsync',
       slow ? 'warn' : 'ok',
-      slow ? `${latency}: etcd wants less than ${fsyncWarnMs} ms` : latency,
+      slow ? `${latency}: etcd recommends less than ${fsyncWarnMs} ms` : latency,
       refusals.diskSlow(nodeAddress),
     ),
   ];
@@ -76,7 +76,7 @@ export function memory({ nodeAddress, facts: { memory: found } }: NodeReport): F
         nodeAddress,
         'memory',
         'warn',
-        `${state}: etcd wants its whole database in memory`,
+        `${state}: etcd needs enough memory for its whole database`,
         refusals.memoryShort(),
       ),
     ];
@@ -86,19 +86,19 @@ export function memory({ nodeAddress, facts: { memory: found } }: NodeReport): F
           nodeAddress,
           'memory',
           'warn',
-          `${state}, ${sizeText(swapUsedBytes)} swapped out: a member that waits for its own memory misses heartbeats`,
+          `${state}, ${sizeText(swapUsedBytes)} swapped out: swapping can cause missed heartbeats`,
           refusals.memorySwapped(),
         )
       : finding(nodeAddress, 'memory', 'ok', state),
   ];
 }
 
-/** Nothing stands in the way of a cluster; but nobody would look for the reason before a night that needs one. */
+/** Snapshot problems do not block a bootstrap, but without a warning they could go unnoticed until a restore is needed. */
 export function snapshots({ nodeAddress, facts: { snapshots: found } }: NodeReport): Finding[] {
   if (found === undefined) return [];
   return [
     found.kind === 'ready'
-      ? finding(nodeAddress, 'snapshots', 'ok', `can be kept in ${found.dir} and tried`)
-      : finding(nodeAddress, 'snapshots', 'warn', `its agent can take none: ${found.why}`, found),
+      ? finding(nodeAddress, 'snapshots', 'ok', `can be stored in ${found.dir} and verified with a test restore`)
+      : finding(nodeAddress, 'snapshots', 'warn', `the agent cannot take snapshots: ${found.why}`, found),
   ];
 }

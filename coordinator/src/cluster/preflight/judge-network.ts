@@ -1,4 +1,4 @@
-/** The checks between nodes: addresses, ports, who reaches whom, and from where. Pure. */
+/** Preflight checks for addresses, ports, connectivity between nodes and source addresses. Pure. */
 import type { PreflightFacts } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { canonicalAddress } from '../../store/topology/addresses.js';
@@ -20,7 +20,7 @@ export function address({ nodeAddress, facts }: NodeReport): Finding {
       );
 }
 
-// All of 127.0.0.0/8 is on every host, though interfaces show only 127.0.0.1.
+// All of 127.0.0.0/8 is local, even though the interface lists only 127.0.0.1.
 function isOnEvery(address: string, { addresses }: PreflightFacts): boolean {
   return (
     ['0.0.0.0', '::'].includes(address) || (address.startsWith('127.') && addresses.includes('127.0.0.1'))
@@ -40,13 +40,13 @@ export function port({ nodeAddress, facts }: NodeReport, door: 'client' | 'peer'
     case 'listening':
       return finding(nodeAddress, check, 'ok', `${at} is free`);
     case 'ownEtcd':
-      return finding(nodeAddress, check, 'ok', `${at} is held by the etcd of this agent`);
+      return finding(nodeAddress, check, 'ok', `${at} is in use by this node's etcd`);
     case 'inUse':
       return finding(
         nodeAddress,
         check,
         'fail',
-        `${at} is taken by another program`,
+        `${at} is in use by another process`,
         refusals.portTaken({ node: nodeAddress.name, port: number }),
       );
     case 'notLocal':
@@ -75,33 +75,33 @@ export function reach({ nodeAddress, probes }: NodeReport): Finding[] {
           nodeAddress,
           `reach-${door}`,
           'ok',
-          count === 0 ? 'no other node' : `reaches ${count} node${count === 1 ? '' : 's'}`,
+          count === 0 ? 'no other nodes' : `reaches ${count} node${count === 1 ? '' : 's'}`,
         )
       : finding(
           nodeAddress,
           `reach-${door}`,
           'fail',
-          `does not reach ${failed.join('; ')}`,
+          `cannot reach ${failed.join('; ')}`,
           refusals.notReachable(),
         );
   });
 }
 
-// etcd compares the address that a peer's connection comes from with the addresses in its certificate.
+// etcd checks a peer's source address against the addresses in its certificate.
 export function sourceAddress({ nodeAddress, probes }: NodeReport): Finding {
   const certified = [nodeAddress.address, ...nodeAddress.ips].map(canonicalAddress);
   const seen = probes.flatMap(({ target, outcome }) =>
     outcome.kind === 'reached' && !certified.includes(canonicalAddress(outcome.sourceAddress))
-      ? [`${target.node} sees it come from ${outcome.sourceAddress}`]
+      ? [`${target.node} sees this node connect from ${outcome.sourceAddress}`]
       : [],
   );
   return seen.length === 0
-    ? finding(nodeAddress, 'source-address', 'ok', 'others see it come from its own address')
+    ? finding(nodeAddress, 'source-address', 'ok', 'connects to peers from its own address')
     : finding(
         nodeAddress,
         'source-address',
         'fail',
-        `${[...new Set(seen)].join('; ')}, but its certificate names ${[nodeAddress.address, ...nodeAddress.ips].join(', ')}`,
+        `${[...new Set(seen)].join('; ')}, but the node's certificate only covers ${[nodeAddress.address, ...nodeAddress.ips].join(', ')}`,
         refusals.otherSourceAddress(),
       );
 }

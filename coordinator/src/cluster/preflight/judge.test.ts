@@ -1,4 +1,4 @@
-/** What an operator is told of each thing that can stand in the way of a bootstrap, and what is let through. */
+/** Tests which conditions block a bootstrap and how they are reported. */
 import type { EtcdView, PreflightFacts, ProbeResult } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
@@ -49,7 +49,7 @@ function goodReport(index: number): NodeReport {
 
 const good = (): NodeReport[] => nodeAddresses.map((_place, index) => goodReport(index));
 
-/** Findings that are not ok when the second node's report is changed. */
+/** Applies `change` to the second node's report and returns the warnings and failures. */
 function troubles(
   change: Partial<Omit<NodeReport, 'facts'>> & { facts?: Partial<PreflightFacts> },
   expected?: { bootstrapId: string; etcdVersion: string; completedAt?: string },
@@ -283,7 +283,7 @@ describe('the preflight', () => {
         next: 'make room under /var/lib/etcd/default.etcd',
       },
     ]);
-    // The agent knows better where it is its own unit that closes the place.
+    // Prefer the agent's advice if its own systemd unit blocks access to the directory.
     const next = 'another dataDir, or on the host: …';
     expect(troubles({ facts: { disk: { kind: 'failed', why: 'closed', next } } })).toMatchObject([{ next }]);
   });
@@ -300,7 +300,7 @@ describe('the preflight', () => {
     expect(memory(2 * gib, gib)).toMatchObject([
       { check: 'memory', result: 'warn', message: expect.stringContaining('1.00 GiB swapped out') },
     ]);
-    // An older agent does not tell.
+    // Older agents omit this field.
     expect(troubles({ facts: { memory: undefined } })).toEqual([]);
   });
 
@@ -453,6 +453,6 @@ it('keys that agents do not compare by themselves are warned of once, with the w
       next: expect.stringContaining('hashkv'),
     }),
   ]);
-  // It compares what it compacts.
+  // etcd 3.6 compares hashes on compaction.
   expect(findings('3.6.17', 3 * gibibyte)).toEqual([]);
 });

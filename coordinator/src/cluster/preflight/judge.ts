@@ -1,13 +1,13 @@
 /**
- * What the facts that the agents report mean for a cluster that is about to begin. Pure; every check of every node gives
- * its finding, so that an operator sees everything at once.
+ * Evaluates the facts that agents report before a bootstrap. Every check runs on every node, so the operator sees all
+ * problems at once. Pure.
  */
 import { type Expectation, type Finding, finding, type NodeReport } from './findings.js';
 import { account, dataDir, environment, etcdBinary, etcdOptions, etcdVersion, unit } from './judge-etcd.js';
 import { clock, disk, memory, snapshots } from './judge-host.js';
 import { address, port, reach, sourceAddress } from './judge-network.js';
 
-/** `toInstall`: what a bootstrap would put where first; the etcd that is there now is not judged on those nodes. */
+/** `toInstall` maps node names to the etcd that bootstrap will install. The existing etcd on those nodes is not checked. */
 export function judge(
   reports: readonly NodeReport[],
   expected: Expectation | undefined,
@@ -29,7 +29,7 @@ export function judge(
             report.nodeAddress,
             'etcd',
             'ok',
-            `bootstrap installs it: ${toInstall.get(report.nodeAddress.name)}`,
+            `will be installed during bootstrap: ${toInstall.get(report.nodeAddress.name)}`,
           ),
           unit(report),
         ]),
@@ -40,7 +40,7 @@ export function judge(
     dataDir(report, expected),
     ...disk(report),
     ...memory(report),
-    // What restores them comes with etcd.
+    // The restore tool is installed together with etcd.
     ...(stays.includes(report) ? snapshots(report) : []),
     ...reach(report),
     sourceAddress(report),

@@ -1,4 +1,4 @@
-/** What there is to do about the findings of a check: the same advice once, with the nodes that it is for. Pure. */
+/** Formats the suggested fixes for findings, grouping nodes that get the same advice. Pure. */
 import type { Finding } from './findings.js';
 
 export function nextLines(findings: readonly Finding[]): string[] {

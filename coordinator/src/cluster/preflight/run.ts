@@ -1,6 +1,6 @@
 /**
- * Carries a preflight out: facts of all nodes at once, then every node tries every other one's three doors at once, then
- * the temporary listeners go.
+ * Runs the preflight. Gathers facts from all nodes in parallel, has each node probe the agent, client and peer ports of
+ * the others, and then closes the temporary listeners.
  */
 import { randomBytes } from 'node:crypto';
 import type { KeyRequest } from '@etcd-agent/pki';
@@ -13,7 +13,7 @@ import type { NodeLink } from '../link/dial-node.js';
 import type { NodeReport } from './findings.js';
 import { sourceAddress } from './judge-network.js';
 
-/** Rejects with a Failure of the first node that did not answer. */
+/** Rejects with a Failure for the first node that fails to respond. */
 export async function runPreflight(
   links: readonly NodeLink[],
   {
@@ -45,7 +45,7 @@ export async function runPreflight(
         named(link, () => link.call('preflight.probe', { nonce, targets: targetsOf(link, links) })),
       ),
     );
-    // A missing etcd has a check of its own.
+    // A separate check reports a missing etcd binary.
     const tried = await Promise.all(
       links.map(async (link, index) =>
         options === undefined || facts[index]!.etcd.kind !== 'found'
@@ -62,12 +62,12 @@ export async function runPreflight(
     }));
     return await Promise.all(reports.map((report) => withKeptAddresses(report, links, pkiSettings.leaf.key)));
   } finally {
-    // A node that is gone has no listeners either.
+    // Ignore errors, since a node that is down has no listeners to close.
     await Promise.allSettled(links.map((link) => link.call('preflight.end', {})));
   }
 }
 
-/** A member that has moved may still connect from its previous address, which its certificate keeps. */
+/** After an address change, a member may still connect from its previous address, which remains in its certificate. */
 async function withKeptAddresses(
   report: NodeReport,
   links: readonly NodeLink[],

@@ -1,4 +1,4 @@
-/** docs/troubleshooting.md explains every finding of `coordinator check`, and none that there is not. */
+/** Verifies that docs/troubleshooting.md documents exactly the checks that `coordinator check` runs. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';

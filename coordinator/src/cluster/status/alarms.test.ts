@@ -1,4 +1,4 @@
-/** An alarm that is active: who says so, what the cluster is called then, and what to do about it. */
+/** Tests how active alarms are detected and how they affect the verdict and advice. */
 import { describe, expect, it } from 'vitest';
 import { alarmTable } from '../../cli/output/alarms.js';
 import { healthLine } from '../../cli/output/health-line.js';
@@ -6,7 +6,7 @@ import type { EndpointView } from '../core/probe-members.js';
 import { alarmNotes, alarmRows, alarmsOf, judgedByAlarms } from './alarms.js';
 import { countVoters, verdictOf, verdictText } from './verdict.js';
 
-/** 10276657743932975437, as etcd writes it. */
+/** etcd prints this ID in decimal, as 10276657743932975437. */
 const id = '8e9e05c52164694d';
 const noSpace = 'memberID:10276657743932975437 alarm:NOSPACE ';
 
@@ -58,7 +58,7 @@ describe('an alarm', () => {
     const waiting = [{ rule: 'noSpace', reason: 'NOSPACE is active' }];
     const unnamed = [{ type: 'NOSPACE', memberId: null, node: null }];
     expect(alarmRows([endpoint([], '3.3.25')], waiting, members)).toEqual(unnamed);
-    // A newer one tells itself, and sooner than an agent that looks once in a while.
+    // Newer etcd versions report alarms directly, which is more current than the agent's polling.
     expect(alarmRows([endpoint([], '3.4.23')], waiting, members)).toEqual([]);
   });
 });

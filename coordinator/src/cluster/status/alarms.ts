@@ -1,4 +1,4 @@
-/** Alarms that are active in etcd: while one is, no write is taken, though every member answers. Pure. */
+/** Reports active etcd alarms. An alarm blocks writes even if every member responds. Pure. */
 import { featuresOf, memberIdFromUint64, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { Waiting } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -6,15 +6,15 @@ import type { EndpointView } from '../core/probe-members.js';
 import type { MemberRow } from './members.js';
 
 export interface AlarmRow {
-  /** `NOSPACE`, `CORRUPT`, or what a later etcd calls it. */
+  /** `NOSPACE`, `CORRUPT`, or a type added by a future etcd version. */
   readonly type: string;
-  /** 16 hex digits; null where nobody says whose it is. */
+  /** 16 hex digits, or null if the member is unknown. */
   readonly memberId: string | null;
-  /** The member's name; null where the list has none. */
+  /** The member's name, or null if it is not in the member list. */
   readonly node: string | null;
 }
 
-/** As one member tells them with its status: `memberID:10276657743932975437 alarm:NOSPACE `. */
+/** Parses alarms from a member's status errors, such as `memberID:10276657743932975437 alarm:NOSPACE `. */
 export function alarmsOf({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRow, 'node'>[] {
   return (status?.errors ?? []).flatMap((text) => {
     const type = /\balarm: *(\w+)/.exec(text)?.[1];
@@ -23,7 +23,7 @@ export function alarmsOf({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRo
   });
 }
 
-/** What agents write that wait for an alarm to go: of servers older than 3.4 they ask once a minute. */
+/** Maps waiting rules to the alarm they indicate. Before etcd 3.4, agents poll for alarms once a minute. */
 const waitingRules: Readonly<Record<string, string>> = {
   noSpace: 'NOSPACE',
   corruptAlarm: 'CORRUPT',
@@ -31,8 +31,8 @@ const waitingRules: Readonly<Record<string, string>> = {
 };
 
 /**
- * Each alarm once, by the word of all endpoints. Servers older than 3.4 do not tell them with their status, and asking takes
- * a write: there what the agents wait for tells, without the member.
+ * Returns the distinct alarms across all endpoints. Before etcd 3.4, the status omits alarms and listing them requires
+ * a raft write, so they are inferred from the agents' waiting rules and have no member ID.
  */
 export function alarmRows(
   endpoints: readonly Pick<EndpointView, 'status'>[],
@@ -54,14 +54,14 @@ export function alarmRows(
   return [...rows.values()];
 }
 
-/** What to do, an alarm a line. */
+/** Returns one line of advice per alarm type. */
 export function alarmNotes(alarms: readonly AlarmRow[]): string[] {
   return [...new Set(alarms.map(({ type }) => type))].map(
     (type) => `next: ${refusals.alarmOf({ type }).next}`,
   );
 }
 
-/** The endpoint as etcdctl judges it from 3.5 on: a member that knows of an alarm is unhealthy, in these words. */
+/** Marks an endpoint that reports an alarm as unhealthy, with the same message as etcdctl 3.5 and later. */
 export function judgedByAlarms(view: EndpointView): EndpointView {
   const types = [...new Set(alarmsOf(view).map(({ type }) => type))];
   if (view.health.kind === 'unhealthy' || types.length === 0) return view;
@@ -70,6 +70,6 @@ export function judgedByAlarms(view: EndpointView): EndpointView {
 
 function tellsAlarms(version: string): boolean {
   const parsed = parseEtcdVersion(version);
-  // They came in the same minor.
+  // Alarms were added to the status response in the same release as learners.
   return parsed !== undefined && featuresOf(parsed).learners;
 }

@@ -1,4 +1,4 @@
-/** Certificates of a cluster: when they end, and who sees to it. Pure. */
+/** Reports when the cluster's certificates expire and how to renew them. Pure. */
 import { type Standing, standingOf } from '@etcd-agent/pki';
 import type { CertificateUse } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';
@@ -11,11 +11,11 @@ export interface CertificateView extends CertificateRow {
   readonly ca: string;
   readonly daysLeft: number;
   readonly standing: Standing | 'untrusted';
-  /** The command that makes it anew. */
+  /** The command that renews the certificate. */
   readonly renewedBy: string;
 }
 
-/** Whose CA has signed it, by the name of the certificate; a CA has signed itself. */
+/** Maps certificate names to their issuing CA. CA certificates are shown as self-signed. */
 const authorities: Readonly<Record<string, string>> = {
   etcd: 'etcd',
   operator: 'etcd',
@@ -37,7 +37,7 @@ function renewedBy({ name, isClient, replacedSerial }: CertificateRow, own: read
   return own.includes(name) ? 'apply -f FILE' : commands[certificateUse(name)];
 }
 
-/** The first to end comes first. */
+/** Sorted by expiry, earliest first. */
 export function certificateRows(certificates: readonly CertificateRow[], now: Date): CertificateView[] {
   const own = certificates.filter(({ isOwn }) => isOwn === true).map(({ name }) => name);
   const rows = certificates.map((row): CertificateView => {
@@ -59,7 +59,10 @@ export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>
   return rows.some(({ standing }) => standing === 'urgent') ? 'degraded' : 'ok';
 }
 
-/** The commands that those need which end soon. An etcd whose CA has ended is restarted by the renewal. */
+/**
+ * Returns the commands that renew expiring certificates. If etcd's loaded CA has expired, `certs renew` also restarts
+ * etcd.
+ */
 export function renewals(rows: readonly CertificateView[]): string[] {
   const ending = rows.filter(({ standing }) => standing !== 'good');
   const needed = ending.map(({ name, standing, renewedBy, replacedSerial }) => {
@@ -69,12 +72,12 @@ export function renewals(rows: readonly CertificateView[]): string[] {
   return [...new Set(needed)];
 }
 
-/** Those that end soon, a line for each standing; empty where there are none. */
+/** Returns one warning per severity for untrusted, expired and expiring certificates. */
 export function certificateWarnings(rows: readonly CertificateView[]): string[] {
   return (['untrusted', 'expired', 'urgent', 'soon'] as const).flatMap((standing) => {
     const of = rows.filter((row) => row.standing === standing);
     if (of.length === 0) return [];
-    const names = of.map(({ node, name }) => `${name} of ${node}`).join(', ');
+    const names = of.map(({ node, name }) => `${name} (${node})`).join(', ');
     if (standing === 'untrusted') return [`certificates whose CA is no longer trusted: ${names}`];
     const last = Math.max(...of.map(({ daysLeft }) => daysLeft));
     return [
@@ -85,7 +88,7 @@ export function certificateWarnings(rows: readonly CertificateView[]): string[] 
   });
 }
 
-/** In one line: when the first of them ends. */
+/** Summarizes the earliest expiry in one line. */
 export function certificateLine(certificates: readonly CertificateRow[]): string {
   const [first, ...others] = [...certificates].sort(
     (a, b) => Date.parse(a.notAfter) - Date.parse(b.notAfter),
@@ -95,5 +98,5 @@ export function certificateLine(certificates: readonly CertificateRow[]): string
   const all = others.every(({ notAfter }) => notAfter.slice(0, 10) === date);
   return all
     ? `certificates: all ${certificates.length} expire on ${date}`
-    : `certificates: the first of ${certificates.length} expires on ${date}: ${first.name} of ${first.node}`;
+    : `certificates: the first of ${certificates.length} expires on ${date}: ${first.name} (${first.node})`;
 }

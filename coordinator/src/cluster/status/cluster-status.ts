@@ -1,4 +1,4 @@
-/** How a cluster stands, as data: for a table, a document, a page or a metric. Pure. */
+/** Computes the cluster status independently of the output format. Pure. */
 import type { EtcdErrorKind, Member } from '@etcd-agent/etcd';
 import type { HealStatus } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
@@ -20,16 +20,16 @@ import { countVoters, type VoterCounts, verdictOf } from './verdict.js';
 export interface ClusterStatus {
   readonly name: string;
   readonly record: ClusterRecord | undefined;
-  /** In one word, which is also the exit code. */
+  /** The overall result, which also determines the exit code. */
   readonly verdict: ExitName;
   readonly quorum: VoterCounts;
   readonly leader: string | undefined;
   readonly alarms: readonly AlarmRow[];
   readonly members: readonly MemberRow[];
   readonly agents: readonly AgentRow[];
-  /** Nodes that should have a voter and have none. */
+  /** Nodes that should be voting members but are not. */
   readonly withoutVoter: readonly string[];
-  /** The first node that something is wrong with. */
+  /** The first node that has a problem. */
   readonly unwell: string | undefined;
   readonly healing: readonly HealStatus[];
   readonly advice: ReturnType<typeof adviceOnNodes>;
@@ -99,7 +99,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
       allAgents: wantedAgents.every(({ connected }) => connected),
       missing: missing.length,
       alarms,
-      // As bad: somebody else may have the key of a CA that is trusted still.
+      // Trusting a compromised CA is as serious as an expiring certificate.
       certificateEnds: certificateExit(certificates) !== 'ok' || facts.rotation?.stolen === true,
     }),
     quorum,
@@ -126,7 +126,10 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   };
 }
 
-/** An agent's report lags behind a restart or a renewal. A linearizable read through its member proves that there is a quorum. */
+/**
+ * An agent's report can be stale after a restart or renewal. A successful linearizable read on its member proves that
+ * the cluster has quorum.
+ */
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');
   return serves ? { ...status, waiting: status.waiting.filter(({ rule }) => rule !== 'quorumLost') } : status;

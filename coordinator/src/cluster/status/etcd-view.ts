@@ -1,4 +1,4 @@
-/** The member list and endpoint health, read from etcd without the agents. */
+/** Reads the member list and endpoint health directly from etcd. */
 import { quorum } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import type { ExitName } from '../../base/failure.js';
@@ -46,7 +46,7 @@ export async function readHealth(stateDir: string) {
   return { judged, exit };
 }
 
-/** The cluster of this state, where it has been bootstrapped. Throws Failure otherwise. */
+/** Throws Failure if the cluster has not been bootstrapped. */
 async function openBootstrapped(stateDir: string): Promise<{ cluster: Cluster; record: ClusterRecord }> {
   const cluster = await openCluster(stateDir);
   const record = await readClusterRecord(cluster.state);
@@ -61,7 +61,7 @@ async function openBootstrapped(stateDir: string): Promise<{ cluster: Cluster; r
 function nobodyAnswers({ nodeAddresses }: Cluster): Failure {
   return new Failure({
     exit: 'unreachable',
-    what: 'no member answers',
+    what: 'no member is responding',
     where: nodeAddresses.map(({ name, clientURL }) => `${name} ${clientURL}`),
     ...refusals.noMemberAnswers(),
   });

@@ -6,7 +6,7 @@ import { gatherStatus, ownCertificates } from './gather.js';
 
 interface Gathered {
   readonly certificates: readonly CertificateRow[];
-  /** Nodes that the cluster wants and that do not answer. */
+  /** Unreachable nodes, excluding removed members. */
   readonly silent: readonly { readonly node: string; readonly why: string }[];
 }
 
@@ -21,7 +21,7 @@ export async function gatherCertificates(cluster: Cluster): Promise<Gathered> {
       silent: silent.map(({ name: node, state: why }) => ({ node, why })),
     };
   } catch (error) {
-    // With a certificate of its own that has ended it reaches no agent.
+    // The coordinator cannot connect to any agent if its own certificate has expired.
     if (!(error instanceof Failure) || error.parts.exit !== 'identity') throw error;
     const { what: why } = error.parts;
     return {

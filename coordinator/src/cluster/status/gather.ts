@@ -1,4 +1,4 @@
-/** What a cluster shows from here: members as etcd tells them, every agent, and the certificates. Nothing is concluded. */
+/** Collects raw status data about the members, agents and certificates without interpreting it. */
 import { certificateSha256, splitCertificates } from '@etcd-agent/pki';
 import type {
   HealStatus,
@@ -36,18 +36,18 @@ export interface AgentRow {
   readonly connected: boolean;
   /** The etcd-agent version; null if the agent was not reached. */
   readonly version: string | null;
-  /** What its agent says of etcd, or why it was not reached. */
+  /** The etcd service state, or the reason the agent is unreachable. */
   readonly state: string;
-  /** What its etcd lacks of what its next start takes; null where that is not known. */
+  /** Changes that take effect when etcd next restarts, or null if unknown. */
   readonly pendingRestart: PendingRestart | null;
 }
 
-/** Everything that the status of a cluster is made of. */
+/** The input to `clusterStatus`. */
 export interface StatusFacts {
   readonly cluster: Pick<Cluster, 'topology' | 'nodeAddresses'>;
   /** Undefined before the bootstrap. */
   readonly record: ClusterRecord | undefined;
-  /** Of the nodes whose member was not removed on purpose. */
+  /** Excludes members that the operator removed. */
   readonly wanted: readonly NodeAddress[];
   /** Undefined before the bootstrap. */
   readonly observed: ClusterView | undefined;
@@ -57,9 +57,9 @@ export interface StatusFacts {
   readonly unfinished: UnfinishedChange | undefined;
   readonly authDrift?: AuthDrift | undefined;
   readonly at: Date;
-  /** Undefined where no CAs are being exchanged. */
+  /** Undefined unless a CA rotation is in progress. */
   readonly rotation: RotationRecord | undefined;
-  /** Of the coordinator itself. */
+  /** The certificates in the coordinator's state directory. */
   readonly certificates: readonly CertificateRow[];
   readonly operatorRevoked: boolean;
   readonly knownCas: readonly HashedCertificate[];
@@ -103,10 +103,10 @@ async function checkPeerPorts(
   return withAgents(cluster, connected, (reached) => withPeerErrors(view, reached), true);
 }
 
-/** With a stale state, the members are observed at the addresses that the agents know. */
+/** If the local state is stale, queries the members at the addresses in the agents' newer spec. */
 async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Promise<Partial<StatusFacts>> {
   if (spec === undefined) return {};
-  // Read again: a command that is running on this state may just have published that generation.
+  // Reread the record, because a concurrent command may have just published that generation.
   const generation = (await readClusterRecord(state))?.generation ?? 0;
   if (generation >= spec.generation) return {};
   const endpoints = spec.agents
@@ -123,7 +123,7 @@ async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Pro
   };
 }
 
-/** As etcd tells it; of nodes that are not wanted only those are asked that are members still. */
+/** Queries etcd directly. Unwanted nodes are included only if they are still members. */
 async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Promise<ClusterView> {
   const credentials = await readAdminCredentials(cluster.state);
   const seen = await viewCluster(wanted, credentials, undefined, { probeWrites: true });
@@ -137,15 +137,15 @@ async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Pr
 
 interface AgentsView {
   readonly rows: AgentRow[];
-  /** What those that answer see of each other. */
+  /** Each reachable agent's view of its peers. */
   readonly views: PeerView[];
   readonly certificates: CertificateRow[];
   /** The same certificates with their fingerprints. */
   readonly hashed: HashedCertificate[];
   readonly caOutdated: boolean;
-  /** What those that answer wait for. */
+  /** The conditions that reachable agents are waiting for. */
   readonly waiting: Waiting[];
-  /** What they do by themselves, and what holds them back. */
+  /** Each agent's self-healing status, including anything that blocks it. */
   readonly healing: readonly HealStatus[];
   readonly notes: string[];
   /** The newest member spec, if its generation is above the stored one. */
@@ -176,7 +176,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
         if (spec !== null) newerSpecs.push(spec);
         const [snapshot, view, status] = await Promise.all([
           link.call('node.observe', {}),
-          // An agent that cannot tell what it sees can still be looked at.
+          // These two calls are optional, so the node is still reported if they fail.
           link.call('peer.view', {}).catch(() => undefined),
           link.call('heal.status', {}).catch(() => undefined),
         ]);
@@ -236,7 +236,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
 
 function describeService({ service, waiting }: NodeObservation): string {
   const detail = service.detail === undefined || service.detail === '' ? '' : ` (${service.detail})`;
-  // What healing waits for is told above, by its cause; `explain` has all of it.
+  // Omit wait reasons that already appear as advice. `explain` shows the full list.
   const others = waiting.filter((wait) => adviceOnWait(wait, { node: '' }) === undefined);
   const waits = others.map(({ reason }) => `; waiting: ${reason}`).join('');
   return `${service.kind}${detail}${waits}`;
@@ -267,7 +267,7 @@ async function readKnownCas({ state }: Cluster): Promise<HashedCertificate[]> {
   return (await Promise.all(bundles)).flat();
 }
 
-/** Those of the coordinator, its operator, the CAs and applications. */
+/** Returns the coordinator, operator, CA and application certificates. */
 export async function ownCertificates({ state }: Pick<Cluster, 'state'>): Promise<CertificateRow[]> {
   const own = [
     ...caFiles,

@@ -1,10 +1,10 @@
-/** Members as rows: etcd's list joined with what each endpoint says of itself. Pure. */
+/** Builds member rows by joining etcd's member list with each endpoint's status. Pure. */
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { ClusterView } from '../core/probe-members.js';
 
 export interface MemberRow {
   readonly name: string;
-  /** 16 hex digits; empty where no member list could be read. */
+  /** 16 hex digits, or empty if the member list is unavailable. */
   readonly id: string;
   readonly role: 'voter' | 'learner' | 'unknown';
   readonly isLeader: boolean;
@@ -12,14 +12,14 @@ export interface MemberRow {
   readonly version: string;
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
-  /** Bytes; null where the member did not answer. */
+  /** Size in bytes, or null if the member did not respond. */
   readonly dbSize: number | null;
-  /** uint64 as decimal strings. */
+  /** The index and term are uint64 values encoded as decimal strings. */
   readonly raftIndex: string;
   readonly raftTerm: string;
 }
 
-/** One row per member of etcd's list; where there is no list, one per node of the topology. */
+/** Returns one row per member, or one per topology node if the member list is unavailable. */
 export function memberRows(
   nodeAddresses: readonly NodeAddress[],
   { endpoints, members }: ClusterView,
@@ -55,13 +55,13 @@ export function memberRows(
       raftTerm: view?.status?.raftTerm ?? '',
     };
   });
-  // As the operator wrote them; members that the topology does not name come last.
+  // Sort in topology order, with unknown members last.
   const order = nodeAddresses.map(({ name }) => name);
   const rank = ({ name }: { name: string }) => (order.includes(name) ? order.indexOf(name) : order.length);
   return rows.sort((a, b) => rank(a) - rank(b));
 }
 
-/** Who leads, by the word of the member with the highest raft term; undefined where nobody knows one. */
+/** Returns the leader reported by the member with the highest raft term, or undefined if no member reports a leader. */
 export function leaderOf({ endpoints }: ClusterView): string | undefined {
   const known = endpoints.flatMap(({ status }) =>
     status === undefined || status.leader === 'none' ? [] : [status],

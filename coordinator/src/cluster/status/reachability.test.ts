@@ -1,4 +1,4 @@
-/** A node that is down and a network that is broken look different, and are told apart. */
+/** Tests that a node failure is distinguished from a network failure. */
 import type { PeerView, Reachability } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { reachabilityTable } from '../../cli/output/reachability.js';
@@ -13,7 +13,7 @@ const well: Omit<Reachability, 'node'> = {
   etcdForMs: 60_000,
 };
 
-/** Every node sees every other one well, but for these. */
+/** Builds views in which all peers are healthy, except for the overrides in `trouble`. */
 function views(
   trouble: Record<string, Partial<Reachability>>,
   own: Record<string, Partial<PeerView>> = {},

@@ -1,8 +1,8 @@
-/** Who sees whom: what all agents see of each other as one matrix, and as a sentence a node. Pure. */
+/** Builds the reachability matrix from the agents' peer views and summarizes the problems per node. Pure. */
 import type { PeerView } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 
-/** One agent's sight of one node; of itself, how it finds its own etcd. */
+/** One agent's view of one node. If `by` equals `node`, the row describes the agent's local etcd. */
 export interface Reachability {
   readonly by: string;
   readonly node: string;
@@ -32,8 +32,8 @@ export function etcdTrouble({ etcd }: Reachability): string {
 }
 
 /**
- * A sentence for every node that somebody does not see well. What everybody sees is the node's own trouble; what only some
- * see is the network's between them.
+ * Describes each node that a peer reports as unhealthy. If all peers agree, the node is the likely cause. Otherwise,
+ * the network is.
  */
 export function reachabilityProblems(names: readonly string[], rows: readonly Reachability[]): string[] {
   return names.flatMap((node) => {
@@ -48,13 +48,13 @@ export function reachabilityProblems(names: readonly string[], rows: readonly Re
         trouble: row.agent === 'up' ? '' : 'silent',
         forMs: row.agentForMs,
       }));
-    return [...disagreement(node, `etcd of ${node}`, etcd), ...disagreement(node, `agent of ${node}`, agent)];
+    return [...disagreement(node, `etcd on ${node}`, etcd), ...disagreement(node, `agent on ${node}`, agent)];
   });
 }
 
 interface Opinion {
   readonly by: string;
-  /** Empty: it sees it well. */
+  /** Empty if the node appears healthy. */
   readonly trouble: string;
   readonly forMs: number;
 }
@@ -63,14 +63,14 @@ function disagreement(node: string, what: string, opinions: readonly Opinion[]):
   const troubled = opinions.filter(({ trouble }) => trouble !== '');
   if (troubled.length === 0) return [];
   const longest = Math.max(...troubled.map(({ forMs }) => forMs));
-  const state = `${[...new Set(troubled.map(({ trouble }) => trouble))].join(' or ')} ${ageText(longest)}`;
+  const state = `${[...new Set(troubled.map(({ trouble }) => trouble))].join(' or ')} for ${ageText(longest)}`;
   const who = troubled.map(({ by }) => by).join(', ');
-  // One opinion is nobody's agreement.
-  if (opinions.length === 1) return [`${what}: ${state}, as ${who} sees it (no other agent answers)`];
+  // A single report cannot distinguish a node failure from a network failure.
+  if (opinions.length === 1) return [`${what}: ${state} according to ${who} (no other agent is responding)`];
   if (troubled.length === opinions.length)
-    return [`${what}: ${state}, as everybody sees it: look at ${node}`];
+    return [`${what}: ${state} according to all peers; check ${node}`];
   const well = opinions.filter(({ trouble }) => trouble === '').map(({ by }) => by);
   return [
-    `${what}: ${state}, as only ${who} sees it; ${well.join(', ')} ${well.length === 1 ? 'sees' : 'see'} it well: look at the network between ${who} and ${node}`,
+    `${what}: ${state} according to ${who}, but ${well.join(', ')} ${well.length === 1 ? 'reports' : 'report'} it as healthy; check the network between ${who} and ${node}`,
   ];
 }

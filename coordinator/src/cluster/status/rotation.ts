@@ -3,15 +3,15 @@ import { authoritiesOf, type RotationStage, stageOf } from '../../store/ca/plan/
 import { rotationAdvice } from '../../store/ca/rotation-record.js';
 import type { RotationRecord } from '../../store/state/records.js';
 
-/** A stage is stored before its work begins, so these hold whether the command is running or was interrupted. */
+/** Each stage is saved before it starts, so these descriptions apply to both running and interrupted rotations. */
 const remainingWork: Readonly<Record<RotationStage, string>> = {
-  trusting: 'the previous CAs sign until every member trusts the new ones',
+  trusting: 'the previous CAs issue certificates until every member trusts the new ones',
   issuing: 'nodes may still lack certificates from the new CAs',
   restarting: 'members may still need a restart to trust the new CAs',
   overlapping: 'the previous etcd CA stays trusted while applications get new certificates',
   dropping: 'nodes may still trust the previous CAs',
   finishing: 'the removal of the previous CAs is incomplete',
-  aborting: 'the return to the previous CAs is incomplete',
+  aborting: 'the rollback to the previous CAs is incomplete',
 };
 
 export function rotationLines(rotation: RotationRecord | undefined): readonly string[] {

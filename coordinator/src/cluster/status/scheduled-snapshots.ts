@@ -1,18 +1,18 @@
-/** The snapshots that agents take by themselves, in one line of `status`. Pure. */
+/** Summarizes scheduled snapshots for `status`. Pure. */
 import type { PeerView } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { ageText, parseDuration } from '../../base/durations.js';
 import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
 
 export interface ScheduledSnapshots {
-  /** As the topology has it; null: agents take none. */
+  /** The interval from the topology, or null if scheduled snapshots are disabled. */
   readonly every: string | null;
-  /** The newest verified one that an agent took which answers. */
+  /** The latest verified snapshot on any reachable agent. */
   readonly newest: { readonly node: string; readonly ageMs: number } | null;
   readonly overdue: boolean;
 }
 
-/** So many periods without a new one mean that something keeps all agents from it. */
+/** Snapshots are overdue if no agent has taken one for this many intervals. */
 const overduePeriods = 2;
 
 export function scheduledSnapshots(
@@ -39,6 +39,6 @@ export function scheduledSnapshots(
 export function scheduledLine({ every, newest, overdue }: ScheduledSnapshots): string {
   const age = newest === null ? 'none yet' : `the newest is ${ageText(newest.ageMs)} old (${newest.node})`;
   if (every === null)
-    return `snapshots: agents take none by themselves (no snapshots: in the topology)${newest === null ? '' : `; ${age}`}`;
-  return `snapshots: every ${every}; ${age}${overdue ? `; OVERDUE: ${coordinator()} snapshot list says why` : ''}`;
+    return `snapshots: not scheduled (the topology has no snapshots section)${newest === null ? '' : `; ${age}`}`;
+  return `snapshots: every ${every}; ${age}${overdue ? `; OVERDUE: run ${coordinator()} snapshot list for details` : ''}`;
 }

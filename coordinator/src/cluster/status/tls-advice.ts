@@ -1,4 +1,4 @@
-/** An agent whose reads fail in the TLS handshake reports a lost quorum. This checks for that before its advice is shown. */
+/** Checks for TLS failures before showing an agent's advice, because agents report failed handshakes as quorum loss. */
 import { handshakeError } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -7,13 +7,13 @@ import { clusterStatus } from './cluster-status.js';
 import { gatherStatus } from './gather.js';
 import { remedyFor } from './trust.js';
 
-/** Undefined if the agent's own advice stands. */
+/** Returns undefined if the agent's own advice applies. */
 export async function tlsRemedy(
   cluster: Cluster,
   status: HealStatus | undefined,
 ): Promise<readonly string[] | undefined> {
   if (!status?.waiting.some(({ rule }) => rule === 'quorumLost')) return undefined;
-  // Handshakes first: without a quorum, the full status waits for several timeouts.
+  // Try the handshakes first, because gathering the full status without quorum runs into several timeouts.
   const credentials = await readAdminCredentials(cluster.state);
   const errors = await Promise.all(
     cluster.nodeAddresses.map(({ clientURL }) => handshakeError(clientURL, credentials)),

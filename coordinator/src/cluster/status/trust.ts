@@ -10,7 +10,7 @@ export type HashedCertificate = CertificateRow & { readonly sha256: string };
 
 export interface TrustFacts {
   readonly members: readonly Contact[];
-  /** The certificates and CAs that wanted nodes report. */
+  /** The certificates and CAs reported by the nodes, excluding removed members. */
   readonly reported: readonly HashedCertificate[];
   /** All CA certificates in the state. Within each name, the signing CA comes first. */
   readonly known: readonly HashedCertificate[];
@@ -26,7 +26,10 @@ export interface Trust {
   readonly hidesQuorum: boolean;
   /** The CAs were renewed or rotated from another copy of the state. */
   readonly stateOutdated: boolean;
-  /** CAs that a node trusts and the state has dropped. `installed` is false if only the running etcd still has it. */
+  /**
+   * CAs that were removed from the state but that a node still trusts. `installed` is false if the CA remains only in
+   * the running etcd process.
+   */
   readonly stale: readonly { readonly node: string; readonly ca: string; readonly installed: boolean }[];
   readonly next: readonly string[];
 }
@@ -42,7 +45,7 @@ export function diagnoseTrust(facts: TrustFacts): Trust {
     reason === undefined ? [] : [{ node, reason }],
   );
   const found = { tlsFailures, hidesQuorum: tlsHidesQuorum(members) };
-  // Nodes and state differ by design during a rotation.
+  // The nodes are expected to differ from the state during a rotation.
   const isSettled = facts.rotation === undefined;
   if (facts.agentCaOutdated || (isSettled && authorities.some((ca) => isSuperseded(ca, facts))))
     return { ...found, stateOutdated: true, stale: [], next: refusals.stateCaOutdated().next.split('\n') };
@@ -60,7 +63,7 @@ function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustF
   return expired && `certificate has expired: ${expired.name}`;
 }
 
-/** A CA that is unknown to the state may also be older: a renewal can be interrupted before it reaches any node. */
+/** An unknown CA on a node is not necessarily newer, because a renewal can be interrupted before it reaches any node. */
 function isSuperseded(ca: string, { reported, known, members, at }: TrustFacts): boolean {
   const own = known.find(({ name }) => name === ca);
   const current = reported.filter(({ name }) => name === ca);
@@ -102,7 +105,7 @@ function isExpired({ notAfter }: CertificateRow, at: Date): boolean {
   return Date.parse(notAfter) <= at.getTime();
 }
 
-/** Undefined unless certificates explain why the agent of `node` sees no quorum. */
+/** Returns undefined unless a certificate problem explains why the agent on `node` reports quorum loss. */
 export function remedyFor(
   node: string,
   { hidesQuorum, tlsFailures, stale, next }: Trust,

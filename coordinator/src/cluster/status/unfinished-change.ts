@@ -1,4 +1,4 @@
-/** The change that was begun with this state and still needs a command to finish it. */
+/** Detects an interrupted change that the operator still needs to finish. */
 import { storedCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { interruptedChange, runningCommand } from '../../store/audit/audit-log.js';
@@ -7,7 +7,7 @@ import { readClusterRecord } from '../core/open-cluster.js';
 
 export interface UnfinishedChange {
   readonly action: string;
-  /** The command that finishes it. */
+  /** The command that finishes the change. */
   readonly next: string;
 }
 
@@ -32,7 +32,8 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
   if (record.completedAt === undefined) return { action: 'bootstrap', ...refusals.notBootstrapped() };
   const { moving = [], rollout = [] } = record;
   if (moving.length + rollout.length === 0) return undefined;
-  // The stored topology is no way back if it already has a new address, or names files by relative paths.
+  // The stored topology cannot be used to roll back if it already contains a new address or references files by
+  // relative path.
   const isUsable = moving.length === 0 && (await state.names('cfssl')).length === 0;
   const file = isUsable ? state.file('cluster.yaml') : 'PREVIOUS_FILE';
   return { action: 'apply', ...refusals.finishApply({ file }) };

@@ -1,4 +1,4 @@
-/** How a cluster stands, in one word that is also the exit code, and in one sentence. Pure. */
+/** Summarizes cluster health as an exit status and a one-line message. Pure. */
 import { quorum, tolerates } from '@etcd-agent/etcd';
 import type { ExitName } from '../../base/failure.js';
 import type { AlarmRow } from './alarms.js';
@@ -7,11 +7,11 @@ import type { MemberRow } from './members.js';
 export interface VoterCounts {
   readonly voters: number;
   readonly healthy: number;
-  /** How many more may fail now, not how many could when all are well. */
+  /** The number of additional failures the cluster can tolerate in its current state. */
   readonly tolerates: number;
 }
 
-/** `nodes`: how many voters there should be, for where no list could be read. */
+/** `nodes` is the expected number of voters, used if the member list is unavailable. */
 export function countVoters(
   nodes: number,
   members: readonly Pick<MemberRow, 'role' | 'health'>[],
@@ -25,7 +25,7 @@ export function countVoters(
 
 export interface VerdictInputs {
   readonly bootstrapped: boolean;
-  /** A stale state may have wrong addresses or certificates, so it cannot show that the quorum is lost. */
+  /** A stale state may have outdated addresses or certificates, so connection failures do not prove quorum loss. */
   readonly isStale?: boolean;
   readonly writesFail?: boolean;
   /** A restore changed authentication, and the operator has not confirmed it. */
@@ -34,18 +34,18 @@ export interface VerdictInputs {
   /** The nodes and the state disagree about the CAs. */
   readonly trustDiffers?: boolean;
   readonly counts: VoterCounts;
-  /** An endpoint of etcd, or an agent, answers at all. */
+  /** At least one etcd endpoint or agent responds. */
   readonly anyAnswers: boolean;
-  /** The agent of every wanted node is connected. */
+  /** All agents are connected, excluding those of removed members. */
   readonly allAgents: boolean;
-  /** Wanted nodes that have no voter. */
+  /** The number of nodes that should be voting members but are not. */
   readonly missing: number;
   readonly alarms: readonly AlarmRow[];
   /** A certificate has expired, or expires soon and was not renewed in time. */
   readonly certificateEnds: boolean;
 }
 
-/** An alarm makes a whole cluster a degraded one: it takes no writes. */
+/** An active alarm blocks writes, so the cluster is degraded even if all members are healthy. */
 export function verdictOf(inputs: VerdictInputs): ExitName {
   const { bootstrapped, counts, anyAnswers, allAgents, missing, alarms, certificateEnds } = inputs;
   const { voters, healthy } = counts;
@@ -74,7 +74,7 @@ export function verdictText(exit: ExitName, counts: VoterCounts, alarms: readonl
     case 'identity':
       return `TLS FAILURE: etcd is running, but its quorum cannot be checked`;
     case 'unreachable':
-      return 'no member and no agent can be reached from here';
+      return 'all members and agents are unreachable from this host';
     default:
       return 'not bootstrapped yet';
   }

@@ -1,6 +1,6 @@
 /**
- * Reading the audit log: lines to operations. A line that cannot be read (torn by a power cut, written by a newer version) is
- * counted and left out: the log explains what happened, nothing is decided from it.
+ * Parses the audit log into operations. The log is informational, so unreadable lines (truncated by a power failure or
+ * written by a newer version) are counted and skipped.
  */
 import { lockHolder } from '@etcd-agent/platform';
 import * as z from 'zod';
@@ -50,7 +50,7 @@ const endedSchema = z.object({
 });
 const lineSchema = z.union([beganSchema, stepSchema, endedSchema, oneLineSchema]);
 
-/** One step as it ended; `at` is then. */
+/** A finished step. `at` is its completion time. */
 interface AuditStep {
   readonly at: string;
   readonly step: string;
@@ -59,15 +59,15 @@ interface AuditStep {
   readonly ms: number;
 }
 
-/** One thing that was done. */
+/** A single action or a multi-step operation. */
 export interface AuditRecord {
-  /** The operation's uuid; the line's number, such as `12`, where it is of one line. */
+  /** The operation's UUID, or the line number (such as `12`) for a single-line entry. */
   readonly id: string;
   readonly action: string;
   readonly nodes: readonly string[];
   readonly by: string;
   readonly beganAt: string;
-  /** Absent while it runs, and for good where it was cut short. */
+  /** Absent if the operation is still running or was interrupted. */
   readonly endedAt?: string;
   readonly outcome: z.infer<typeof outcome> | 'unfinished';
   readonly why?: string;
@@ -75,17 +75,17 @@ export interface AuditRecord {
   readonly before?: Readonly<Record<string, unknown>>;
   readonly after?: Readonly<Record<string, unknown>>;
   readonly steps: readonly AuditStep[];
-  /** How often it was begun: more than once where a later run went on with it. */
+  /** The number of times the operation was started or resumed. */
   readonly runs: number;
   readonly resume?: string;
-  /** A later operation that has done what this one did not: the same once more to its end, or taking this one back. */
+  /** The ID of a later operation that completed this one or rolled it back. */
   readonly settledBy?: string;
 }
 
 export interface AuditLog {
-  /** Oldest first, by when they began. */
+  /** Sorted by start time, oldest first. */
   readonly records: readonly AuditRecord[];
-  /** The numbers of the lines that could not be read. */
+  /** Line numbers of entries that could not be parsed. */
   readonly unreadable: readonly number[];
 }
 
@@ -93,7 +93,7 @@ export async function readAuditLog(state: StateDir): Promise<AuditLog> {
   return parseAuditLog((await state.text('audit.jsonl')) ?? '');
 }
 
-/** What another process does with this state at this moment, in its own words. */
+/** Returns the description of the command that currently holds the state lock, if any. */
 export async function runningCommand(state: StateDir): Promise<string | undefined> {
   return (await lockHolder(state.file('lock')))?.purpose;
 }
@@ -187,7 +187,7 @@ function ofOneLine(number: number, line: z.infer<typeof oneLineSchema>): AuditRe
   };
 }
 
-/** A later run of the same operation keeps when it began first, what was so then, and all steps. */
+/** A resumed operation keeps its original start time, its `before` facts and all earlier steps. */
 function begun(former: AuditRecord | undefined, line: z.infer<typeof beganSchema>): AuditRecord {
   const { at, by, action, nodes = [], plan = [], before, resume } = line;
   const base = former ?? { beganAt: at, steps: [], runs: 0 };

@@ -1,6 +1,6 @@
 /**
- * What was done with this state, by whom and how it ended: one JSON line each, appended and synced, never rewritten. This is
- * for what is one step; a command of several keeps an operation (operation.ts) in the same log.
+ * The append-only audit log records each action, its user and its outcome as one JSON line, synced to disk. This file
+ * handles single-step actions. Multi-step commands write to the same log through operation.ts.
  */
 import { userInfo } from 'node:os';
 import { Failure } from '../../base/failure.js';
@@ -10,7 +10,7 @@ export interface AuditEntry {
   readonly action: string;
   readonly node?: string;
   readonly outcome: 'ok' | 'refused' | 'failed';
-  /** Facts for a reader; nothing secret. */
+  /** Additional context. Must not contain secrets. */
   readonly detail?: Readonly<Record<string, unknown>>;
 }
 
@@ -21,7 +21,7 @@ export async function audit(state: StateDir, entry: AuditEntry): Promise<void> {
   );
 }
 
-/** The line of a command that ended in this error. Never rejects: a disk that is full must not hide why it failed. */
+/** Logs a failed command. Never rejects, so that a full disk cannot mask the original error. */
 export async function auditFailure(
   state: StateDir,
   entry: Pick<AuditEntry, 'action' | 'node' | 'detail'>,
@@ -39,7 +39,7 @@ export function outcomeOf(error: unknown): { readonly outcome: 'refused' | 'fail
   };
 }
 
-/** `ann as root` under sudo. */
+/** Includes the invoking user under sudo, for example `ann as root`. */
 export function userName(environment: NodeJS.ProcessEnv = process.env): string {
   const { username } = userInfo();
   return environment.SUDO_USER === undefined ? username : `${environment.SUDO_USER} as ${username}`;

@@ -1,4 +1,4 @@
-/** An operation in the audit log: what is read back of one that ended, one that was refused, one that was cut short. */
+/** Tests how completed, refused and interrupted operations are read back from the audit log. */
 import { expect, it } from 'vitest';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';

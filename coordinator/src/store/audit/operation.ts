@@ -1,7 +1,6 @@
 /**
- * The record of one command that changes something: that it began and with what plan, how each step ended, how the whole
- * ended. Each is a line of the audit log, synced before the next thing is done, so that what was cut short is seen: it
- * began and never ended. Reading the log is audit-log.ts.
+ * Logs a multi-step command: its plan, the outcome of each step, and the final result. Each line is synced before the
+ * command continues, so an interrupted operation appears as a start without an end. See audit-log.ts for the reader.
  */
 import { randomUUID } from 'node:crypto';
 import { commandToStore } from '../../base/advice/coordinator.js';
@@ -10,27 +9,30 @@ import { outcomeOf, userName } from './audit.js';
 
 type OperationOutcome = 'ok' | 'refused' | 'failed';
 
-/** What is known before the first change. Facts for a reader; nothing secret. */
+/** Details logged before the first change. Must not contain secrets. */
 export interface OperationPlan {
-  /** The command's words without its arguments, such as `snapshot save`. */
+  /** The command name without arguments, such as `snapshot save`. */
   readonly action: string;
-  /** The names of the nodes that it is about. */
+  /** The names of the affected nodes. */
   readonly nodes?: readonly string[];
-  /** What will be done, a sentence each, in order. */
+  /** The planned steps in order, one sentence each. */
   readonly plan?: readonly string[];
   readonly before?: Readonly<Record<string, unknown>>;
-  /** The command that goes on where this one was cut short; by default there is nothing to go on with. */
+  /** The command that resumes this operation after an interruption. Omit if it is not resumable. */
   readonly resume?: string;
-  /** Goes on with this operation, whose record has begun in an earlier run. */
+  /** The ID of an earlier operation to resume. */
   readonly id?: string;
 }
 
 export interface Operation {
   readonly id: string;
-  /** Runs it and records how it ended and how long it took. Rejects as `run` does. */
+  /** Calls `run` and logs its outcome and duration. Rethrows any error. */
   step<T>(name: string, run: () => Promise<T>): Promise<T>;
   finish(outcome: OperationOutcome, after?: Readonly<Record<string, unknown>>): Promise<void>;
-  /** Ends with the class of this error. Never rejects: a disk that is full must not hide why it failed. */
+  /**
+   * Logs the operation as refused or failed, depending on the error. Never rejects, so that a full disk cannot mask the
+   * original error.
+   */
   fail(error: unknown, after?: Readonly<Record<string, unknown>>): Promise<void>;
 }
 
@@ -67,7 +69,7 @@ export async function beginOperation(
 
 type After<T> = (value: T) => Readonly<Record<string, unknown>>;
 
-/** All of it: begins, runs, ends with what `run` returns as the state afterwards, or with its error. */
+/** Wraps `run` in an audited operation and logs its result or error. */
 export async function runAudited<T>(
   state: StateDir,
   begin: OperationPlan,

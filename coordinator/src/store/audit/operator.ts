@@ -1,4 +1,4 @@
-/** Who is at this terminal, as agents write it into their events: `ann@admin1`. */
+/** Identifies the operator in agent events, for example `ann@admin1`. */
 import { hostname, userInfo } from 'node:os';
 
 export function operatorName(environment: NodeJS.ProcessEnv = process.env): string {

@@ -1,6 +1,6 @@
 /**
- * After an aborted rotation, the cross-certificate still makes etcd accept the abandoned CA. Applications that were updated during the
- * overlap depend on that, so it is revoked when the last of their certificates is.
+ * After an aborted rotation, etcd still accepts the abandoned CA through its cross-certificate. Applications updated
+ * during the overlap depend on this, so the cross-certificate is revoked only after all of their certificates are.
  */
 import { readCertificate, serialsOf, splitCertificates } from '@etcd-agent/pki';
 import type { StateDir } from '../state/state-dir.js';
@@ -24,7 +24,7 @@ export async function recordAbandoned(
 
 export async function revokeAbandoned(state: StateDir): Promise<void> {
   const { abandoned } = await readLedger(state);
-  // Nodes present it until the abort has finished.
+  // Nodes keep presenting the cross-certificate until the abort has finished.
   if (abandoned === undefined || (await readRotation(state))?.stage === 'aborting') return;
   const presented = (await readIssued(state))
     .filter(

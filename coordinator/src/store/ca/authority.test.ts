@@ -1,4 +1,4 @@
-/** Custody of the CAs: what is made, what is checked at every use, and what a request cannot obtain. */
+/** Tests CA creation, validation on every use, and the limits on what a CSR can request. */
 import { X509Certificate } from 'node:crypto';
 import { chmod, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -190,7 +190,7 @@ describe("the coordinator's own certificate", () => {
 });
 
 describe('a request that asks for more than its node may have', () => {
-  // What an agent that was taken over would send: another's names, another role, a CA.
+  // Simulate a compromised agent that requests another node's names, a different role and CA privileges.
   const wicked = async () => {
     const key = await generateKey(p256);
     const request = await createRequest({

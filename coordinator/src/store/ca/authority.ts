@@ -1,4 +1,4 @@
-/** Makes the three CAs of a cluster, and keeps the certificates that this coordinator and its operator show. */
+/** Creates the cluster's three CAs and manages the coordinator and operator certificates. */
 import {
   type Authority,
   createAuthority,
@@ -18,7 +18,7 @@ import { readOwnCa } from './own-ca.js';
 import type { AuthorityName } from './plan/renewal.js';
 import { authorityKeyFiles, keepAuthority, readAuthority } from './signing-authority.js';
 
-/** Keys of the link: P-256 whatever etcd's own keys are, since nothing of the runbook reads them. */
+/** Link keys are always P-256, regardless of the etcd key type, because no external tool uses them. */
 export const linkKey = { algo: 'ecdsa', size: 256 } as const;
 
 export interface LinkCredentials {
@@ -27,7 +27,7 @@ export interface LinkCredentials {
   readonly agentCa: string;
 }
 
-/** Makes the three CAs, the operator's etcd client certificate and the coordinator's link certificate. */
+/** Creates the three CAs, the operator's etcd client certificate and the coordinator's link certificate. */
 export async function createAuthorities(
   state: StateDir,
   cluster: string,
@@ -39,7 +39,7 @@ export async function createAuthorities(
   await state.makeDirectory('admin');
   const { leaf } = settings;
   const creatingEtcd = firstAuthority(state, 'etcd', settings, now);
-  // Each company CA rewrites the same record.
+  // User-provided CAs all update the same record, so they must be imported sequentially.
   if (settings.own?.etcd !== undefined) await creatingEtcd;
   const [etcd, peer, agent, adminKey, coordinatorKey] = await Promise.all([
     creatingEtcd,
@@ -61,7 +61,8 @@ export async function createAuthorities(
   ]);
   await state.write(adminKey, 'admin', 'etcd-client-key.pem');
   const operator = { name: 'operator', request: await operatorRequest(adminKey, settings) };
-  // If the key of the etcd CA is elsewhere, the bootstrap has the operator certified. Until then this is a placeholder, which etcd refuses.
+  // With an external signer, the operator certificate is issued during bootstrap. Until then, store a placeholder that
+  // etcd rejects.
   const signing = ofEtcd.signer === undefined ? ofEtcd : ofAgents;
   await state.write(await issueOperator(signing, settings, operator, now), 'admin', 'etcd-client.pem');
   const coordinator = await issueCoordinator(ofAgents, cluster, await publicKeyOf(coordinatorKey), now);
@@ -69,7 +70,7 @@ export async function createAuthorities(
   await state.write(coordinator, 'link', 'coordinator.pem');
 }
 
-/** The CA that the topology names, or a generated one. */
+/** Returns the CA configured in the topology, or generates one. */
 export function firstAuthority(
   state: StateDir,
   name: 'etcd' | 'peer',
@@ -82,7 +83,7 @@ export function firstAuthority(
   return createAuthority({ subject, key: ca.key, expiry: ca.expiry, now });
 }
 
-/** What the coordinator shows on links, checked against the agent CA of the same state. */
+/** Reads the coordinator's link credentials and verifies them against the stored agent CA. */
 export async function readLinkCredentials(state: StateDir, now: Date): Promise<LinkCredentials> {
   const { known: agentCa } = await readAuthority(state, 'agent', now);
   const [certificate, key] = await Promise.all([
@@ -107,8 +108,8 @@ export async function readLinkCredentials(state: StateDir, now: Date): Promise<L
 }
 
 /**
- * A warning for private keys of the state that other users of this host may read: a copy, or a backup that was put back, often has lost
- * their mode. Empty where there are none.
+ * Returns a warning if other local users can read any private key in the state directory. File modes are often lost
+ * when the directory is copied or restored from a backup.
  */
 export async function openKeyNotes(state: StateDir): Promise<string[]> {
   const keys = [
@@ -124,11 +125,11 @@ export async function openKeyNotes(state: StateDir): Promise<string[]> {
   return open.length === 0
     ? []
     : [
-        `warning: other users of this host may read private keys of this cluster: chmod 600 ${open.map(shellWord).join(' ')}`,
+        `warning: this cluster's private keys are accessible to other users on this host; run: chmod 600 ${open.map(shellWord).join(' ')}`,
       ];
 }
 
-/** What the operator's etcd client shows. */
+/** Reads the operator's etcd client credentials. */
 export async function readAdminCredentials(
   state: StateDir,
 ): Promise<{ ca: string; cert: string; key: string }> {
@@ -152,13 +153,12 @@ export function operatorRequest(key: string, { leaf }: PkiSettings): Promise<str
   return createRequest({ key, subject: operatorSubject(leaf) });
 }
 
-// A request proves nothing here, where the key was just made; it is the one way from a private key to its public half
-// that the pki package offers.
+// The pki package can derive a public key only through a CSR, so create a temporary one.
 export async function publicKeyOf(key: string): Promise<string> {
   return (await readRequest(await createRequest({ key, subject: { CN: 'self', names: [] } }))).publicKey;
 }
 
-/** What a CN takes, in whole characters. */
+/** Truncates to the 64-character CN limit without splitting a code point. */
 function shortened(CN: string): string {
   return Array.from(CN).slice(0, 64).join('');
 }

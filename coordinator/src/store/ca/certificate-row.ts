@@ -1,13 +1,13 @@
-/** A certificate as lists show it. */
+/** A row in a certificate listing. */
 import { readCertificate } from '@etcd-agent/pki';
 
 export interface CertificateRow {
   readonly node: string;
   readonly name: string;
-  /** Left out where an older agent does not tell. */
+  /** Older agents omit this field. */
   readonly notBefore?: string | undefined;
   readonly notAfter: string;
-  /** A CA that its user has brought, and renews. */
+  /** A user-provided CA, which the user is responsible for renewing. */
   readonly isOwn?: true;
   /** Issued to an application. */
   readonly isClient?: true;
@@ -17,7 +17,7 @@ export interface CertificateRow {
   readonly replacedSerial?: string;
 }
 
-/** Stands in the place of a node for certificates of applications; `name` is the application's. */
+/** The `node` value for application certificates. Their `name` is the application name. */
 export const clientNode = 'client';
 
 export function rowOf(node: string, name: string, pem: string): CertificateRow {

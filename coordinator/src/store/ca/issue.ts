@@ -1,6 +1,4 @@
-/**
- * What a node may be certified as: names come from the topology, and only the public key from its request.
- */
+/** Issues certificates. Names always come from the topology; only the public key is taken from the CSR. */
 import { hostProblems, type IssueInput, issue, readRequest, type Subject } from '@etcd-agent/pki';
 import { identityUri } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../topology/node-addresses.js';
@@ -11,12 +9,12 @@ import type { SigningAuthority } from './signing-authority.js';
 
 const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth'] as const;
 
-/** Certificates of the link, whose keys nothing else uses. */
+/** The lifetime of link certificates, whose keys are not used for anything else. */
 export const linkExpiry = '87600h';
-/** Twice what it signs. */
+/** Twice the lifetime of the certificates it issues. */
 export const agentCaExpiry = '175200h';
 
-/** Certifies a node's link key. */
+/** Issues an agent's link certificate. */
 export function issueIdentity(
   authority: SigningAuthority,
   cluster: string,
@@ -28,7 +26,7 @@ export function issueIdentity(
   return issueLink({ authority, publicKey, now, CN: name, hosts: [address], uris, usages: linkUsages });
 }
 
-/** Certifies the coordinator's link key. */
+/** Issues the coordinator's link certificate. */
 export function issueCoordinator(
   authority: SigningAuthority,
   cluster: string,
@@ -42,12 +40,12 @@ export function issueCoordinator(
 
 interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<Elsewhere, 'omittedHosts'> {
   readonly authority: SigningAuthority;
-  /** For people and other CAs; ours takes nothing but the key from a request. */
+  /** Identifies the CSR to operators and external signers. The built-in CA uses only the CSR's public key. */
   readonly name: string;
   readonly request: string;
 }
 
-/** With whatever makes others accept it. */
+/** Returns the certificate followed by its chain. */
 async function issueFor({ name, request, ...input }: Issue): Promise<string> {
   const { signer } = input.authority;
   if (signer !== undefined) return signElsewhere(signer, input.authority, { ...input, name, request });
@@ -68,8 +66,8 @@ async function issueLink({
 }
 
 /**
- * Certifies the key of an operator or an agent, by the name of etcd's own root user: the same certificate still administers once access control is
- * switched on.
+ * Issues an etcd client certificate for an operator or agent. The CN is `root`, so the certificate keeps admin access
+ * once authentication is enabled.
  */
 export function issueOperator(
   authority: SigningAuthority,
@@ -89,14 +87,17 @@ export function operatorSubject({ names }: Pick<PkiSettings['leaf'], 'names'>): 
 
 export interface ClientOrder {
   readonly name: string;
-  /** Else etcd does not know it by name: its JSON gateway refuses those that it does, once access control is on. */
+  /**
+   * etcd uses the CN as the user name. With authentication enabled, its JSON gateway rejects certificates that have a
+   * CN.
+   */
   readonly hasCN: boolean;
   readonly request: string;
-  /** Left out: that of all others. */
+  /** Defaults to the cluster's certificate lifetime. */
   readonly expiry?: string | undefined;
 }
 
-/** Certifies an application's key, as a client of etcd. */
+/** Issues an etcd client certificate for an application. */
 export function issueClient(
   authority: SigningAuthority,
   { leaf }: PkiSettings,
@@ -117,15 +118,16 @@ export function clientSubject(
   return hasCN ? { CN: name, names } : { CN: '', names: [{ O: 'etcd client', OU: name }] };
 }
 
-/** Whom a certificate is for, and under which names it is reached. */
+/** A certificate's subject and subject alternative names. */
 export interface Named {
   readonly subject: Subject;
   readonly hosts: readonly string[];
 }
 
 /**
- * Of the two certificates of a member. The server's has the node's own addresses and names, and `pki.defaultHosts`; that
- * between members its own IPs only, which etcd compares with the address the connection comes from.
+ * Returns the names for a member's two certificates. The server certificate covers the node's addresses, DNS names and
+ * `pki.defaultHosts`. The peer certificate covers only its IP addresses, which etcd checks against the connection's
+ * source address.
  */
 export function namesOf(
   { leaf, defaultHosts }: PkiSettings,
@@ -138,7 +140,7 @@ export function namesOf(
   };
 }
 
-/** Certifies a key of a member. */
+/** Issues a member's server or peer certificate. */
 export function issueMember(
   authority: SigningAuthority,
   settings: PkiSettings,
@@ -161,7 +163,7 @@ export function issueMember(
   });
 }
 
-// A node name with an underscore is a fine node name and no host name.
+// Node names may contain underscores, which are not valid in hostnames.
 function serverHosts(
   { address, dns, ips, name }: NodeAddress,
   kinds: PkiSettings['defaultHosts'] = defaultHostKinds,
@@ -171,7 +173,7 @@ function serverHosts(
   return [...new Set([address, ...dns, ...ips, ...defaults])];
 }
 
-/** No peer on another host comes from a loopback address; all of a playground's do. */
+/** Omits loopback addresses unless the node itself runs on loopback, as in a playground. */
 function peerHosts({ address, ips }: NodeAddress): string[] {
   const isLoopback = (each: string) => /^(127\.|::1$)/.test(each);
   return [...new Set([address, ...ips.filter((each) => isLoopback(address) || !isLoopback(each))])];

@@ -1,4 +1,4 @@
-/** The certificates of applications. This list shows which of them need a former CA, and which can be revoked. */
+/** Tracks application certificates, to determine which depend on a previous CA and which can be revoked. */
 import { pathToRoot, readCertificate, verifyChain } from '@etcd-agent/pki';
 import { type IssuedRecord, issuedRecordSchema } from '../state/records.js';
 import type { StateDir } from '../state/state-dir.js';
@@ -17,7 +17,7 @@ export function keepIssued(state: StateDir, certificates: readonly Issued[]): Pr
   return state.writeJson({ certificates }, ...file);
 }
 
-/** The last one of each name, where it was not taken back. */
+/** Returns the latest certificate for each name, unless it was revoked. */
 function inUse(all: readonly Issued[]): Issued[] {
   return all.filter(
     ({ name, revokedAt }, at) =>
@@ -25,12 +25,12 @@ function inUse(all: readonly Issued[]): Issued[] {
   );
 }
 
-/** Those in use that have not expired. */
+/** Returns the current certificates that have not expired. */
 export function stillValid(all: readonly Issued[], now: Date): Issued[] {
   return inUse(all).filter(({ certificate }) => readCertificate(certificate).notAfter > now);
 }
 
-/** Names of applications whose certificates only a former CA vouches for. */
+/** Returns the applications whose certificates chain only to a previous CA. */
 export async function needFormer(state: StateDir): Promise<string[]> {
   const now = new Date();
   const { known } = await readAuthority(state, 'etcd', now, true);
@@ -40,11 +40,14 @@ export async function needFormer(state: StateDir): Promise<string[]> {
     .map(({ name }) => name);
 }
 
-/** Every certificate, with whether a newer one has its name and whether it chains to a trusted CA. Needs no CA key. */
+/**
+ * Lists all application certificates, noting whether each has been replaced and whether it chains to a trusted CA. Does
+ * not require the CA key.
+ */
 export async function readClients(state: StateDir, now: Date) {
   const all = await readIssued(state);
   const authority = (await state.text('ca', 'etcd-root-ca.pem')) ?? '';
-  // An offline CA returns the same certificate until it is due, so it can be on record twice.
+  // With an offline CA, the same certificate is reused until it is due for renewal, so it may be recorded twice.
   const bySerial = new Map(
     all.map((each) => [`${each.name} ${readCertificate(each.certificate).serial}`, each]),
   );
@@ -59,7 +62,10 @@ export async function readClients(state: StateDir, now: Date) {
   });
 }
 
-/** The certificates to monitor. A replaced one counts for as long as etcd accepts it, because it may still be deployed. */
+/**
+ * Returns the certificates to monitor. Replaced certificates are included while etcd accepts them, because they may
+ * still be deployed.
+ */
 export async function clientRows(state: StateDir, now: Date): Promise<CertificateRow[]> {
   return (await readClients(state, now)).flatMap(
     ({ name, certificate, revokedAt, isReplaced, isTrusted, isAccepted }): CertificateRow[] => {

@@ -1,13 +1,14 @@
 /**
- * Addresses that a node goes on being certified for though the topology does not name them: its host still has them. After a move it may still
- * dial other members from the former one, and they compare that with its certificate. Pure.
+ * Finds addresses that are no longer in the topology but must stay in a node's certificate because the host still has
+ * them. After an address change, the node may still connect from its previous address, which peers check against the
+ * certificate. Pure.
  */
 import type { Certificate } from '@etcd-agent/pki';
 import type { NodeAddress } from '../topology/node-addresses.js';
 
 type Named = Pick<NodeAddress, 'name' | 'address' | 'ips'>;
 
-/** `present`: the certificate in use, of this cluster's CA. `has`: what the host says that it has. */
+/** `present` is the current certificate, issued by this cluster's CA. `has` lists the addresses that the host reports. */
 export function keptAddresses(
   node: Named,
   all: readonly Named[],

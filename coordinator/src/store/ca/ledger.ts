@@ -1,6 +1,6 @@
 /**
- * The ledger of node and operator certificates, and of all revoked serial numbers. Revocations are only ever added, so no rollback may
- * restore this file. Each function reads and rewrites it: call them one at a time, under the state lock.
+ * Tracks node and operator certificates and all revoked serial numbers. Revocations are append-only, so a rollback must
+ * never restore this file. Each function reads and rewrites the file, so call them sequentially under the state lock.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { readCertificate, serialsOf } from '@etcd-agent/pki';
@@ -53,7 +53,10 @@ export async function recordCertificates(
   }));
 }
 
-/** Returns all revocations. Keeps the list of application certificates in step, which earlier releases use instead of the ledger. */
+/**
+ * Returns all revocations. Also updates the application certificate list, which older releases use instead of the
+ * ledger.
+ */
 export async function addRevocations(
   state: StateDir,
   ...added: readonly Partial<Revocations>[]
@@ -83,15 +86,15 @@ export async function revokeCertificate(state: StateDir, list: ListName, pem: st
   await addRevocations(state, { [list]: serialsOf(pem).slice(0, 1) });
 }
 
-/** Returns the entries that stay valid, as `revokeRecorded` does. */
+/** Like `revokeRecorded`, returns the entries that could not be revoked. */
 export async function revokePreviousOperatorKeys(state: StateDir): Promise<LedgerEntry[]> {
   const current = readCertificate((await state.text('admin', 'etcd-client.pem'))!).publicKeySha256;
   return revokeRecorded(state, ({ node, publicKeySha256 }) => node === null && publicKeySha256 !== current);
 }
 
 /**
- * Revokes entries on both lists, because the etcd CA and the peer CA may share a root. Returns those that stay valid because their serial
- * number is also in use elsewhere.
+ * Revokes entries on both lists, because the etcd CA and the peer CA may share a root. Returns the entries that could
+ * not be revoked because another certificate uses the same serial number.
  */
 export async function revokeRecorded(
   state: StateDir,
@@ -112,8 +115,8 @@ export async function revokeRecorded(
 }
 
 /**
- * The serial numbers that the nodes and the operator depend on. etcd compares the list with every certificate in a chain and ignores the
- * issuer, and CAs that number sequentially repeat each other's numbers.
+ * Returns the serial numbers that the nodes and the operator depend on. etcd checks every certificate in a chain
+ * against the revocation list and ignores the issuer, so sequential serial numbers from different CAs can collide.
  */
 export async function clusterSerials(
   state: StateDir,
@@ -138,7 +141,10 @@ export async function revokedSerialIn(
   return serialsOf(pem).find((serial) => revoked[list].includes(serial));
 }
 
-/** Throws Failure if etcd would reject a newly issued chain. An external CA may return an earlier certificate, or repeat a number. */
+/**
+ * Throws Failure if etcd would reject a newly issued chain. An external CA may return an old certificate or reuse a
+ * serial number.
+ */
 export async function refuseRevoked(
   state: StateDir,
   list: ListName,

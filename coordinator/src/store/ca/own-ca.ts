@@ -1,4 +1,4 @@
-/** The CAs that users bring. Their keys are read from where the topology names them, when they begin to sign. */
+/** User-provided CAs. A CA's key is read from the path in the topology when it becomes the signing CA. */
 import {
   type Authority,
   authorityProblems,
@@ -18,7 +18,10 @@ import { keepAuthority, keyId, readAuthority } from './signing-authority.js';
 
 const record = ['ca', 'own.json'] as const;
 
-/** As it is kept: `certificate` with those above it; `key`: the key, or who signs instead. Throws Failure where they do not fit. */
+/**
+ * Returns the CA in its stored form: `certificate` is the full chain, and `key` is the private key or the external
+ * signer. Throws Failure if the CA is unusable or the key does not match.
+ */
 export async function readOwnCa(state: StateDir, { certificates, key }: OwnCa): Promise<Authority> {
   const problems = authorityProblems(certificates, new Date()).filter(({ fatal }) => fatal);
   if (problems.length > 0)
@@ -39,14 +42,14 @@ export async function isOwnCa(state: StateDir, certificate: string): Promise<boo
   return (await ownKeys(state)).includes(keyId(certificate));
 }
 
-/** Whether those who trust the one accept what the other signs, where the CAs between follow it. */
+/** Whether both chains share a root, so that clients trusting one also accept full chains issued by the other. */
 export function haveOneRoot(one: string, other: string): boolean {
   return keyId(pathToRoot(one).at(-1)!) === keyId(pathToRoot(other).at(-1)!);
 }
 
 /**
- * Takes another certificate, key or signer of a user's CA from the topology, if its root stays the same: members trust that root already. While
- * CAs are being exchanged, another certificate waits until that has ended. Returns the CAs that changed.
+ * Applies topology changes to the certificate, key or signer of a user-provided CA, as long as it keeps the root that
+ * members already trust. Certificate changes are deferred during a CA rotation. Returns the CAs that changed.
  */
 export async function followOwnCas(state: StateDraft, all: OwnCas = {}): Promise<AuthorityName[]> {
   const changed: AuthorityName[] = [];
@@ -59,7 +62,8 @@ export async function followOwnCas(state: StateDraft, all: OwnCas = {}): Promise
     const isSameCa = known.startsWith(own.certificates);
     const isSame = isSameCa && JSON.stringify(signer) === wanted;
     if (isSame || !haveOneRoot(known, own.certificates)) continue;
-    // The next one has no certificate of the former CA, which applications may still need: it waits, as long as it can.
+    // The new CA lacks the cross-certificate that applications may still need, so defer the change unless the current
+    // CA has expired.
     const isWaiting = !isSameCa && readCertificate(present).notAfter > now;
     if (isWaiting && (await readRotation(state)) !== undefined) continue;
     const { certificate, key } = await readOwnCa(state, own);

@@ -1,12 +1,15 @@
-/** Reads the private key of a user's CA from the file that the topology names. */
+/** Reads the private key of a user-provided CA from the path in the topology. */
 import { readFile } from 'node:fs/promises';
 import { certificateName, decodeKeyFile, keyMatches, PkiError, splitCertificates } from '@etcd-agent/pki';
 import { Failure } from '../../base/failure.js';
 
-/** The key of the first certificate in `chainPem`, as PKCS#8 PEM. Throws Failure (usage) with the cause otherwise. */
+/**
+ * Returns the key as PKCS#8 PEM. Throws Failure (usage) if it is unreadable or does not match the first certificate in
+ * `chainPem`.
+ */
 export async function readCaKey(file: string, chainPem: string): Promise<string> {
   const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => {
-    throw new Failure({ exit: 'usage', what: `cannot read the key of your CA: ${file} (${error.code})` });
+    throw new Failure({ exit: 'usage', what: `cannot read the CA key: ${file} (${error.code})` });
   });
   try {
     const key = decodeKeyFile(bytes, file);
@@ -14,7 +17,7 @@ export async function readCaKey(file: string, chainPem: string): Promise<string>
     const owner = splitCertificates(chainPem).find((certificate) => keyMatches(certificate, key));
     throw new Failure({
       exit: 'usage',
-      what: `${file} is not the key of the first certificate of your CA, ${certificateName(chainPem)}`,
+      what: `${file} does not match the first certificate in the CA chain, ${certificateName(chainPem)}`,
       cause:
         owner === undefined
           ? 'the key matches no certificate in the cert file'
@@ -23,7 +26,7 @@ export async function readCaKey(file: string, chainPem: string): Promise<string>
   } catch (error) {
     if (!(error instanceof PkiError)) throw error;
     throw new Failure(
-      { exit: 'usage', what: `cannot use the key of your CA: ${error.message}` },
+      { exit: 'usage', what: `cannot use the CA key: ${error.message}` },
       { cause: error },
     );
   }

@@ -1,4 +1,4 @@
-/** The stored state of a CA rotation: its record, and the CAs that do not sign at the moment. */
+/** Stores the CA rotation record and the standby CAs. */
 import * as z from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
 import { type RotationRecord, rotationRecordSchema } from '../state/records.js';
@@ -7,7 +7,7 @@ import { nextAction } from './plan/rotation-stages.js';
 
 const file = ['ca', 'rotation.json'] as const;
 
-/** Undefined where none is under way. */
+/** Returns undefined if no rotation is in progress. */
 export function readRotation(state: StateDir): Promise<RotationRecord | undefined> {
   return state.json(rotationRecordSchema, ...file);
 }
@@ -29,7 +29,10 @@ const standbyFile = ['ca', 'standby-keys.json'] as const;
 const authoritySchema = z.strictObject({ certificate: z.string(), key: z.string() });
 const standbySchema = z.partialRecord(z.enum(['etcd', 'peer', 'agent']), authoritySchema);
 
-/** The new CAs during `trusting`, and afterwards the previous ones, for `--abort`. Each certificate is followed by its issuers. */
+/**
+ * Holds the new CAs during `trusting`, and afterward the previous CAs for use by `--abort`. Each certificate is
+ * followed by its issuers.
+ */
 export type Standby = z.infer<typeof standbySchema>;
 
 export async function readStandby(state: StateDir): Promise<Standby> {

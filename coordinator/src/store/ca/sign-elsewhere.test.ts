@@ -70,7 +70,7 @@ async function signedBy(authority: Authority, more: Partial<IssueInput> = {}, re
   return issue({ ...asked, authority, publicKey, uris: [], expiry: '720h', ...more });
 }
 
-/** Both kinds of signer, answering with `content`. */
+/** Creates a program signer and a directory signer that both return `content`. */
 function signers(content: string | Buffer) {
   const requests = mkdtempSync(join(tmpdir(), 'requests-'));
   onTestFinished(() => rmSync(requests, { recursive: true }));

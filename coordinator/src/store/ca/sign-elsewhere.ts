@@ -1,6 +1,6 @@
 /**
- * Certificates of a CA whose key is somewhere else: a program of the user's signs each request, or people do. What comes back is checked as if
- * anybody had sent it.
+ * Obtains certificates from an external CA, through either a signer program or manual signing. The returned
+ * certificates are validated as untrusted input.
  */
 import { join } from 'node:path';
 import { isDue, readCertificate, readRequest } from '@etcd-agent/pki';
@@ -19,32 +19,35 @@ import {
 import { answerBytesMax, runSigner, signingFailure } from './signer-program.js';
 
 const signerMsMax = 60_000;
-/** Many CAs let a certificate begin at this moment, and the clocks of the nodes are not the same to the second. */
+/** Allowance for clock skew between nodes, since many CAs do not backdate certificates. */
 const clockMs = 3_000;
 
 export interface Elsewhere extends Requested {
-  /** Of its files, such as `etcd0-server`. */
+  /** The base name of the CSR and certificate files, such as `etcd0-server`. */
   readonly name: string;
-  /** It has these names. */
+  /** A CSR containing the requested subject and hosts. */
   readonly request: string;
-  /** Default hosts that the topology omits. A stored answer that has one predates that setting. */
+  /** Default hosts that the topology omits. A stored certificate that includes any of them predates that setting. */
   readonly omittedHosts?: readonly string[];
 }
 
-/** Requests to be signed manually. A file name may be followed by the reason why its existing answer is unusable. */
+/** CSRs that must be signed manually. A file name may be followed by the reason its existing certificate is unusable. */
 export class UnsignedRequests extends Failure {
   constructor(readonly files: readonly string[]) {
     super({
       exit: 'refused',
       what:
-        files.length === 1 ? 'a request waits to be signed' : `${files.length} requests wait to be signed`,
+        files.length === 1 ? 'a certificate request is waiting to be signed' : `${files.length} certificate requests are waiting to be signed`,
       where: files,
       ...refusals.requestsWait(),
     });
   }
 }
 
-/** The certificate, with the CAs that follow it. Throws Failure where it is not what was asked for. `msMax`: for a program. */
+/**
+ * Returns the certificate and its chain. Throws Failure if it does not match the request. `msMax` is the timeout for a
+ * signer program.
+ */
 export async function signElsewhere(
   signer: Signer,
   authority: ExternalCa,
@@ -67,7 +70,7 @@ async function fromProgram(
   const rejected = ({ kind, why }: Objection) =>
     signingFailure(
       asked.name,
-      `${program[0]} answers with another certificate: ${why}`,
+      `${program[0]} returned an unusable certificate: ${why}`,
       kind === 'unknownCa' ? refusals.signerIssuerUnknown() : undefined,
     );
   const leaf = leafIn(
@@ -89,7 +92,7 @@ async function fromDirectory(directory: string, authority: ExternalCa, asked: El
     if (typeof answer === 'string') return answer;
     const previous = await linuxFiles.readText(file('csr')).catch(() => '');
     if (answer.kind === 'invalid' && (await areSame(previous, asked.request)))
-      throw signingFailure(asked.name, `${file('pem')} is another certificate: ${answer.why}`);
+      throw signingFailure(asked.name, `${file('pem')} is not a usable certificate: ${answer.why}`);
     reason = ` (replace ${asked.name}.pem: ${answer.why})`;
   }
   if (!(await linuxFiles.exists(directory))) await linuxFiles.makeDirectory(directory, { mode: 0o755 });
@@ -97,7 +100,10 @@ async function fromDirectory(directory: string, authority: ExternalCa, asked: El
   throw new UnsignedRequests([file('csr') + reason]);
 }
 
-/** Answers stay in the directory after use, so any objection but `invalid` may only mean that this one is stale. */
+/**
+ * Certificates remain in the directory after use, so any objection other than `invalid` may just mean that the file is
+ * stale.
+ */
 async function storedAnswer(
   file: string,
   authority: ExternalCa,
@@ -118,7 +124,7 @@ async function storedAnswer(
   return objectionTo(leaf, authority, asked) ?? leaf;
 }
 
-/** Whether they ask for the same: a node may have another name by now. */
+/** Whether two CSRs have the same content. A node's names may have changed since the earlier request. */
 async function areSame(one: string, other: string): Promise<boolean> {
   const requests = await Promise.all([one, other].map((text) => readRequest(text).catch(() => undefined)));
   return requests[0]?.contentSha256 === requests[1]?.contentSha256;

@@ -1,4 +1,4 @@
-/** Checks a certificate from an external CA against the request that it answers. */
+/** Validates a certificate from an external CA against the original request. */
 import {
   type Certificate,
   certificateName,
@@ -25,13 +25,13 @@ export interface Objection {
   readonly why: string;
 }
 
-/** The certificate for this key, wherever it is in the answer. */
+/** Finds the certificate for this public key anywhere in the signer's response. */
 export function leafIn(answer: Uint8Array, publicKeySha256: string): string | Objection {
   try {
-    const leaf = decodeCertificateFile(answer, 'the answer').find(
+    const leaf = decodeCertificateFile(answer, "the signer's response").find(
       (pem) => readCertificate(pem).publicKeySha256 === publicKeySha256,
     );
-    return leaf ?? { kind: 'otherKey', why: 'it is for another key' };
+    return leaf ?? { kind: 'otherKey', why: 'it was issued for a different key' };
   } catch (error) {
     if (error instanceof PkiError) return { kind: 'invalid', why: error.message };
     throw error;
@@ -69,9 +69,9 @@ function contentProblem(found: Certificate, { subject, hosts, now }: Requested):
   if (found.subject.CN !== subject.CN)
     return `its common name is ${JSON.stringify(found.subject.CN)}, not ${JSON.stringify(subject.CN)}`;
   const missing = hosts.filter((host) => !hasHost(found, host));
-  if (missing.length > 0) return `it is not for ${missing.join(', ')}`;
+  if (missing.length > 0) return `it is not valid for ${missing.join(', ')}`;
   if (found.notAfter.getTime() - now.getTime() < livesMsMin)
-    return `it expires at ${found.notAfter.toISOString()}, before the daily renewals have had three tries`;
+    return `it expires at ${found.notAfter.toISOString()}, too soon to allow three daily renewal attempts`;
   return undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Runs a user's signing program, with limits on its time and output. */
+/** Runs a user-provided signer program with a timeout and an output limit. */
 import { spawn } from 'node:child_process';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -7,7 +7,7 @@ export const answerBytesMax = 64 * 1024;
 /** How long to wait for output after the program has exited. */
 const leftMs = 1_000;
 
-/** `ETCD_CERTIFICATE` tells the program which one it is, for a profile of its CA. */
+/** Passes the certificate name in `ETCD_CERTIFICATE` so that the program can select a signing profile. */
 export function runSigner(
   [program, ...args]: readonly string[],
   { name, request }: { readonly name: string; readonly request: string },
@@ -17,7 +17,7 @@ export function runSigner(
     const child = spawn(program!, args, {
       env: { ...process.env, ETCD_CERTIFICATE: name },
       stdio: ['pipe', 'pipe', 'pipe'],
-      // With whatever it starts, which may hold its output open for ever.
+      // Use a separate process group so that we can kill any children that keep the output open.
       detached: true,
     });
     let isOver = false;
@@ -31,27 +31,27 @@ export function runSigner(
       end();
       reject(signingFailure(name, `${program} ${why}`));
     };
-    const timer = setTimeout(() => fail(`has not answered within ${msMax / 1_000} s`), msMax);
+    const timer = setTimeout(() => fail(`timed out after ${msMax / 1_000} s`), msMax);
     let answer = Buffer.alloc(0);
     let said = '';
     child.stdout.on('data', (bytes: Buffer) => {
       answer = Buffer.concat([answer, bytes]);
-      if (answer.length > answerBytesMax) fail(`answers with more than ${answerBytesMax} bytes`);
+      if (answer.length > answerBytesMax) fail(`returned more than ${answerBytesMax} bytes`);
     });
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
       said = (said + text).slice(-2_000);
     });
-    // It need not read all of it.
+    // The program may exit without reading all of its input.
     child.stdin.on('error', () => {});
     child.on('error', (error) => fail(`cannot be run: ${error.message}`));
     const settle = (code: number | null) => {
       if (isOver) return;
-      if (code !== 0) return fail(`ended with ${code}: ${said.trim().split('\n').at(-1) ?? ''}`);
+      if (code !== 0) return fail(`exited with code ${code}: ${said.trim().split('\n').at(-1) ?? ''}`);
       end();
       resolve(answer);
     };
     child.on('close', settle);
-    // What it has left running may hold its output open.
+    // Background children may keep the output open, in which case `close` never fires.
     child.on('exit', (code) => setTimeout(settle, leftMs, code).unref());
     child.stdin.end(request);
   });
@@ -61,14 +61,14 @@ function killGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // It has ended by itself.
+    // The process group has already exited.
   }
 }
 
 export function signingFailure(name: string, why: string, advice = refusals.signerFailed()): Failure {
   return new Failure({
     exit: 'failed',
-    what: `there is no certificate ${name}: ${why}`,
+    what: `cannot issue certificate ${name}: ${why}`,
     ...advice,
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Custody of the CAs: their keys are 0600 in the state dir and never sent anywhere. During a rotation, a third file
- * holds the cross-certificate.
+ * Stores each CA's certificate and key. Keys have mode 0600 and are never sent to other hosts. During a rotation, a
+ * third file holds the cross-certificate.
  */
 import { X509Certificate } from 'node:crypto';
 import {
@@ -26,7 +26,7 @@ interface AuthorityFiles {
   readonly certificate: string;
   readonly key: string;
   readonly chain: string;
-  /** Left by an interrupted rotation in format 2. */
+  /** Left behind by an interrupted rotation in state format 2. */
   readonly nextKey: string;
 }
 
@@ -45,21 +45,24 @@ const files: Readonly<Record<AuthorityName, AuthorityFiles>> = {
 
 export const authorityKeyFiles = [...Object.values(files).map(({ key }) => key), 'standby-keys.json'];
 
-/** A CA that certifies, as those need it who are to accept what it signs. */
+/** A signing CA, with the bundles needed to verify its certificates. */
 export interface SigningAuthority extends Authority {
-  /** Who signs instead: then `key` is empty. */
+  /** The external signer. If set, `key` is empty. */
   readonly signer?: Signer;
-  /** This CA, and former ones that nodes and applications are to trust too. */
+  /** The trust bundle for nodes and applications, including previous CAs that are still trusted. */
   readonly trusted: string;
-  /** Those that this coordinator trusts itself: nodes may show certificates of a former CA still. */
+  /** The coordinator's own trust bundle. Nodes may still present certificates from a previous CA. */
   readonly known: string;
-  /** Follows everything that it signs: by it, those accept it too who know only the former CA. Else empty. */
+  /**
+   * Intermediates and cross-certificates appended to every issued certificate, so that clients trusting only the root
+   * or the previous CA accept it. May be empty.
+   */
   readonly chain: string;
 }
 
 /**
- * The CA as stored, checked: both files there and fitting each other, and in date, but for one that is to be renewed. Throws Failure (identity)
- * otherwise.
+ * Reads a stored CA. Throws Failure (identity) if a file is missing, the key does not match, or the CA is outside its
+ * validity period. Set `mayBeExpired` to read an expired CA for renewal.
  */
 export async function readAuthority(
   state: StateDir,
@@ -79,8 +82,8 @@ export async function readAuthority(
       cause,
       next,
     });
-  if (known === undefined) throw broken(`${certificateFile} is missing`, 'the state dir is incomplete');
-  if (stored === undefined) throw broken(`${keyFile} is missing`, 'the state dir is incomplete');
+  if (known === undefined) throw broken(`${certificateFile} is missing`, 'the state directory is incomplete');
+  if (stored === undefined) throw broken(`${keyFile} is missing`, 'the state directory is incomplete');
   try {
     const certificates = splitCertificates(known);
     const certificate = certificates[0]!;
@@ -90,19 +93,19 @@ export async function readAuthority(
     const key = keys.find((each) => isKeyOf(certificate, each));
     const signer = key === undefined ? keys.reverse().flatMap(signerIn)[0] : undefined;
     if (key === undefined && signer === undefined)
-      throw broken('key and certificate do not belong together', 'files of two states were mixed');
-    if (!read.isCA) throw broken(`${certificateFile} is no CA certificate`, 'files were mixed up');
+      throw broken('the key does not match the certificate', 'the files come from different state directories');
+    if (!read.isCA) throw broken(`${certificateFile} is not a CA certificate`, 'files were mixed up');
     if (!certificates.every((each) => certificates.some((other) => isSignedBy(each, other))))
       throw broken(`${certificateFile} is not signed by its own key`, 'the file is damaged or was altered');
     if (read.notAfter <= now && !mayBeExpired)
       throw broken(
         `it expired at ${read.notAfter.toISOString()}`,
-        "the CA's life is over, or this host's clock is wrong",
+        "the CA has expired, or this host's clock is wrong",
         refusals.caOutOfTime(),
       );
     if (read.notBefore > now)
       throw broken(
-        `it is valid from ${read.notBefore.toISOString()} on`,
+        `it is not valid until ${read.notBefore.toISOString()}`,
         "this host's clock is wrong",
         refusals.caOutOfTime(),
       );
@@ -114,7 +117,7 @@ export async function readAuthority(
     return {
       ...{ certificate, key: key ?? '', known },
       trusted: isAlone ? path.at(-1)! : certificates.filter((each) => isSignedBy(each, each)).join(''),
-      // Nobody else has those between it and its root.
+      // Include the intermediates, because clients have only the root.
       chain: path.slice(0, -1).join('') + cross,
       ...(signer === undefined ? {} : { signer }),
     };
@@ -124,7 +127,7 @@ export async function readAuthority(
   }
 }
 
-// Damage that still parses shows here, before the certificate is copied to every node.
+// Detects a corrupt but parsable certificate before it is copied to every node.
 function isSignedBy(pem: string, issuer: string): boolean {
   return new X509Certificate(pem).verify(new X509Certificate(issuer).publicKey);
 }
@@ -133,7 +136,7 @@ function isKeyOf(certificate: string, text: string): boolean {
   return isPrivateKey(text) && keyMatches(certificate, text);
 }
 
-/** Stands in the place of a key that is elsewhere. */
+/** Stored in the key file if the CA uses an external signer. */
 const signerSchema = z.union([
   z.strictObject({ program: z.array(z.string()).min(1) }),
   z.strictObject({ requests: z.string() }),
@@ -145,14 +148,14 @@ function signerIn(text: string): Signer[] {
   return parsed.success ? [parsed.data] : [];
 }
 
-/** Another certificate of that CA's key, and those that are known beside it. */
+/** Replaces the CA's certificate bundle without changing its key. */
 export function keepKnown(state: StateDir, name: AuthorityName, known: string): Promise<void> {
   return state.write([...new Set(splitCertificates(known))].join(''), 'ca', files[name].certificate);
 }
 
 /**
- * Makes this CA the one that signs. Several files change, so `state` is a draft unless it is new.
- * @param authority its certificate is followed by its issuers, then by any other CAs that stay trusted
+ * Installs this CA as the signing CA. Several files change, so `state` must be a draft unless the directory is new.
+ * @param authority its certificate is followed by its issuers, then by any other CAs that remain trusted
  * @param cross the cross-certificate and its issuers; undefined keeps the stored ones
  */
 export async function keepAuthority(
@@ -169,7 +172,7 @@ export async function keepAuthority(
   else if (cross !== undefined) await state.write(cross, 'ca', chain);
 }
 
-/** The CA and its issuers alone, in the form that `keepAuthority` takes. */
+/** Returns only the CA and its issuers, in the format that `keepAuthority` expects. */
 export function storedForm({ known, key, signer }: SigningAuthority): Authority {
   return {
     certificate: pathToRoot(known).join(''),

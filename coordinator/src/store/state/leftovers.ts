@@ -1,17 +1,19 @@
-/** Recognizes the files of an interrupted `init`. */
+/** Detects files left behind by an interrupted `init`. */
 import { linuxFiles } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 
-/** What an init that was cut short may leave. */
 const unfinishedName =
   /^(ca|admin|link|cfssl|etcd|nodes|tokens|audit\.jsonl|commit\.json|snapshots\.json|bootstrap.*\.json)$/;
 
-/** What our lock and our writes leave beside that; no other hidden file is ours. */
+/**
+ * Our lock files, temporary files and leftovers that were already moved aside. Any other hidden file is treated as
+ * foreign.
+ */
 const besideName =
   /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|commit\.json|bootstrap.*\.json)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;
 
-/** What an init that was cut short left in the directory. Throws Failure where there is anything that is not ours. */
+/** Lists the files left by an interrupted `init`. Throws Failure if the directory contains anything else. */
 export async function leftoversIn(path: string): Promise<readonly string[]> {
   const status = await linuxFiles.stat(path);
   if (status.kind === 'missing') return [];
@@ -19,7 +21,7 @@ export async function leftoversIn(path: string): Promise<readonly string[]> {
   if (names.includes('cluster.yaml') && names.includes('ca')) {
     throw new Failure({
       exit: 'refused',
-      what: `${path} already holds the state of a cluster`,
+      what: `${path} already contains cluster state`,
       ...refusals.stateExists(),
     });
   }

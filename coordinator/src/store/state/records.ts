@@ -1,6 +1,6 @@
 /**
- * What the coordinator remembers besides keys and certificates: tokens, enrolled nodes, the bootstrap. JSON on disk,
- * checked at every read.
+ * Schemas for the coordinator's JSON records, such as tokens, enrolled nodes and the cluster record. Records are
+ * validated on every read.
  */
 import {
   etcdSettingsSchema,
@@ -19,7 +19,7 @@ import {
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 
-/** A join token and how far it has been used. `bound`: it belongs to one key now, and this is that key's certificate. */
+/** A join token. On first use, `bound` records the key that used it and the certificate issued for that key. */
 export const tokenRecordSchema = z.strictObject({
   token: joinTokenSchema,
   madeAt: instantSchema,
@@ -27,7 +27,7 @@ export const tokenRecordSchema = z.strictObject({
 });
 export type TokenRecord = z.infer<typeof tokenRecordSchema>;
 
-/** A node that has an identity. */
+/** An enrolled node. */
 export const nodeRecordSchema = z.strictObject({
   name: nameSchema,
   certificateSha256: sha256Schema,
@@ -36,7 +36,10 @@ export const nodeRecordSchema = z.strictObject({
 });
 export type NodeRecord = z.infer<typeof nodeRecordSchema>;
 
-/** The etcd of each node: the SHA-256 of a file, or the distribution's package. `version` is the oldest of them. */
+/**
+ * Identifies each node's etcd by file checksum or as the distribution package. `version` is the oldest version across
+ * the nodes.
+ */
 export const etcdProgramsSchema = z.strictObject({
   version: z.string(),
   nodes: z.array(
@@ -57,8 +60,8 @@ const tuningSchema = etcdSettingsSchema.omit({
 export type Tuning = z.infer<typeof tuningSchema>;
 
 /**
- * The bootstrap, written before any node hears of it. Ids follow from token and peer URLs, so that every node and every
- * resume can be checked against them.
+ * The cluster record, saved before any node receives a spec. Member and cluster IDs are derived from the token and peer
+ * URLs, so every node and every resumed run can be checked against them.
  */
 export const clusterRecordSchema = z.strictObject({
   bootstrapId: z.uuid(),
@@ -68,41 +71,41 @@ export const clusterRecordSchema = z.strictObject({
     .array(z.strictObject({ name: nameSchema, memberId: hexIdSchema, peerURLs: z.array(z.string()) }))
     .min(1),
   etcdVersion: z.string(),
-  /** Of the last spec that was, or may have been, sent. */
+  /** The latest generation that may have been sent to an agent. */
   generation: z.int().min(1),
-  /** Of the specs of that generation, without the generation itself. */
+  /** Digest of that generation's specs, excluding the generation number. */
   specsSha256: sha256Schema,
-  /** Likewise, of what etcd itself runs with only. Unknown after an import that learnt from agents. */
+  /** Digest of the etcd settings only. Absent after an import that updated the record from the agents. */
   settingsSha256: sha256Schema.optional(),
-  /** Nodes whose member an operator removed on purpose. */
+  /** Nodes that an operator deliberately removed from the cluster. */
   unwanted: z.array(nameSchema).default([]),
-  /** Reinstalled hosts, each with the member whose place it takes. */
+  /** Reinstalled hosts and the members they replace. */
   replaces: z.array(z.strictObject({ node: nameSchema, memberId: hexIdSchema })).default([]),
-  /** Nodes that others replace: each is removed as soon as these have joined. */
+  /** Nodes to remove once their replacements have joined. */
   leaving: z.array(nameSchema).optional(),
-  /** Nodes that were told of their new place and have not arrived there yet, each with the URL at which its etcd served before. */
+  /** Nodes with an address change in progress, and their previous client URLs. */
   moving: z.array(z.strictObject({ node: nameSchema, clientURL: z.string() })).optional(),
-  /** During an unfinished `apply`: the nodes that have had their turn, with the settings that replace those of the stored topology. */
+  /** Nodes already updated by an unfinished `apply`. Their settings override the stored topology. */
   rollout: z.array(z.strictObject({ node: nameSchema, settings: tuningSchema })).optional(),
-  /** Agents know each other by their keys too: since the first of their certificates was renewed. */
+  /** Agents also pin each other's public keys. Set the first time an agent certificate is renewed. */
   pinsKeys: z.literal(true).optional(),
-  /** The clusters that this one was before it was restored, the newest first. */
+  /** The cluster's identities before each restore, newest first. */
   previous: z.array(formerClusterSchema).max(formerClustersMax).default([]),
-  /** A restore, or its undoing, that has not ended: nothing else is changed until it has. */
+  /** An unfinished restore or restore rollback. It blocks all other changes. */
   underWay: operationSchema.optional(),
-  /** The etcd to which `underWay` switches the nodes. */
+  /** The etcd binaries that the `underWay` operation switches the nodes to. */
   switchTo: etcdProgramsSchema.optional(),
   /** `underWay` rebuilds the cluster at new addresses, and its snapshot has not been taken yet. */
   readdressing: z
     .strictObject({
-      /** Overrides cluster.yaml, so that the addresses and the member ids change in one write. */
+      /** Overrides cluster.yaml, so that the addresses and member IDs change in a single write. */
       topology: z.string(),
-      /** The voters with intact data. Any `quorum` of them hold every acknowledged write. */
+      /** Voters with intact data. Any subset of size `quorum` contains every acknowledged write. */
       sources: z.array(nameSchema),
       quorum: z.int().min(1),
     })
     .optional(),
-  /** Of all clusters that this one was: see `restore/plan/revisions.ts`. Left out by a coordinator that did not note them. */
+  /** Revision history across all restores; see `restore/plan/revisions.ts`. Older coordinators omit this field. */
   revisions: z
     .strictObject({
       highest: uint64Schema,
@@ -110,12 +113,12 @@ export const clusterRecordSchema = z.strictObject({
       repeated: z.boolean(),
     })
     .optional(),
-  /** It was made, or is being made, of what was there before this restore: that one is taken back. */
+  /** The ID of the restore that this record rolls back, using the data from before that restore. */
   undoes: z.uuid().optional(),
   recordedAt: instantSchema,
-  /** It is being given up: data dirs are being moved aside. Only the reset may go on from here. */
+  /** A reset is moving the data directories aside. No other operation may run until it finishes. */
   resetting: z.literal(true).optional(),
-  /** When all members were seen healthy, with the expected ids. */
+  /** The time at which all members were confirmed healthy with the expected IDs. */
   completedAt: instantSchema.optional(),
 });
 export type ClusterRecord = z.infer<typeof clusterRecordSchema>;
@@ -129,7 +132,7 @@ export const rotationRecordSchema = z.strictObject({
     peer: sha256Schema.optional(),
     agent: sha256Schema.optional(),
   }),
-  /** Missing in format 2. */
+  /** Absent in state format 2. */
   stage: z
     .enum(['trusting', 'issuing', 'restarting', 'overlapping', 'dropping', 'finishing', 'aborting'])
     .optional(),
@@ -141,10 +144,10 @@ export const rotationRecordSchema = z.strictObject({
 });
 export type RotationRecord = z.infer<typeof rotationRecordSchema>;
 
-/** SHA-256 of the public keys of CAs that users have brought: nobody else renews those. */
+/** Public key hashes (SHA-256) of user-provided CAs, which the coordinator never renews. */
 export const ownCasRecordSchema = z.strictObject({ publicKeys: z.array(sha256Schema) });
 
-/** Certificates for applications, the newest last. */
+/** Application certificates, oldest first. */
 export const issuedRecordSchema = z.strictObject({
   certificates: z.array(
     z.strictObject({
@@ -152,7 +155,7 @@ export const issuedRecordSchema = z.strictObject({
       certificate: pemSchema,
       issuedAt: instantSchema,
       revokedAt: instantSchema.optional(),
-      /** How it was asked for, which counts when it is renewed. */
+      /** The options from the original request, reused on renewal. */
       directory: z.string().optional(),
       program: z.enum(['kube-apiserver', 'patroni', 'prometheus']).optional(),
       expiry: z.string().optional(),
@@ -169,7 +172,7 @@ export const ledgerRecordSchema = z.strictObject({
       node: nameSchema.nullable(),
       list: z.enum(['etcd', 'peer']),
       serial: serialSchema,
-      /** The serial numbers of the CA certificates that are presented with it. */
+      /** Serial numbers of the CA certificates in its chain. */
       chain: z.array(serialSchema),
       publicKeySha256: sha256Schema,
       notAfter: instantSchema,
@@ -178,7 +181,7 @@ export const ledgerRecordSchema = z.strictObject({
   revoked: revocationsSchema,
   /** The cross-certificates of aborted rotations. */
   abandoned: revocationsSchema.optional(),
-  /** How many revocations were last sent to each agent that cannot report its lists. */
+  /** The number of revocations last sent to each agent that cannot report its revocation lists. */
   delivered: z.record(nameSchema, z.int().min(0)),
 });
 export type LedgerRecord = z.infer<typeof ledgerRecordSchema>;

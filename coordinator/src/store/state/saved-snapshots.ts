@@ -1,4 +1,7 @@
-/** Where the snapshots are that this coordinator has saved: `snapshots.json` in the state. The files lie where they were saved. */
+/**
+ * Maintains `snapshots.json`, the index of snapshots saved by this coordinator. The snapshot files stay wherever they
+ * were saved.
+ */
 import { stat } from 'node:fs/promises';
 import { FileError, lockHolder } from '@etcd-agent/platform';
 import {
@@ -13,7 +16,7 @@ import { Failure } from '../../base/failure.js';
 import type { StateDir } from './state-dir.js';
 
 const fileName = 'snapshots.json';
-/** The oldest notes go; their files stay. */
+/** Beyond this limit, the oldest entries are dropped. Their files are not deleted. */
 const notesMax = 500;
 
 const savedSnapshotSchema = z.strictObject({
@@ -24,12 +27,12 @@ const savedSnapshotSchema = z.strictObject({
   keys: z.int().min(0).nullable(),
   bytes: z.int().min(1),
   sha256: sha256Schema,
-  /** Null where no trial restore of it has succeeded. */
+  /** Null until a test restore succeeds. */
   verified: z.strictObject({ at: instantSchema, on: nameSchema, content: snapshotContentSchema }).nullable(),
 });
 export type SavedSnapshotNote = z.infer<typeof savedSnapshotSchema>;
 
-/** The oldest first. */
+/** Sorted oldest first. */
 export async function savedSnapshots(state: StateDir): Promise<readonly SavedSnapshotNote[]> {
   return (await state.json(z.array(savedSnapshotSchema), fileName)) ?? [];
 }
@@ -49,8 +52,8 @@ export async function changeSaved(
 }
 
 /**
- * The same where the files are what counts: returns why the notes could not be changed, because of a full disk or another command, say;
- * undefined: they were.
+ * Best-effort version of `changeSaved`. Returns undefined on success, or the reason for the failure, such as a full
+ * disk or a held lock.
  */
 export async function noteSaved(...parts: Parameters<typeof changeSaved>): Promise<string | undefined> {
   try {
@@ -63,7 +66,7 @@ export async function noteSaved(...parts: Parameters<typeof changeSaved>): Promi
   }
 }
 
-/** Whether a file of that size is there still; nothing of it is read. */
+/** Whether the file still exists with the recorded size. Does not check its contents. */
 export async function isThere({ file, bytes }: SavedSnapshotNote): Promise<boolean> {
   const status = await stat(file).catch(() => undefined);
   return status?.isFile() === true && status.size === bytes;

@@ -1,4 +1,4 @@
-/** A state in an encrypted file: it comes back whole or not at all. */
+/** Tests that an encrypted state export is either recovered intact or rejected. */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Failure } from '../../base/failure.js';
 import { type StateFiles, seal, unseal } from './sealed.js';
@@ -21,7 +21,7 @@ async function failure(act: Promise<unknown>): Promise<Failure> {
 
 describe('a sealed state', () => {
   let sealed = '';
-  // Once for most of them: each sealing and each opening costs the half second that a guess costs.
+  // Most tests share one export, because each key derivation takes about half a second.
   beforeAll(async () => {
     sealed = await seal(files, 'c1', passphrase);
   });

@@ -1,6 +1,6 @@
 /**
- * A state in one encrypted file, to carry the CA keys to another host: scrypt for the passphrase, AES-256-GCM for the
- * content, which is every file of the state by its relative path.
+ * Packs the state directory into one encrypted file for moving the CA keys to another host. The key is derived from a
+ * passphrase with scrypt, and the files are encrypted with AES-256-GCM.
  */
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto';
 import * as z from 'zod';
@@ -8,10 +8,10 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { apiVersion } from '../../base/view.js';
 
-/** 128 MiB and about half a second: a guess costs that much too. */
+/** Each derivation, and therefore each passphrase guess, takes 128 MiB and about half a second. */
 const work = { N: 2 ** 17, r: 8, p: 1 } as const;
 const scryptBytesMax = 256 * 1024 ** 2;
-/** What an attacker with the file can try a thousand times an hour should not be one word. */
+/** An attacker with the file can try thousands of passphrases per hour, so a single word is too weak. */
 export const passphraseCharsMin = 12;
 
 const base64 = z.string().regex(/^[A-Za-z0-9+/=]+$/);
@@ -33,10 +33,10 @@ const sealedSchema = z.strictObject({
 
 const pathSchema = z
   .string()
-  .regex(/^[A-Za-z0-9_][A-Za-z0-9._-]*(\/[A-Za-z0-9_][A-Za-z0-9._-]*)?$/, 'is not a file of a state');
+  .regex(/^[A-Za-z0-9_][A-Za-z0-9._-]*(\/[A-Za-z0-9_][A-Za-z0-9._-]*)?$/, 'is not a valid state file path');
 const contentSchema = z.record(pathSchema, z.string());
 
-/** Files of a state by relative path. */
+/** File contents, keyed by path relative to the state directory. */
 export type StateFiles = Readonly<Record<string, string>>;
 
 export async function seal(files: StateFiles, cluster: string, passphrase: string): Promise<string> {
@@ -61,13 +61,16 @@ export async function seal(files: StateFiles, cluster: string, passphrase: strin
   return `${JSON.stringify(document, null, 2)}\n`;
 }
 
-/** Throws Failure (usage) for a file that is none, (identity) for a wrong passphrase or an altered file. */
+/**
+ * Throws Failure (usage) if the file is not a state export, or Failure (identity) if the passphrase is wrong or the
+ * file was modified.
+ */
 export async function unseal(text: string, passphrase: string, label: string): Promise<StateFiles> {
   const parsed = sealedSchema.safeParse(parseJson(text));
   if (!parsed.success) {
     throw new Failure({
       exit: 'usage',
-      what: `${label} is no exported state`,
+      what: `${label} is not a state export`,
       ...refusals.notAnExport(),
     });
   }
@@ -87,7 +90,7 @@ export async function unseal(text: string, passphrase: string, label: string): P
     throw new Failure(
       {
         exit: 'identity',
-        what: `${label} cannot be opened`,
+        what: `${label} cannot be decrypted`,
         ...refusals.exportNotOpened(),
       },
       { cause: error },

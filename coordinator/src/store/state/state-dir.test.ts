@@ -1,4 +1,4 @@
-/** The state directory: private, never overwritten, never guessed. */
+/** Tests that the state directory is private, existing state is never overwritten, and corrupt files are rejected. */
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

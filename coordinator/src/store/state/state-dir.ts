@@ -1,6 +1,6 @@
 /**
- * The coordinator's state directory: private (0700), every file 0600, every write atomic and durable. Only paths and
- * reading and writing here; what things mean is elsewhere.
+ * File access for the coordinator's state directory. The directory has mode 0700, files have mode 0600, and every write
+ * is atomic and durable. Other modules interpret the contents.
  */
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -12,7 +12,7 @@ import { leftoversIn } from './leftovers.js';
 
 const secret = { mode: 0o600 } as const;
 
-/** `--state` > `COORDINATOR_STATE` > /var/lib for root > the XDG state directory. */
+/** Precedence: `--state`, `COORDINATOR_STATE`, /var/lib (for root), then the XDG state directory. */
 export function stateDirPath(flag: string | undefined, environment: NodeJS.ProcessEnv = process.env): string {
   const named = flag ?? environment.COORDINATOR_STATE;
   if (named !== undefined && named !== '') return resolve(named);
@@ -20,13 +20,13 @@ export function stateDirPath(flag: string | undefined, environment: NodeJS.Proce
   return join(environment.XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'etcd-coordinator');
 }
 
-/** What commands decide from, beside what they see of the cluster. Snapshots that were saved meanwhile change no decision. */
+/** The files that a command's plan depends on. Saved snapshots are excluded because they do not affect any plan. */
 const decidedFrom = { files: ['cluster.yaml', 'bootstrap.json'], directories: ['nodes', 'tokens'] } as const;
 
 export interface StateLock extends FileLock {
   /**
-   * Asks a person, and lets other commands change the state meanwhile. Throws Failure where one of them has done so, or is at it still:
-   * what was asked about may be wrong by then.
+   * Releases the lock while prompting the operator. Throws Failure if another command changed the state or still holds
+   * the lock, since the confirmed plan may be out of date.
    */
   whileAsking<T>(ask: () => Promise<T>): Promise<T>;
 }
@@ -34,14 +34,14 @@ export interface StateLock extends FileLock {
 export class StateDir {
   protected constructor(readonly path: string) {}
 
-  /** An existing state directory. Throws Failure where there is none. */
+  /** Opens an existing state directory. Throws Failure if it does not exist. */
   static async open(path: string): Promise<StateDir> {
     const state = new StateDir(path);
     const status = await linuxFiles.stat(state.file('cluster.yaml'));
     if (status.kind === 'denied') {
       throw new Failure({
         exit: 'failed',
-        what: `no access to ${path} (${status.code})`,
+        what: `cannot access ${path} (${status.code})`,
         ...refusals.stateForbidden(),
       });
     }
@@ -52,7 +52,7 @@ export class StateDir {
         ...refusals.stateMissing(),
       });
     }
-    // Taking the lock completes an interrupted commit. If it is taken, its holder is doing that.
+    // Acquiring the lock completes an interrupted commit. If another process holds the lock, that process completes it.
     if (await linuxFiles.exists(state.file(commitFile)))
       await state
         .whileLocked('coordinator', async () => {})
@@ -63,9 +63,10 @@ export class StateDir {
   }
 
   /**
-   * A new one, locked for `purpose`: the caller releases the lock. What an interrupted init left (nobody can have used
-   * it: tokens need a whole state) is moved aside. Throws Failure where the directory already holds a state, where
-   * another coordinator is making one, and where it holds anything else; that is left as it is, its mode too.
+   * Creates a state directory and locks it for `purpose`. The caller must release the lock. Leftovers from an
+   * interrupted `init` are moved aside, which is safe because tokens can only be issued from a complete state.
+   * Throws Failure if the directory already contains a state, is being initialized by another coordinator, or contains
+   * unrelated files. Its contents and mode are then left unchanged.
    */
   static async create(path: string, purpose: string): Promise<{ state: StateDir; lock: StateLock }> {
     await leftoversIn(path);
@@ -73,7 +74,7 @@ export class StateDir {
     const state = new StateDir(path);
     const lock = await state.lock(purpose);
     try {
-      // Before the lock, somebody else may have made a state here.
+      // Check again, because another process may have initialized the directory before we acquired the lock.
       const left = await leftoversIn(path);
       if (left.length > 0) {
         const aside = `unfinished-${new Date().toISOString().replace(/[:.]/g, '')}`;
@@ -96,10 +97,10 @@ export class StateDir {
     return join(this.path, ...parts);
   }
 
-  /** One coordinator at a time changes a state. Throws Failure naming the other one. */
+  /** Acquires the exclusive state lock. If it is already held, throws a Failure that identifies the holder. */
   async lock(purpose: string): Promise<StateLock> {
     let lock = await this.acquire(purpose);
-    // Failing here (a full disk) must not hide what went wrong before; the end of this process frees the lock too.
+    // A failed release, for example on a full disk, must not mask an earlier error. The lock is freed on exit anyway.
     const release = () =>
       lock.release().catch((error: unknown) => {
         if (!(error instanceof FileError)) throw error;
@@ -108,20 +109,20 @@ export class StateDir {
       const before = await this.decidedFrom();
       await release();
       const answer = await ask();
-      // Nothing is done then.
+      // The operator declined, so the lock is no longer needed.
       if (answer === false) return answer;
       lock = await this.acquire(purpose);
       if ((await this.decidedFrom()) === before) return answer;
       throw new Failure({
         exit: 'refused',
-        what: `another command has changed ${this.path} while this one was asking`,
+        what: `another command has changed ${this.path} while this command was waiting for confirmation`,
         ...refusals.changedMeanwhile(),
       });
     };
     return { release, whileAsking };
   }
 
-  /** Runs a change of this state, or of the cluster by it, while nobody else makes one. */
+  /** Runs `change` while holding the state lock. */
   async whileLocked<T>(purpose: string, change: (lock: StateLock) => Promise<T>): Promise<T> {
     const lock = await this.lock(purpose);
     try {
@@ -190,7 +191,7 @@ export class StateDir {
     return status.kind === 'directory' ? linuxFiles.list(this.file(...parts)) : [];
   }
 
-  /** Reads and checks JSON. Throws Failure where the file is damaged: nothing is guessed. */
+  /** Reads and validates a JSON file. Throws Failure if the file is corrupt. */
   async json<T>(schema: z.ZodType<T>, ...parts: string[]): Promise<T | undefined> {
     const text = await this.text(...parts);
     if (text === undefined) return undefined;
@@ -232,7 +233,10 @@ export class StateDraft extends StateDir {
     return this.edit(join(...parts), undefined);
   }
 
-  /** Stores all edits or, after a power cut, none. The caller holds the lock. Throws Failure if one of the files has changed meanwhile. */
+  /**
+   * Writes all edits atomically, even across a power failure. The caller must hold the lock. Throws Failure if any of
+   * the files was modified concurrently.
+   */
   async commit(): Promise<void> {
     const edits = [...this.edits].filter(([, { before, after }]) => before !== after);
     for (const [path, { before }] of edits)

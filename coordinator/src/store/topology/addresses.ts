@@ -1,7 +1,7 @@
-/** IP addresses in one spelling, so that they can be compared. */
+/** Normalizes IP addresses for comparison. */
 import { isIPv6 } from 'node:net';
 
-/** IPv6 as URLs spell it (RFC 5952), IPv4 unchanged. */
+/** Returns IPv6 addresses in RFC 5952 form and IPv4 addresses unchanged. */
 export function canonicalAddress(address: string): string {
   return isIPv6(address) ? new URL(`http://[${address}]`).hostname.slice(1, -1) : address;
 }

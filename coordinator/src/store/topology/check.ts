@@ -1,6 +1,4 @@
-/**
- * What no schema sees: things that contradict each other across the topology. Pure.
- */
+/** Cross-field topology checks that the schema cannot express. Pure. */
 import { isIP } from 'node:net';
 import { whyReserved } from '@etcd-agent/etcd';
 import type { Path } from '@etcd-agent/strict-yaml';
@@ -13,7 +11,7 @@ export interface Finding {
   readonly message: string;
 }
 
-/** Every contradiction and every doubtful choice, errors first. */
+/** Returns all errors, followed by all warnings. */
 export function checkTopology(topology: TopologyFile): Finding[] {
   const findings = [
     ...duplicateNames(topology),
@@ -36,7 +34,7 @@ function duplicateNames({ nodes }: TopologyFile): Finding[] {
   });
 }
 
-// Two nodes may share an address (a playground does), but never an address and a port.
+// Nodes may share an address, as in a playground, but must then use different ports.
 function duplicateListeners(topology: TopologyFile): Finding[] {
   const seen = new Map<string, { readonly index: number; readonly key: string }>();
   const findings: Finding[] = [];
@@ -47,7 +45,7 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
       clientPort: node.clientPort ?? topology.etcd.clientPort,
       peerPort: node.peerPort ?? topology.etcd.peerPort,
     };
-    // IPv6 has many spellings of one address.
+    // The same IPv6 address can be written in several ways.
     const host = canonicalAddress(node.address);
     const sameAddress = topology.nodes
       .slice(0, index)
@@ -58,7 +56,7 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
       const owner = seen.get(door);
       if (owner !== undefined) {
         clashes += 1;
-        // Ports that both have from the defaults clash because of the address: that is said once, below.
+        // Conflicts between default ports are reported once below, as a duplicate address.
         if (owner.index === index || node[key as keyof typeof doors] !== undefined) {
           const whose = topology.nodes[owner.index]!.name;
           findings.push(error(['nodes', index, key], `${door} is already ${whose}'s ${owner.key}`));
@@ -75,7 +73,7 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
     const holder = dataDirs.get(dataDir);
     if (holder !== undefined && clashes === 0) {
       findings.push(
-        error(['nodes', index], `has the data dir of ${holder} on the same host: give it a dataDir`),
+        error(['nodes', index], `uses the same data directory as ${holder} on the same host: set a different dataDir`),
       );
     }
     dataDirs.set(dataDir, node.name);
@@ -116,11 +114,11 @@ function pkiSources({ pki }: TopologyFile): Finding[] {
   const findings: Finding[] = [];
   if ((pki.csr ?? pki.caCsr) !== undefined && (pki.key ?? pki.names) !== undefined) {
     const key = pki.key !== undefined ? 'key' : 'names';
-    findings.push(error(['pki', key], 'is also in the cfssl files named here: keep one of the two'));
+    findings.push(error(['pki', key], 'is also set by the referenced cfssl files: use one or the other'));
   }
   if (pki.config !== undefined && pki.expiry !== undefined) {
     findings.push(
-      error(['pki', 'expiry'], 'is also in the cfssl signing policy named by config: keep one of the two'),
+      error(['pki', 'expiry'], 'is also set by the cfssl signing policy in pki.config: use one or the other'),
     );
   }
   return findings;
@@ -129,16 +127,16 @@ function pkiSources({ pki }: TopologyFile): Finding[] {
 function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): Finding[] {
   const isOmitted = pki.defaultHosts?.includes('127.0.0.1') === false;
   const listens = nodes.some((node) => (node.listenClient ?? etcd.listenClient)?.includes('127.0.0.1'));
-  const message = 'omits 127.0.0.1, but listenClient names it, so it stays in the server certificates';
+  const message = 'omits 127.0.0.1, but listenClient includes it, so it stays in the server certificates';
   return isOmitted && listens ? [warning(['pki', 'defaultHosts'], message)] : [];
 }
 
 function voterCount({ nodes }: TopologyFile): Finding[] {
   const n = nodes.length;
-  if (n === 1) return [warning(['nodes'], 'one node: the cluster is down whenever this host is')];
+  if (n === 1) return [warning(['nodes'], 'has only one node: the cluster is unavailable whenever that host is down')];
   if (n % 2 === 1) return [];
   const tolerated = n - (Math.floor(n / 2) + 1);
-  const message = `${n} voters tolerate ${tolerated} failure${tolerated === 1 ? '' : 's'}, as ${n - 1} would: use an odd number`;
+  const message = `${n} voters tolerate ${tolerated} failure${tolerated === 1 ? '' : 's'}, the same as ${n - 1}: use an odd number`;
   return [warning(['nodes'], message)];
 }
 

@@ -1,4 +1,4 @@
-/** What an edited topology changes is told key by key. */
+/** Tests that topology changes are reported per key. */
 import { expect, it } from 'vitest';
 import { threeNodes } from '../../testing/topologies.js';
 import { differences } from './differences.js';

@@ -1,21 +1,21 @@
-/** What differs between two topologies, key by key. Pure. */
+/** Compares two topologies key by key. Pure. */
 import { dotted, type Path } from '@etcd-agent/strict-yaml';
 import type { Topology } from './read.js';
 
 export interface Difference {
-  /** Dotted, as in the file: `nodes[2].address`. */
+  /** The key path, such as `nodes[2].address`. */
   readonly path: string;
   readonly before: unknown;
   readonly after: unknown;
 }
 
-/** Every key whose value is another one, defaults included: leaving a default out changes nothing. */
+/** Returns every changed key. Defaults are applied first, so omitting a default value is not a change. */
 export function differences(before: Topology, after: Topology): Difference[] {
   // pkiSettings repeats pki.defaultHosts.
   return compare(before, after, [])
     .filter(({ path }) => !path.startsWith('pkiSettings.defaultHosts'))
     .map(({ path, ...values }) => ({
-      // What the cfssl files say counts as part of pki, where they are named.
+      // Report settings from cfssl files under `pki`, the section that references them.
       path: path.replace(/^pkiSettings/, 'pki'),
       ...values,
     }));

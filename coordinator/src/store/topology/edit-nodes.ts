@@ -1,8 +1,8 @@
-/** Nodes in the text of a topology; everything else, comments too, stays as it was written. Pure. */
+/** Adds and removes nodes in topology YAML, preserving comments and all other content. Pure. */
 import { parseDocument } from 'yaml';
 import type { Topology } from './read.js';
 
-/** With these nodes of another topology at its end. */
+/** Appends the named nodes from the given topology to `text`. */
 export function withNodesOf({ nodes }: Topology, names: readonly string[], text: string): string {
   const document = parseDocument(text);
   for (const node of nodes)

@@ -1,4 +1,4 @@
-/** Edits a topology to match the member specs that the agents hold. Comments and keys that specs lack are preserved. Pure. */
+/** Edits a topology to match the agents' member specs. Preserves comments and any keys that specs do not cover. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { isMap, parseDocument } from 'yaml';
@@ -58,7 +58,10 @@ export function deviatingSettings(topology: TopologyFile, newest: MemberSpec, sp
   return currentSettings(newest, specs).filter(({ settings }) => !hasSettings(topology, settings));
 }
 
-/** If the specs differ, the stored settings are the ones to roll back to. If no node has those, the most widely used ones are. */
+/**
+ * Chooses the settings to roll back to if the specs differ. Prefers the stored settings if any node uses them, and
+ * otherwise the most common settings.
+ */
 function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   const all = currentSettings(newest, specs).map(({ settings }) => settings);
   const count = (settings: Values) => all.filter((each) => isDeepStrictEqual(each, settings)).length;
@@ -96,7 +99,7 @@ function nodesOf(topology: TopologyFile, newest: MemberSpec, specs: readonly Mem
     const { name, address } = agent;
     const node = { ...topology.nodes.find((each) => each.name === name), name, address };
     const resolved = nodeAddressesOf({ ...topology, nodes: [node] })[0]!;
-    // Only its own spec has a node's data directory and listeners.
+    // A node's data directory and listeners appear only in its own spec.
     const own = specs.find((spec) => spec.node === name)?.etcd;
     const actual = { ...portsOf(agent, newest), dataDir: own?.dataDir ?? resolved.dataDir };
     const overrides = Object.entries(actual).filter(

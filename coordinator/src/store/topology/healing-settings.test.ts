@@ -1,4 +1,4 @@
-/** The policy that an operator writes is the policy that the agents get. */
+/** Tests the conversion of the topology's healing section to the agent policy. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { healingPolicySchema } from '@etcd-agent/protocol';

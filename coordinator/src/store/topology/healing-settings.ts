@@ -1,6 +1,6 @@
 /**
- * The topology's `healing:` section: the policy of the agents in operators' units. Bounds and defaults are those of the
- * wire, so that what is written here is what every agent takes.
+ * The topology's `healing:` section, which expresses the agent policy in human-readable units. Bounds and defaults come
+ * from the wire schema, so agents accept any valid section.
  */
 import { type HealingPolicy, healingPolicySchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
@@ -8,21 +8,21 @@ import { durationText, parseDuration } from '../../base/durations.js';
 
 const policy = healingPolicySchema.shape;
 
-/** A key of the section, the policy's number that it stands for, and its reason, which the template and the JSON schema show. */
+/** Maps each topology key to its policy field and user-facing description. */
 const durations = {
-  watch: ['watchMs', 'An agent that has just started watches this long before it begins a repair.'],
-  evidence: ['evidenceMs', 'How long the evidence for a repair must stand.'],
-  hang: ['hangMs', 'Silence of an etcd that runs, after which it is restarted.'],
-  hangUptime: ['hangUptimeMs', 'An etcd that started less than this ago may still be catching up.'],
-  stopped: ['stoppedMs', 'An etcd stopped by hand is started again after this.'],
-  removed: ['removedMs', 'A member removed by hand is added again after this.'],
-  orphan: ['orphanMs', 'An entry that never started, of an unreachable node, is removed after this.'],
-  replace: ['replaceMs', 'How long a member that a reinstalled host replaces must have been inactive.'],
-  hold: ['holdMs', 'A repair that did not hold this long counts as one of a series.'],
-  joinStall: ['joinStallMs', 'A joining member that receives nothing this long is added anew.'],
+  watch: ['watchMs', 'How long an agent observes the cluster after startup before it may begin a repair.'],
+  evidence: ['evidenceMs', 'How long a fault must persist before a repair begins.'],
+  hang: ['hangMs', 'How long etcd may be unresponsive before it is restarted.'],
+  hangUptime: ['hangUptimeMs', 'Grace period for etcd to catch up after startup before it can be considered hung.'],
+  stopped: ['stoppedMs', 'How long to wait before restarting etcd after a manual stop.'],
+  removed: ['removedMs', 'How long to wait before re-adding a manually removed member.'],
+  orphan: ['orphanMs', 'How long to wait before removing an unstarted member whose node is unreachable.'],
+  replace: ['replaceMs', 'How long a member must be inactive before a reinstalled host can replace it.'],
+  hold: ['holdMs', 'A failure within this time after a repair counts as a repeated failure.'],
+  joinStall: ['joinStallMs', 'How long a joining member may make no progress before it is removed and re-added.'],
   quarantine: [
     'quarantineMs',
-    'Data moved aside is kept this long; the newest, and what the last repair began with, are never removed.',
+    'How long to keep quarantined data. The newest copy and the data from before the last repair are always kept.',
   ],
 } as const satisfies Record<string, readonly [keyof HealingPolicy, string]>;
 type DurationKey = keyof typeof durations;
@@ -34,7 +34,7 @@ function durationOf(key: DurationKey) {
   return z
     .string()
     .refine((text) => parseDuration(text) !== undefined, {
-      error: 'is no duration such as 500ms, 10s, 15m, 24h or 7d',
+      error: 'is not a valid duration, such as 500ms, 10s, 15m, 24h or 7d',
       abort: true,
     })
     .refine(
@@ -47,7 +47,7 @@ function durationOf(key: DurationKey) {
 
 export const healingSchema = z
   .strictObject({
-    mode: policy.mode.describe('heal, or watch: everything is decided and explained, nothing is done.'),
+    mode: policy.mode.describe('Set to heal to repair automatically, or watch to report decisions without acting on them.'),
     watch: durationOf('watch'),
     evidence: durationOf('evidence'),
     hang: durationOf('hang'),
@@ -58,16 +58,16 @@ export const healingSchema = z
     replace: durationOf('replace'),
     hold: durationOf('hold'),
     repairsPerDayMax: policy.repairsPerDayMax.describe(
-      'More repairs of one node in a day wait for a person.',
+      'Maximum automatic repairs per node per day. Further repairs require an operator.',
     ),
     joinStall: durationOf('joinStall'),
     quarantine: durationOf('quarantine'),
-    quarantineBytesMax: policy.quarantineBytesMax.describe('Bytes of all the other quarantines of a node.'),
+    quarantineBytesMax: policy.quarantineBytesMax.describe('Maximum bytes of quarantined data per node, excluding the copies that are always kept.'),
   })
   .prefault({});
 export type HealingSettings = z.infer<typeof healingSchema>;
 
-/** What goes to the agents. */
+/** Converts the settings to the policy sent to agents. */
 export function healingPolicy(settings: HealingSettings): HealingPolicy {
   const { mode, repairsPerDayMax, quarantineBytesMax } = settings;
   const entries = Object.entries(durations) as [DurationKey, readonly [keyof HealingPolicy, string]][];

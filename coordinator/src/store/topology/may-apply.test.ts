@@ -1,4 +1,4 @@
-/** What an edited topology may change before and after the bootstrap. */
+/** Tests which topology changes are allowed before and after bootstrap. */
 import { expect, it } from 'vitest';
 import { changesMembers, isPlace, needsRestart, notApplicable } from './may-apply.js';
 
@@ -15,7 +15,7 @@ const places = [
 ];
 const settings = ['etcd.quotaBackendBytes', 'etcd.options', 'etcd.options.ETCD_MAX_TXN_OPS'];
 const authorities = ['name', 'pki.ca.key.size'];
-/** For the next certificates. */
+/** These keys affect only future certificates. */
 const lives = ['pki.expiry', 'pki.caExpiry', 'pki.ca.expiry', 'pki.leaf.expiry'];
 const policies = ['healing.mode', 'snapshots', 'snapshots.every', 'etcd.install', 'etcd.install.from'];
 

@@ -1,20 +1,23 @@
-/** Which keys of an edited topology `apply` takes, by how far the cluster has come, and what each needs. Pure. */
+/** Determines which topology changes `apply` accepts at each stage, and what each change requires. Pure. */
 import type { Difference } from './differences.js';
 
-/** `made`: no bootstrap has ended yet, and its members may still be given up. `running`: data and clients depend on the rest. */
+/**
+ * In stage `made`, bootstrap has not completed and members can still be discarded. In stage `running`, the cluster has
+ * data and clients.
+ */
 export type Stage = 'made' | 'running';
 
-/** Settings that etcd reads at its start only. */
+/** Settings that etcd reads only at startup. */
 const settings =
   /^etcd\.(heartbeatInterval|electionTimeout|quotaBackendBytes|autoCompactionMode|autoCompactionRetention|snapshotCount|maxRequestBytes|options)\b/;
 
-/** Where nodes are, and the names in their certificates. */
+/** Node addresses, ports and certificate names. */
 const places =
   /^(nodes\[\d*\]\.(address|dns|ips|listenClient|agentPort|clientPort|peerPort)|agent\.port|etcd\.(clientPort|peerPort|listenClient))\b/;
 
-/** Those that `apply` refuses. */
+/** Returns the changes that `apply` rejects. */
 export function notApplicable(changes: readonly Difference[], stage: Stage): Difference[] {
-  // `init` has made the CAs for this name and these settings.
+  // `init` has already created the CAs from the cluster name and PKI settings.
   if (stage === 'made') return changes.filter(({ path }) => /^(name$|pki\b(?!\.defaultHosts))/.test(path));
   return changes.filter(
     (change) =>
@@ -22,32 +25,31 @@ export function notApplicable(changes: readonly Difference[], stage: Stage): Dif
   );
 }
 
-/** Where the etcd of hosts comes from that have none yet: nothing of what runs. */
+/** The install source applies only to hosts without etcd and does not affect running members. */
 export function isInstall({ path }: Difference): boolean {
   return path === 'etcd.install' || path.startsWith('etcd.install.');
 }
 
-/** A change to a company CA. */
+/** Whether the change affects a user-provided CA. */
 export function isOwnCaChange({ path }: Difference): boolean {
   return /^pki\.(etcdCa|peerCa|own)\b/.test(path);
 }
 
-/** A node moves, one after the other. */
+/** Address changes are applied one node at a time. */
 export function isPlace({ path }: Pick<Difference, 'path'>): boolean {
   return places.test(path);
 }
 
-/** Members run without it until they are restarted. */
 export function needsRestart({ path }: Pick<Difference, 'path'>): boolean {
   return settings.test(path);
 }
 
-/** Whether members that a bootstrap has begun with would have to begin anew. */
+/** Whether the changes require resetting the members of an unfinished bootstrap. */
 export function changesMembers(changes: readonly Difference[]): boolean {
   return changes.some((change) => !isPolicy(change));
 }
 
-/** Agents go by it as soon as they are told, and the next certificates are made by it. */
+/** Policy changes need no restart. They apply as soon as agents receive them, or when certificates are next issued. */
 function isPolicy(change: Difference): boolean {
   return (
     /^(healing\.|snapshots$|snapshots\.|pki\.((ca|leaf)\.expiry|expiry|caExpiry)$|pki\.(etcdCa|peerCa|own|defaultHosts)\b)/.test(

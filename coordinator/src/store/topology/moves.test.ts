@@ -1,4 +1,4 @@
-/** Which nodes move between two topologies, and the file in which one of them has. */
+/** Tests detecting address changes between two topologies and applying a single change to the YAML. */
 import { expect, it } from 'vitest';
 import { atBothPlaces, changesCertificates, movesEtcd, movesOf, placesTaken, withPlace } from './moves.js';
 import { nodeAddressesOf } from './node-addresses.js';

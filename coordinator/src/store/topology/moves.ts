@@ -1,10 +1,10 @@
-/** Nodes of a running cluster that get another address, other ports or other names. Pure. */
+/** Handles changes to node addresses, ports and DNS names in a running cluster. Pure. */
 import { isDeepStrictEqual } from 'node:util';
 import { parseDocument } from 'yaml';
 import type { NodeAddress } from './node-addresses.js';
 import type { Topology } from './read.js';
 
-/** One node in two topologies. */
+/** A node's addresses before and after the change. */
 export interface Move {
   readonly before: NodeAddress;
   readonly after: NodeAddress;
@@ -17,7 +17,10 @@ export function movesOf(before: readonly NodeAddress[], after: readonly NodeAddr
   });
 }
 
-/** Its etcd listens elsewhere then, or was on its way, which takes a restart. Other names only take another certificate. */
+/**
+ * Whether etcd must restart, because its listeners change or an earlier move is unfinished. A name change requires only
+ * a new certificate.
+ */
 export function movesEtcd({ before, after }: Move): boolean {
   if (before.formerClientURL !== undefined) return true;
   const listens = ({ clientURL, peerURL, listenClientURLs }: NodeAddress) => [
@@ -33,7 +36,7 @@ export function changesCertificates({ before, after }: Move): boolean {
   return !isDeepStrictEqual(names(before), names(after));
 }
 
-/** Nodes that would get a place which another one has until it moves too, each in a sentence. */
+/** Returns a message for each node whose new address and port are still in use by another node. */
 export function placesTaken(before: readonly NodeAddress[], moves: readonly Move[]): string[] {
   const places = ({ address, agentPort, clientURL, peerURL }: NodeAddress) => [
     `${address} ${agentPort}`,
@@ -44,26 +47,26 @@ export function placesTaken(before: readonly NodeAddress[], moves: readonly Move
     const owner = before.find(
       (node) => node.name !== after.name && places(node).some((place) => places(after).includes(place)),
     );
-    return owner === undefined ? [] : [`${after.name} would get a place that ${owner.name} has now`];
+    return owner === undefined ? [] : [`${after.name} would move to an address and port that ${owner.name} currently uses`];
   });
 }
 
-/** What a certificate has to name while clients and members come to either place. */
+/** Merges the old and new names, because the certificate must cover both during the move. */
 export function atBothPlaces({ before, after }: Move): NodeAddress {
   const ips = [...after.ips, before.address, ...before.ips].filter((each) => each !== after.address);
   return { ...after, dns: [...new Set([...after.dns, ...before.dns])], ips: [...new Set(ips)] };
 }
 
-/** Keys that say where a node is, with those that it may have from `agent` and `etcd`. */
+/** A node's address keys, including those inherited from `agent` and `etcd`. */
 const placeKeys = ['address', 'dns', 'ips', 'listenClient', 'agentPort', 'clientPort', 'peerPort'] as const;
 
-/** The text of a topology with this node where another topology has it; everything else, comments too, stays as it was written. */
+/** Updates one node's addresses in the YAML to match `after`, preserving comments and all other content. */
 export function withPlace(text: string, before: Topology, after: Topology, name: string): string {
   const document = parseDocument(text);
   const at = before.nodes.findIndex((node) => node.name === name);
   const node = after.nodes.find((each) => each.name === name)!;
   const { agent, etcd } = after;
-  // A node that listens at its own address only has to say so where the others do not.
+  // If the shared listenClient is being removed, override it so that this node listens only on its own address.
   const listens = etcd.listenClient ?? (before.etcd.listenClient && [node.address]);
   const place = {
     listenClient: listens,

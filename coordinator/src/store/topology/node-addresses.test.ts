@@ -1,4 +1,4 @@
-/** Where nodes are reached, and the ids that follow from it. */
+/** Tests node address resolution and the IDs derived from the addresses. */
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

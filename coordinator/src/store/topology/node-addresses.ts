@@ -1,4 +1,4 @@
-/** Where each node is reached: the topology's defaults and overrides resolved, URLs as etcd writes them. Pure. */
+/** Resolves each node's addresses from the topology defaults and overrides. URLs use etcd's format. Pure. */
 import { isIPv6 } from 'node:net';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import { canonicalAddress } from './addresses.js';
@@ -8,15 +8,15 @@ export interface NodeAddress {
   readonly name: string;
   readonly address: string;
   readonly dns: readonly string[];
-  /** More addresses that its certificates are good for. */
+  /** Additional IP addresses to include in the node's certificates. */
   readonly ips: readonly string[];
   readonly agentPort: number;
   readonly clientPort: number;
   readonly peerPort: number;
   readonly clientURL: string;
-  /** Where it serves until it has restarted, while it moves. */
+  /** During an address change, the URL that etcd serves on until it restarts. */
   readonly formerClientURL?: string;
-  /** Where etcd listens for clients; one of them takes what comes to `clientURL`. */
+  /** etcd's client listeners. One of them always covers `clientURL`. */
   readonly listenClientURLs: readonly string[];
   readonly peerURL: string;
   readonly dataDir: string;
@@ -46,7 +46,7 @@ export function nodeAddressesOf(topology: Pick<TopologyFile, 'nodes' | 'agent' |
   });
 }
 
-/** One socket for each: what listens everywhere leaves no port for a single address. */
+/** Drops addresses covered by a wildcard listener, since both cannot bind the same port. */
 function listenHosts(addresses: readonly string[]): readonly string[] {
   const hosts = [...new Set(addresses.map(inUrl))];
   if (hosts.includes('[::]')) return ['[::]'];
@@ -63,7 +63,7 @@ function inUrl(address: string): string {
   return isIPv6(address) ? `[${canonicalAddress(address)}]` : address;
 }
 
-/** The ids that etcd will derive from the peer URLs and the token. */
+/** Computes the IDs that etcd will derive from the peer URLs and the token. */
 export function expectedIds(nodeAddresses: readonly NodeAddress[], token: string) {
   const members = nodeAddresses.map(({ name, peerURL }) => ({
     name,

@@ -1,4 +1,4 @@
-/** Nodes of two topologies, compared by their names. */
+/** Tests that nodes are matched by name when topologies are compared. */
 import { expect, it } from 'vitest';
 import { withNodes, withoutNodes } from '../../cluster/core/plan/record-nodes.js';
 import { nodeAddresses, recordOf } from '../../testing/situations.js';

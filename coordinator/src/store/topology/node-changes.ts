@@ -1,11 +1,8 @@
-/**
- * What differs between the topology of a running cluster and an edited one. Nodes are compared by their names, wherever they stand in
- * the list. Pure.
- */
+/** Compares a running cluster's topology with an edited version. Nodes are matched by name, regardless of order. Pure. */
 import { type Difference, differences } from './differences.js';
 import type { Topology } from './read.js';
 
-/** A node that came or went has the path `nodes.NAME`, with null before or after. */
+/** An added or removed node has the path `nodes.NAME`, with `before` or `after` set to null. */
 export function changesByName(before: Topology, after: Topology): Difference[] {
   const named = (topology: Topology, name: string) => topology.nodes.find((node) => node.name === name);
   const common = before.nodes.filter(({ name }) => named(after, name) !== undefined);
@@ -24,12 +21,10 @@ export function changesByName(before: Topology, after: Topology): Difference[] {
   ];
 }
 
-/** The names of nodes that are new. */
 export function addedNodes(changes: readonly Difference[]): string[] {
   return changes.flatMap(({ path, before }) => (isNode(path) && before === null ? [nameIn(path)] : []));
 }
 
-/** The names of nodes that are not in the file any more. */
 export function droppedNodes(changes: readonly Difference[]): string[] {
   return changes.flatMap(({ path, after }) => (isNode(path) && after === null ? [nameIn(path)] : []));
 }

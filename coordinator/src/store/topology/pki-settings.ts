@@ -1,7 +1,4 @@
-/**
- * What the CAs and certificates of a cluster look like: from the topology's `pki:`, from cfssl files, or from the
- * runbook's defaults. Pure.
- */
+/** Resolves CA and certificate settings from the topology's `pki:` section, cfssl files and the defaults. Pure. */
 import {
   type ConfigJson,
   type CsrJson,
@@ -17,20 +14,20 @@ import type { Path } from '@etcd-agent/strict-yaml';
 import { defaultHostKinds, type TopologyFile } from './schema.js';
 import { chooseProfile } from './signing-profile.js';
 
-/** A CA of the user's, as the topology has it. */
+/** A user-provided CA from the topology. */
 export interface OwnCa {
-  /** From the one that signs up to the root. PEM. */
+  /** The PEM chain, from the signing CA to the root. */
   readonly certificates: string;
-  /** Where its key is, or who signs instead. */
+  /** The path to the private key, or an external signer. */
   readonly key: { readonly file: string } | Signer;
 }
 
-/** `program`: reads a request, and prints the certificate. `requests`: a directory, where people put it. */
+/** `program` reads a CSR and prints the certificate. `requests` is a directory for manual signing. */
 export type Signer = { readonly program: readonly string[] } | { readonly requests: string };
 
 export type OwnCas = { readonly [name in 'etcd' | 'peer']?: OwnCa };
 
-/** cfssl's own files, where the topology names them. */
+/** The parsed cfssl files that the topology references. */
 export interface CfsslFiles {
   readonly caCsr?: CsrJson;
   readonly csr?: CsrJson;
@@ -47,13 +44,13 @@ export interface PkiSettings {
     readonly expiry: string;
     readonly usages: readonly Usage[];
   };
-  /** Undefined means all of them. */
+  /** Defaults to all of `defaultHostKinds`. */
   readonly defaultHosts?: readonly (typeof defaultHostKinds)[number][];
-  /** Left out where all CAs are made. */
+  /** Absent if all CAs are generated. */
   readonly own?: OwnCas;
 }
 
-/** The runbook's values. */
+/** Do not change these values. Existing topologies that omit a key depend on them. */
 const defaults = {
   key: { algo: 'rsa', size: 4096 } as const,
   names: [{ C: 'CN', ST: 'Beijing', L: 'Beijing', O: 'etcd', OU: 'etcd Security' }],
@@ -65,7 +62,10 @@ const defaults = {
 
 const hourMs = 3_600_000;
 
-/** A CA that signs for ten years must still have ten when it signs the next time. */
+/**
+ * A CA lasts twice as long as its certificates, so that it can still issue full-length certificates at the first
+ * renewal.
+ */
 const caLives = 2;
 
 export interface PkiReading {
@@ -93,7 +93,7 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
   const notes = chosen.kind === 'profile' && chosen.note !== undefined ? [chosen.note] : [];
   if (expiryMs > 0 && parseExpiry(caExpiry) < expiryMs)
     notes.push(
-      `${pki.caExpiry === undefined ? `ca.expiry of ${pki.caCsr}` : 'pki.caExpiry'} is ${caExpiry}, shorter than the ${expiry} of what the CA signs: certificates end with their CA`,
+      `${pki.caExpiry === undefined ? `ca.expiry in ${pki.caCsr}` : 'pki.caExpiry'} is ${caExpiry}, shorter than the certificate lifetime of ${expiry}: certificates will expire with their CA`,
     );
   const key = pki.key ?? defaults.key;
   const names = (pki.names ?? defaults.names) as readonly SubjectName[];
@@ -116,7 +116,7 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
   return { settings, problems, warnings: (topology) => [...notes, ...hostWarnings(topology, files)] };
 }
 
-// The product takes hosts from the nodes, not from the file: say so where the two differ.
+// Certificate hosts come from the nodes rather than the CSR file, so warn about hosts that are ignored.
 function hostWarnings(topology: TopologyFile, { csr }: CfsslFiles): string[] {
   if (csr === undefined) return [];
   const kinds = topology.pki.defaultHosts ?? defaultHostKinds;
@@ -132,6 +132,6 @@ function hostWarnings(topology: TopologyFile, { csr }: CfsslFiles): string[] {
   return extra.length === 0
     ? []
     : [
-        `hosts of ${topology.pki.csr} that no node has are not certified: ${extra.join(', ')} (add names to the dns of a node, and addresses to its ips)`,
+        `hosts in ${topology.pki.csr} that do not belong to any node are ignored: ${extra.join(', ')} (to include them, add them to a node's dns or ips)`,
       ];
 }

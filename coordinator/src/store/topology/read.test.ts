@@ -1,4 +1,4 @@
-/** What an operator may get wrong in a topology, and what they are told: file, line, key, what stands there. */
+/** Tests that topology errors report the file, line, key and offending value. */
 import { describe, expect, it } from 'vitest';
 import { Failure } from '../../base/failure.js';
 import { showFailure } from '../../cli/output/show-failure.js';
@@ -14,7 +14,7 @@ function parse(text: string, files: Record<string, string> = {}) {
   return parseTopology(text, 'c.yaml', (name) => files[name] ?? noFiles(name));
 }
 
-/** The Failure that a text gives: its exit code and its lines. */
+/** Parses an invalid topology, checks the exit code and returns the reported problems. */
 function problems(text: string, files: Record<string, string> = {}): readonly string[] {
   try {
     parse(text, files);
@@ -198,7 +198,7 @@ describe('a topology', () => {
         names: [{ C: 'CN', ST: 'Beijing', L: 'Beijing', O: 'etcd', OU: 'etcd Security' }],
       },
       key: { algo: 'rsa', size: 4096 },
-      // Twice what it signs.
+      // Twice the certificate lifetime.
       expiry: '175200h',
     });
   });

@@ -1,7 +1,4 @@
-/**
- * From the files an operator names to one checked topology: the YAML itself, the cfssl files it points to, and every
- * problem of all of them at once.
- */
+/** Reads and validates a topology and the cfssl files it references, reporting all problems together. */
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import {
@@ -19,7 +16,7 @@ import { checkTopology } from './check.js';
 import { type CfsslFiles, type OwnCa, type PkiSettings, pkiSettings } from './pki-settings.js';
 import { type TopologyFile, topologySchema } from './schema.js';
 
-/** A topology that may be used: schema and cross checks passed. */
+/** A topology that has passed schema validation and cross-field checks. */
 export interface Topology extends TopologyFile {
   readonly pkiSettings: PkiSettings;
 }
@@ -27,7 +24,7 @@ export interface Topology extends TopologyFile {
 export interface TopologyReading {
   readonly topology: Topology;
   readonly warnings: readonly Problem[];
-  /** The texts as read, to be kept in the state dir: the topology and the cfssl files it names, by name. */
+  /** The contents of the topology and its cfssl files, keyed by name, for saving in the state directory. */
   readonly sources: ReadonlyMap<string, string>;
 }
 
@@ -42,7 +39,7 @@ export function readTopology(file: string): TopologyReading {
 
 type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;
 
-/** As readTopology, over texts: `readNamed` gives the cfssl files that the topology names. */
+/** Like `readTopology`, but takes the YAML text. `readNamed` loads the files it references. */
 export function parseTopology(text: string, label: string, readNamed: ReadNamed): TopologyReading {
   const reading = readStrictYaml(text, topologySchema, label);
   if (reading.kind === 'problems') throw topologyFailure(label, reading.problems);
@@ -110,7 +107,7 @@ function ownChain(text: string): string {
   if (splitCertificates(text).length > path.length)
     throw new PkiError(
       'badCertificate',
-      'has certificates that are not above the first one: it begins with the CA that signs, and ends with the root',
+      'contains certificates outside the issuer chain: the file must begin with the signing CA and end with the root',
     );
   return path.join('');
 }
@@ -138,7 +135,7 @@ function readBytes(path: string): Buffer {
     throw new Failure(
       {
         exit: 'usage',
-        what: `cannot read ${path}: ${code === 'ENOENT' ? 'there is no such file' : code}`,
+        what: `cannot read ${path}: ${code === 'ENOENT' ? 'no such file' : code}`,
         ...refusals.noTopology(),
       },
       { cause: error },

@@ -1,4 +1,4 @@
-/** Any valid topology survives its own text; one slip anywhere in it is found and located. */
+/** Tests that any valid topology round-trips through YAML, and that any single mistake is reported with its location. */
 import { readStrictYaml } from '@etcd-agent/strict-yaml';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -15,7 +15,7 @@ const parse = (text: string) => parseTopology(text, 'c.yaml', noFiles);
 
 type Mutation = { readonly path: RegExp; readonly change: (topology: WrittenTopology, pick: number) => void };
 
-/** One slip each; `path` is the key that must be named. */
+/** Each mutation introduces one mistake. `path` matches the key that the error must mention. */
 const mutations: Readonly<Record<string, Mutation>> = {
   'a misspelt key': {
     path: /\.adress is not a known key/,

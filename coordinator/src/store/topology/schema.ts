@@ -1,7 +1,4 @@
-/**
- * The topology file: what the operator wrote. Strict: an unknown key is an error. Words and units are etcd's and
- * cfssl's own.
- */
+/** The topology file schema. Unknown keys are errors. Names and units follow etcd and cfssl. */
 import { isIP } from 'node:net';
 import { optionPattern } from '@etcd-agent/etcd';
 import { subjectNameSchema } from '@etcd-agent/pki';
@@ -10,7 +7,7 @@ import * as z from 'zod';
 import { healingSchema } from './healing-settings.js';
 import { snapshotsSchema } from './snapshot-settings.js';
 
-/** The most voters that etcd's authors advise is seven; nine leaves room for a migration. */
+/** etcd recommends at most seven voters. Two extra nodes allow for a migration. */
 export const nodesMax = 9;
 
 export const defaultHostKinds = ['nodeName', 'localhost', '127.0.0.1'] as const;
@@ -21,7 +18,7 @@ const address = z
     error: (issue) => `${JSON.stringify(issue.input)} is not an IP address`,
   })
   .refine((text) => !/^(0\.0\.0\.0|::|255\.255\.255\.255|22[4-9]\..*|23\d\..*)$/.test(text), {
-    error: (issue) => `${JSON.stringify(issue.input)} is no address of one host`,
+    error: (issue) => `${JSON.stringify(issue.input)} is not a unicast address`,
   });
 
 const dnsName = z
@@ -29,20 +26,20 @@ const dnsName = z
   .max(253)
   .regex(
     /^(?=.*[a-zA-Z])(\*\.)?([A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?)(\.[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?)*$/,
-    'is not a DNS name (letters, digits, dashes and dots; *.example.org for all names below one)',
+    'is not a DNS name (letters, digits, dashes and dots, or a wildcard such as *.example.org)',
   );
 
-/** Of this very host, or all of its addresses. */
+/** A local or wildcard address. */
 const listenAddress = z
   .string()
   .refine((text) => isIP(text) !== 0 && !/^(255\.|22[4-9]\.|23\d\.|ff)/i.test(text), {
-    error: (issue) => `${JSON.stringify(issue.input)} is no IP address that a host can listen on`,
+    error: (issue) => `${JSON.stringify(issue.input)} is not an IP address that a host can listen on`,
   });
 const listenClient = z.array(listenAddress).min(1).max(6).optional();
 
 const duration = z
   .string()
-  .regex(/^(\d+(h|m|s))+$/, 'is no duration as cfssl writes it, such as 87600h')
+  .regex(/^(\d+(h|m|s))+$/, 'is not a valid cfssl duration, such as 87600h')
   .optional();
 
 const keySchema = z
@@ -56,50 +53,50 @@ const keySchema = z
     ],
     { error: 'must be { algo: rsa, size: 2048 | 3072 | 4096 } or { algo: ecdsa, size: 256 | 384 }' },
   )
-  .describe('Key of the CAs and of every certificate.');
+  .describe('Key algorithm and size for the CAs and certificates.');
 
-/** A CA that exists already. */
+/** An existing CA provided by the user. */
 const ownCaSchema = z
   .strictObject({
     cert: z
       .string()
       .min(1)
-      .describe('Its certificate, then those of the CAs above it up to the root; beside this file.'),
-    key: pathSchema.optional().describe('Its key, on the host of the coordinator.'),
+      .describe('Path to the certificate chain, ordered from the signing CA to the root. Relative to this file.'),
+    key: pathSchema.optional().describe('Path to the CA private key on the coordinator host.'),
     signer: z
       .array(z.string().min(1).max(4_096))
       .min(1)
       .max(64)
       .optional()
-      .describe('Instead of the key: a program that reads a request and prints the certificate.'),
+      .describe('Program that reads a CSR and prints the signed certificate. Alternative to key.'),
     requests: pathSchema
       .optional()
-      .describe('Instead of the key: a directory for requests, which people have signed.'),
+      .describe('Directory where CSRs are written for manual signing. Alternative to key.'),
   })
   .refine(
     ({ key, signer, requests }) => [key, signer, requests].filter((each) => each !== undefined).length === 1,
     {
-      error: 'needs one of key, signer and requests',
+      error: 'requires exactly one of key, signer or requests',
     },
   )
   .optional();
 
 const nodeSchema = z.strictObject({
-  name: nameSchema.describe('Name of the node and of its etcd member.'),
+  name: nameSchema.describe('Node name, also used as the etcd member name.'),
   address: address.describe(
-    'The IP address that clients, the other members and the coordinator reach it at.',
+    'IP address that clients, other members and the coordinator use to reach the node.',
   ),
   dns: z
     .array(dnsName)
     .max(16)
     .optional()
-    .describe('Names that clients use for it; they go into its server certificate.'),
+    .describe("DNS names to include in the node's server certificate."),
   ips: z
     .array(address)
     .max(16)
     .optional()
     .describe(
-      'More IP addresses for its certificates: of another network card, or of a load balancer in front of it.',
+      "Additional IP addresses for the node's certificates, such as a second interface or a load balancer.",
     ),
   listenClient: listenClient.describe('Overrides etcd.listenClient.'),
   agentPort: portSchema.optional().describe('Overrides agent.port.'),
@@ -112,25 +109,25 @@ const installSchema = z
   .discriminatedUnion(
     'from',
     [
-      z.strictObject({ from: z.literal('package').describe('The package manager of each host.') }),
+      z.strictObject({ from: z.literal('package').describe("Install etcd with each host's package manager.") }),
       z.strictObject({
-        from: z.literal('file').describe('A file beside this one, sent to each host over the link.'),
+        from: z.literal('file').describe('Upload a local file to each host.'),
         file: z
           .string()
           .min(1)
           .max(4096)
-          .regex(/^[^\0\n]*$/, 'is no path')
-          .describe("A .tar.gz as etcd's releases have it, or an etcd program; relative to this file."),
-        sha256: sha256Schema.describe('Of that file, as sha256sum prints it.'),
+          .regex(/^[^\0\n]*$/, 'is not a valid path')
+          .describe('Path to an etcd release archive (.tar.gz) or etcd binary, relative to this file.'),
+        sha256: sha256Schema.describe('Checksum of the file, as printed by sha256sum.'),
       }),
     ],
     { error: 'must be { from: package } or { from: file, file: PATH, sha256: HEX }' },
   )
-  .describe('Where etcd comes from, on hosts that do not have it. Left out: it has to be there.');
+  .describe('How to install etcd on hosts that do not have it. If omitted, etcd must already be installed.');
 export type InstallSource = z.infer<typeof installSchema>;
 
 const optionsSchema = z.record(
-  z.string().regex(optionPattern, 'is no variable of etcd, such as ETCD_MAX_TXN_OPS'),
+  z.string().regex(optionPattern, 'is not an etcd environment variable, such as ETCD_MAX_TXN_OPS'),
   z
     .union([z.string(), z.number(), z.boolean()])
     .transform(String)
@@ -138,67 +135,67 @@ const optionsSchema = z.record(
       z
         .string()
         .max(1_000)
-        .regex(/^[ -~]*$/, 'has characters that etcd.conf cannot hold'),
+        .regex(/^[ -~]*$/, 'contains characters that are not allowed in etcd.conf'),
     ),
 );
 
 export const topologySchema = z.strictObject({
-  name: nameSchema.describe('Name of the cluster; part of every identity, so it cannot change later.'),
-  nodes: z.array(nodeSchema).min(1, 'names no node').max(nodesMax, `names more than ${nodesMax} nodes`),
-  agent: z.strictObject({ port: portSchema.default(2400).describe('Where the agents listen.') }).prefault({}),
+  name: nameSchema.describe('Cluster name. It is part of every node identity and cannot be changed later.'),
+  nodes: z.array(nodeSchema).min(1, 'must list at least one node').max(nodesMax, `must list at most ${nodesMax} nodes`),
+  agent: z.strictObject({ port: portSchema.default(2400).describe('Port that the agents listen on.') }).prefault({}),
   etcd: z
     .strictObject({
-      dataDir: pathSchema.default('/var/lib/etcd/default.etcd').describe('Where each member keeps its data.'),
-      clientPort: portSchema.default(2379).describe('Where etcd serves clients.'),
-      peerPort: portSchema.default(2380).describe('Where members reach each other.'),
+      dataDir: pathSchema.default('/var/lib/etcd/default.etcd').describe('etcd data directory on each node.'),
+      clientPort: portSchema.default(2379).describe('Port for client traffic.'),
+      peerPort: portSchema.default(2380).describe('Port for traffic between members.'),
       listenClient: listenClient.describe(
-        'Addresses at which etcd serves clients beside that of its node: 127.0.0.1 for programs on the host, 0.0.0.0 for all of it.',
+        'Addresses to serve clients on in addition to the node address. Use 127.0.0.1 for local clients or 0.0.0.0 for all interfaces.',
       ),
       heartbeatInterval: z
         .int()
         .min(10)
         .max(10_000)
         .default(500)
-        .describe('Milliseconds; at least the round trip between the hosts.'),
+        .describe('Heartbeat interval in milliseconds. Should be at least the round-trip time between hosts.'),
       electionTimeout: z
         .int()
         .min(50)
         .max(50_000)
         .default(2500)
-        .describe('Milliseconds; at least five heartbeats.'),
+        .describe('Election timeout in milliseconds. Must be at least five heartbeat intervals.'),
       quotaBackendBytes: z
         .int()
         .min(0)
         .max(16 * 1024 ** 3)
         .optional()
-        .describe("Largest size of the database; left out: etcd's own 2 GiB."),
+        .describe('Maximum database size in bytes. etcd defaults to 2 GiB.'),
       autoCompactionMode: z
         .enum(['periodic', 'revision'])
         .optional()
-        .describe('What autoCompactionRetention counts: time or revisions.'),
-      // etcd's own 8 is a number in YAML.
+        .describe('Whether autoCompactionRetention is a duration (periodic) or a number of revisions (revision).'),
+      // etcd accepts a bare value such as 8, which YAML parses as a number.
       autoCompactionRetention: z
         .union([z.int().min(0).transform(String), z.string().regex(/^\d+(h|m|s)?$/)], {
-          error: 'is neither a number nor hours such as "8h"',
+          error: 'must be a number or a duration such as "8h"',
         })
         .optional()
         .describe(
-          'How much history etcd keeps, such as 8h or 1000; left out: all of it. Kubernetes compacts by itself.',
+          'How much history etcd keeps, such as 8h or 1000. Defaults to all history. Kubernetes runs its own compaction.',
         ),
       snapshotCount: z
         .int()
         .min(1)
         .optional()
-        .describe('Transactions between two snapshots of the raft log.'),
-      maxRequestBytes: z.int().min(1).optional().describe('Largest request that etcd takes from a client.'),
+        .describe('Number of transactions between raft snapshots.'),
+      maxRequestBytes: z.int().min(1).optional().describe('Maximum client request size in bytes.'),
       options: optionsSchema
         .optional()
-        .describe('More options of etcd by their variables, such as ETCD_MAX_TXN_OPS: 256.'),
+        .describe('Additional etcd options as environment variables, such as ETCD_MAX_TXN_OPS: 256.'),
       install: installSchema.optional(),
     })
     .prefault({}),
-  healing: healingSchema.describe('What every agent may do by itself when its etcd fails.'),
-  snapshots: snapshotsSchema.describe('Snapshots that agents take by themselves. Left out: none.'),
+  healing: healingSchema.describe('Controls how agents automatically repair a failed member.'),
+  snapshots: snapshotsSchema.describe('Scheduled snapshots taken by the agents. Disabled if omitted.'),
   pki: z
     .strictObject({
       key: keySchema.optional(),
@@ -208,30 +205,30 @@ export const topologySchema = z.strictObject({
         .max(4)
         .optional()
         .describe('Subject of the CAs and certificates: C, ST, L, O, OU.'),
-      expiry: duration.describe('How long certificates are valid. Left out: ten years.'),
-      caExpiry: duration.describe('How long their CAs are valid. Left out: twice as long.'),
+      expiry: duration.describe('Certificate lifetime. Defaults to ten years.'),
+      caExpiry: duration.describe('CA lifetime. Defaults to twice the certificate lifetime.'),
       defaultHosts: z
         .array(z.enum(defaultHostKinds))
         .max(defaultHostKinds.length)
         .optional()
         .describe(
-          'Names added to every server certificate: any of nodeName, localhost and 127.0.0.1, or [] for none. Left out: all three.',
+          'Names added to every server certificate: any of nodeName, localhost and 127.0.0.1, or [] for none. Defaults to all three.',
         ),
-      etcdCa: ownCaSchema.describe('A CA of your own for clients and servers. Left out: one is made.'),
+      etcdCa: ownCaSchema.describe('Existing CA for client and server certificates. If omitted, a CA is generated.'),
       peerCa: ownCaSchema.describe(
-        'The same for members. Whoever has a certificate of it can act as a member.',
+        'Existing CA for peer certificates. Anyone with a certificate from this CA can act as a member. If omitted, a CA is generated.',
       ),
-      caCsr: z.string().optional().describe('An existing cfssl file: the request of the root CA.'),
-      csr: z.string().optional().describe('An existing cfssl file: the request of the etcd certificates.'),
-      config: z.string().optional().describe('An existing cfssl file: signing policy (expiry, usages).'),
+      caCsr: z.string().optional().describe('Path to an existing cfssl CSR file for the root CA.'),
+      csr: z.string().optional().describe('Path to an existing cfssl CSR file for the etcd certificates.'),
+      config: z.string().optional().describe('Path to an existing cfssl signing policy (expiry and usages).'),
       profile: z
         .string()
         .min(1)
         .optional()
-        .describe('Which profile of config; left out: default, or its only one.'),
+        .describe('Signing profile to use from config. If omitted, the default profile or the only suitable profile is used.'),
     })
     .prefault({}),
 });
 
-/** The topology with every default in place; PKI files are not read yet. */
+/** The topology with defaults applied, before any PKI files are read. */
 export type TopologyFile = z.infer<typeof topologySchema>;

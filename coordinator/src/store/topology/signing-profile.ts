@@ -1,6 +1,6 @@
 /**
- * Which profile of a cfssl signing configuration the certificates are made by. Most such files have an expiry in `default` and the
- * usages in a profile, which `cfssl gencert -profile` names. Pure.
+ * Selects the signing profile from a cfssl configuration. Most configurations set the expiry in `default` and the
+ * usages in a named profile, selected with `cfssl gencert -profile`. Pure.
  */
 import type { ConfigJson, SigningProfile } from '@etcd-agent/pki';
 import type { Path } from '@etcd-agent/strict-yaml';
@@ -11,21 +11,24 @@ export type ProfileChoice =
   | { readonly kind: 'profile'; readonly profile: SigningProfile; readonly note?: string }
   | { readonly kind: 'problem'; readonly path: Path; readonly message: string };
 
-/** etcd dials its peers, and checks its own gateway, with the server's certificate: both usages are needed. */
+/**
+ * Both usages are required, because etcd also presents its certificate as a client when connecting to peers and to its
+ * own gateway.
+ */
 const usagesNeeded = ['server auth', 'client auth'] as const;
 
 export function chooseProfile(config: ConfigJson | undefined, name: string | undefined): ProfileChoice {
   if (config === undefined)
     return name === undefined
       ? { kind: 'none' }
-      : problem('profile', 'names a profile of the file under config, and there is none');
+      : problem('profile', 'requires pki.config to be set');
   const all = new Map([['default', config.default], ...config.profiles]);
   if (name !== undefined) {
     const profile = all.get(name);
     if (profile === undefined)
       return problem(
         'profile',
-        `${name} is no profile of that file, which has ${[...all.keys()].join(', ')}`,
+        `${name} is not a profile in pki.config (available: ${[...all.keys()].join(', ')})`,
       );
     const why = unfit(profile);
     return why === undefined ? { kind: 'profile', profile } : problem('profile', `${name} ${why}`);
@@ -35,32 +38,32 @@ export function chooseProfile(config: ConfigJson | undefined, name: string | und
   if (only === undefined || (config.hasDefault && why === undefined))
     return why === undefined
       ? { kind: 'profile', profile: config.default }
-      : problem('config', `its default profile ${why}`);
-  // Clusters have been made by such files, and their states must open.
+      : problem('config', `default profile ${why}`);
+  // Existing clusters were created from such files, so their state must remain readable.
   if (!config.hasDefault && (more.length > 0 || unfit(only[1]) !== undefined)) {
     const { expiry } = config.default;
-    const note = `certificates last ${expiry}, by cfssl's own default: the file under config has none. To choose one of its profiles, set profile`;
+    const note = `certificates use cfssl's default lifetime of ${expiry} because pki.config has no default profile; set pki.profile to choose a profile`;
     return { kind: 'profile', profile: config.default, note };
   }
   const fit = [...config.profiles].filter(([, profile]) => unfit(profile) === undefined);
-  if (fit.length === 0) return problem('config', `its profile ${only[0]} ${unfit(only[1])}`);
+  if (fit.length === 0) return problem('config', `profile ${only[0]} ${unfit(only[1])}`);
   const [[fitting, profile], ...others] = fit as [[string, SigningProfile], ...typeof fit];
-  // Beside it there are often one for servers and one for clients.
+  // The other profiles are typically server-only or client-only.
   if (others.length === 0)
-    return { kind: 'profile', profile, note: `certificates are made by its profile ${fitting}` };
+    return { kind: 'profile', profile, note: `certificates are issued with profile ${fitting}` };
   const names = fit.map(([each]) => each).join(' or ');
   return problem(
     'config',
-    `has ${config.profiles.size} profiles: choose one for etcd with profile: ${names}`,
+    `has ${config.profiles.size} profiles: set pki.profile to ${names}`,
   );
 }
 
-/** Why etcd could not use what is made by it. */
+/** Returns the reason the profile is unsuitable for etcd, if any. */
 function unfit({ usages }: SigningProfile): string | undefined {
   const lacks = usagesNeeded.filter((usage) => !usages.includes(usage));
   if (lacks.length > 0) return `lacks ${lacks.map((usage) => `"${usage}"`).join(' and ')}: etcd needs both`;
   const ofCa = usages.find((usage) => usage === 'cert sign' || usage === 'crl sign');
-  return ofCa === undefined ? undefined : `has "${ofCa}", which is for a CA`;
+  return ofCa === undefined ? undefined : `has "${ofCa}", which is only valid for a CA`;
 }
 
 function problem(key: 'config' | 'profile', message: string): ProfileChoice {

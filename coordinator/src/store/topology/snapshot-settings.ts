@@ -1,4 +1,7 @@
-/** The topology's `snapshots:` section: the agents' snapshot policy in operators' units. Left out: agents take none by themselves. */
+/**
+ * The topology's `snapshots:` section, which expresses the snapshot policy in human-readable units. Omitting it
+ * disables scheduled snapshots.
+ */
 import { pathSchema, type SnapshotPolicy, snapshotPolicySchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { durationText, parseDuration } from '../../base/durations.js';
@@ -10,7 +13,7 @@ function durationWithin(field: z.ZodNumber) {
   return z
     .string()
     .refine((text) => parseDuration(text) !== undefined, {
-      error: 'is no duration such as 30m, 6h or 7d',
+      error: 'is not a valid duration, such as 30m, 6h or 7d',
       abort: true,
     })
     .refine((text) => field.safeParse(parseDuration(text)).success, `is not between ${least} and ${most}`)
@@ -20,21 +23,21 @@ function durationWithin(field: z.ZodNumber) {
 export const snapshotsSchema = z
   .strictObject({
     every: durationWithin(policy.everyMs).describe(
-      'The cluster takes one this often; one agent does, in turns, from its own member.',
+      'Cluster-wide snapshot interval. Agents take turns snapshotting their local member.',
     ),
-    keep: policy.keep.describe('Verified ones that each node keeps of those it took.'),
+    keep: policy.keep.describe('Number of verified snapshots to keep on each node.'),
     maxAge: durationWithin(policy.maxAgeMs.unwrap())
       .default(durationText(policy.maxAgeMs.parse(undefined)))
-      .describe('Older ones go, the newest verified one of a node excepted.'),
-    dir: pathSchema.optional().describe("Where they lie on each node; left out: in the agent's state."),
+      .describe('Snapshots older than this are deleted, except for the newest verified snapshot on each node.'),
+    dir: pathSchema.optional().describe("Snapshot directory on each node. By default, snapshots are stored in the agent's state directory."),
     minFreeBytes: policy.minFreeBytes.describe(
-      'Stays free on that disk beside a snapshot and its test restore.',
+      'Disk space in bytes that must remain free after allowing for a snapshot and its test restore.',
     ),
   })
   .optional();
 export type SnapshotSettings = z.infer<typeof snapshotsSchema>;
 
-/** What goes to the agents. */
+/** Converts the settings to the policy sent to agents. */
 export function snapshotPolicy(settings: NonNullable<SnapshotSettings>): SnapshotPolicy {
   const { every, keep, maxAge, dir, minFreeBytes } = settings;
   return snapshotPolicySchema.parse({

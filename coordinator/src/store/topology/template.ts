@@ -1,79 +1,79 @@
-/** The commented topology that `coordinator template` prints: every key, its default and its reason. */
-export const topologyTemplate = `# Topology of one etcd cluster. Unknown keys are errors; coordinator init checks the file.
+/** The annotated example topology printed by `coordinator template`. */
+export const topologyTemplate = `# Topology of an etcd cluster. Unknown keys are errors; coordinator init validates this file.
 name: etcd-cluster
 
-# One entry a host. Use an odd number: three tolerate one failure, five tolerate two.
+# One entry per host. Use an odd number: three nodes tolerate one failure, five tolerate two.
 nodes:
-  - name: etcd0                      # of the node and of its etcd member
-    address: 192.168.124.22          # IP that clients, members and the coordinator use
-    dns: [etcd0.51know.info]         # more names for its server certificate, *.example.org too; optional
+  - name: etcd0                      # node name, also used as the etcd member name
+    address: 192.168.124.22          # IP address that clients, members and the coordinator connect to
+    # dns: [etcd0.example.org]       # extra names for the server certificate; wildcards are allowed
   - name: etcd1
     address: 192.168.124.23
-    dns: [etcd1.51know.info]
+    # dns: [etcd1.example.org]
   - name: etcd2
     address: 192.168.124.24
-    dns: [etcd2.51know.info]
-    # ips: [10.1.0.24]               # more addresses for its certificates: another network card, a load balancer
-    # agentPort, clientPort, peerPort, listenClient, dataDir: override the values below for one node
+    # dns: [etcd2.example.org]
+    # ips: [10.1.0.24]               # extra IPs for the certificates, such as a second interface or a load balancer
+    # To override the values below for one node, set agentPort, clientPort, peerPort, listenClient or dataDir.
 
 agent:
-  port: 2400                         # where the agents listen
+  port: 2400                         # port that the agents listen on
 
 etcd:
   dataDir: /var/lib/etcd/default.etcd
   clientPort: 2379
   peerPort: 2380
-  # listenClient: [127.0.0.1]        # beside the node's address; [0.0.0.0]: at all addresses of the host
-  heartbeatInterval: 500             # ms; about the round trip between the hosts, at least
-  electionTimeout: 2500              # ms; at least five heartbeats
-  # quotaBackendBytes: 8589934592    # etcd's default is 2 GiB, its suggested maximum 8 GiB
-  # autoCompactionMode: periodic     # Kubernetes compacts by itself; others want this
+  # listenClient: [127.0.0.1]        # in addition to the node address; use [0.0.0.0] for all interfaces
+  heartbeatInterval: 500             # ms; at least the round-trip time between hosts
+  electionTimeout: 2500              # ms; at least five heartbeat intervals
+  # quotaBackendBytes: 8589934592    # etcd defaults to 2 GiB and recommends at most 8 GiB
+  # autoCompactionMode: periodic     # recommended unless the application runs compaction, as Kubernetes does
   # autoCompactionRetention: 8h
   # snapshotCount: 100000
   # maxRequestBytes: 1572864
-  # options: { ETCD_MAX_TXN_OPS: 256 }   # any other option of etcd, by its variable
-  # Where etcd comes from, on hosts that do not have it. Left out: it has to be there.
-  # install: { from: package }       # apt, dnf or yum of each host
-  # install: { from: file, file: etcd-v3.5.30-linux-amd64.tar.gz, sha256: HEX }   # beside this file, sent to each host
+  # options: { ETCD_MAX_TXN_OPS: 256 }   # additional etcd options, as environment variables
+  # How to install etcd on hosts that do not have it. If omitted, etcd must already be installed.
+  # install: { from: package }       # use apt, dnf or yum on each host
+  # install: { from: file, file: etcd-v3.5.30-linux-amd64.tar.gz, sha256: HEX }   # relative to this file; uploaded to each host
 
-# What every agent does by itself when its etcd fails. Change it later with: coordinator apply -f FILE
+# How agents automatically repair a failed member. To change these settings later, run: coordinator apply -f FILE
 healing:
-  mode: heal                         # watch: everything is decided and explained, nothing is done
-  watch: 5s                          # an agent that has just started knows nothing of what went before
-  evidence: 1s                       # how long evidence must stand: a file system may still be being mounted
-  hang: 10s                          # silence of a running etcd before it is restarted; a slow fsync takes 1 s
-  hangUptime: 1m                     # an etcd younger than this may still be replaying its log
-  stopped: 1m                        # whoever stops etcd by hand usually starts it again; after this the agent does
-  removed: 1m                        # whoever removes a member by hand may be about to add it again
-  orphan: 15m                        # an entry that never started, of a silent host: it may be being installed
-  replace: 10s                       # how long everybody must have seen a member inactive that a new host replaces
-  hold: 10m                          # a repair that did not hold this long counts as one of a series
-  repairsPerDayMax: 3                # more of them mean a cause that repairing does not remove
-  joinStall: 5m                      # a joining member that receives nothing this long is added anew
-  quarantine: 7d                     # data moved aside is kept this long; what the last repair moved stays
-  quarantineBytesMax: 17179869184    # of all the other quarantines: two databases of 8 GiB
+  mode: heal                         # set to watch to report decisions without acting on them
+  watch: 5s                          # how long an agent observes the cluster after startup before any repair
+  evidence: 1s                       # how long a fault must persist, in case a file system is still mounting
+  hang: 10s                          # restart etcd if it is unresponsive this long; a slow fsync can take 1 s
+  hangUptime: 1m                     # grace period after startup, while etcd may be replaying its log
+  stopped: 1m                        # delay before restarting etcd after a manual stop
+  removed: 1m                        # delay before re-adding a manually removed member
+  orphan: 15m                        # delay before removing an unstarted member whose host is unreachable
+  replace: 10s                       # how long a member must be inactive before a new host can replace it
+  hold: 10m                          # a failure this soon after a repair counts as a repeated failure
+  repairsPerDayMax: 3                # per node; further repairs require an operator
+  joinStall: 5m                      # re-add a joining member that makes no progress for this long
+  quarantine: 7d                     # retention for quarantined data; data from the last repair is always kept
+  quarantineBytesMax: 17179869184    # size limit for older quarantined data (two 8 GiB databases)
 
-# Snapshots that the agents take by themselves, one agent at a time, each tried on a throw-away etcd. Left out: none.
-# Change it later with: coordinator apply -f FILE
+# Scheduled snapshots, each verified with a test restore. Remove this section to disable them.
+# To change these settings later, run: coordinator apply -f FILE
 snapshots:
-  every: 6h                          # the cluster takes one this often, its nodes in turns
-  keep: 8                            # verified ones on each node
-  maxAge: 30d                        # older ones go; the newest verified one of a node never
-  # dir: /var/backups/etcd           # on each node; without it, in the agent's state
-  minFreeBytes: 1073741824           # stays free there beside a snapshot and its test restore
+  every: 6h                          # cluster-wide interval; the nodes take turns
+  keep: 8                            # number of verified snapshots to keep on each node
+  maxAge: 30d                        # delete older snapshots, except each node's newest verified snapshot
+  # dir: /var/backups/etcd           # on each node; defaults to a location in the agent's state directory
+  minFreeBytes: 1073741824           # disk space that must remain free during a snapshot and its test restore
 
-# In cfssl's words. These are the runbook's values.
+# Certificate settings, in cfssl syntax.
 pki:
-  key: { algo: rsa, size: 4096 }     # or { algo: ecdsa, size: 256 }: a thousand times faster to make
-  names: [{ C: CN, ST: Beijing, L: Beijing, O: etcd, OU: etcd Security }]
+  key: { algo: rsa, size: 4096 }     # or { algo: ecdsa, size: 256 }, which is much faster to generate
+  names: [{ O: etcd }]               # certificate subject; accepts C, ST, L, O and OU
   expiry: 87600h
   # defaultHosts: []                 # omit the node name, localhost and 127.0.0.1 from server certificates
-  # A CA that exists already, for clients and servers; cert begins with the one that signs and ends with the root:
+  # To use an existing CA for clients and servers, set cert to its chain, from the signing CA to the root:
   # etcdCa: { cert: company-ca.pem, key: /root/company-ca-key.pem }
-  # etcdCa: { cert: company-ca.pem, signer: [/usr/local/bin/sign-for-etcd] }   # its key is elsewhere
-  # Instead, cfssl's own files, as they are, beside this one:
+  # etcdCa: { cert: company-ca.pem, signer: [/usr/local/bin/sign-for-etcd] }   # sign with an external program
+  # To use existing cfssl files instead of key, names and expiry, give their paths relative to this file:
   # caCsr: etcd-root-ca-csr.json
   # csr: etcd-csr.json
   # config: etcd-gencert.json
-  # profile: kubernetes              # of config; left out: default, or the only one
+  # profile: kubernetes              # profile in config; if omitted, uses default or the only suitable profile
 `;

@@ -1,4 +1,4 @@
-/** The operator's file with another quota in it; everything else, comments too, stays as it was written. Pure. */
+/** Sets the quota in topology YAML, preserving comments and all other content. Pure. */
 import { parseDocument } from 'yaml';
 import type { Topology } from './read.js';
 

@@ -15,7 +15,7 @@ export interface KnownAuth {
   readonly users?: AuthSettings['users'] | undefined;
 }
 
-/** One phrase per difference. Users do not matter while authentication stays off. */
+/** Returns one phrase per difference. User changes are ignored if authentication remains disabled. */
 export function authChanges(before: KnownAuth, after: AuthSettings): string[] {
   if (!before.enabled && !after.enabled) return [];
   const switched = after.enabled
@@ -71,7 +71,7 @@ export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings 
   }
   if (pkiSettings.own?.etcd !== undefined)
     risks.push({
-      why: 'any client certificate with the common name root under the root of pki.etcdCa is an etcd administrator',
+      why: 'any client certificate with the common name root that chains to the same root CA as pki.etcdCa is an etcd administrator',
       ...refusals.restrictCommonNames(),
     });
   return risks;

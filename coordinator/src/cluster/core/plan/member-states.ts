@@ -1,14 +1,14 @@
-/** What is decided from: plain values. */
+/** Observed member state, used as input to the planners. */
 import type { Alarm, Member } from '@etcd-agent/etcd';
 
-/** One wanted member. What only an answering one tells is absent where it does not answer. */
+/** The state of one expected member. Status fields are absent if the member does not respond. */
 export interface MemberState {
   readonly node: string;
   readonly endpoint: string;
   readonly answers: boolean;
-  /** By a linearizable read. */
+  /** Whether a linearizable read succeeded. */
   readonly healthy: boolean;
-  /** Why it is not healthy. */
+  /** The reason the member is unhealthy. */
   readonly why: string;
   /** Set if the TLS handshake failed. */
   readonly tlsError?: string | undefined;
@@ -16,16 +16,16 @@ export interface MemberState {
   readonly version?: string;
   readonly isLeader?: boolean;
   readonly fileBytes?: number;
-  /** Undefined from servers older than 3.4. */
+  /** Undefined before etcd 3.4. */
   readonly usedBytes?: number | undefined;
-  /** What it runs with; undefined where it does not tell. */
+  /** The quota of the running process, if reported. */
   readonly quotaBytes?: number | undefined;
   readonly appliedIndex?: string;
 }
 
 export interface ClusterState {
   readonly members: readonly MemberState[];
-  /** The member list. */
+  /** etcd's member list. */
   readonly listed: readonly Member[];
   readonly alarms: readonly Alarm[];
 }

@@ -1,15 +1,15 @@
-/** The cluster record of a running cluster after its topology has got or lost nodes. Pure. */
+/** Updates the cluster record when nodes are added to or removed from the topology. Pure. */
 import { bootstrapMemberId } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
-/** What it tells of nodes. */
+/** The node-related fields of the record. */
 type OfNodes = Pick<ClusterRecord, 'members' | 'token' | 'unwanted' | 'replaces'> &
   Partial<Pick<ClusterRecord, 'moving'>>;
 
 /**
- * A new node takes the place of a member that has never been: its agent finds that place free, adds a member and joins, as that of a
- * reinstalled host does.
+ * Records each new node as the replacement for a placeholder member that never existed. Its agent then adds a member
+ * and joins, just as it would on a reinstalled host.
  */
 export function withNodes<R extends OfNodes>(
   record: R,
@@ -35,12 +35,12 @@ export function withNodes<R extends OfNodes>(
   };
 }
 
-/** As many as a member spec names. */
+/** The maximum number of unwanted nodes in a member spec. */
 const unwantedMax = 9;
 
 /**
- * Without nodes that are in no topology any more. They stay unwanted: an agent that still runs there goes by the newest generation that
- * it hears of, and would bring its member back.
+ * Removes nodes that have left the topology. They remain in `unwanted`, because an agent still running on such a node
+ * follows the latest generation it sees and would otherwise rejoin.
  */
 export function withoutNodes<R extends OfNodes>(record: R, dropped: readonly string[]): R {
   return {
@@ -52,7 +52,7 @@ export function withoutNodes<R extends OfNodes>(record: R, dropped: readonly str
   };
 }
 
-/** Without these nodes among those that move. */
+/** Removes `nodes` from the list of pending address changes. */
 export function movingBut(
   { moving = [] }: Pick<OfNodes, 'moving'>,
   nodes: readonly string[],

@@ -6,7 +6,7 @@ import type { MemberState } from './member-states.js';
 
 export type Contact = Pick<MemberState, 'node' | 'answers' | 'healthy' | 'tlsError'>;
 
-/** Whether a majority is running, and TLS failures explain why no majority is healthy. */
+/** Whether a majority of members is running but appears unhealthy because of TLS failures. */
 export function tlsHidesQuorum(members: readonly Contact[]): boolean {
   const failing = members.filter(({ tlsError }) => tlsError !== undefined);
   if (failing.length === 0) return false;
@@ -15,7 +15,10 @@ export function tlsHidesQuorum(members: readonly Contact[]): boolean {
   return running.length >= needed && members.filter(({ healthy }) => healthy).length < needed;
 }
 
-/** Call this before concluding that the quorum is lost. `ignored`: nodes whose certificates are not expected to match their addresses. */
+/**
+ * Call this before concluding that quorum is lost. `ignored` lists nodes whose certificates are not expected to match
+ * their addresses.
+ */
 export function refuseTlsFailure(all: readonly Contact[], ignored: readonly string[] = []): void {
   const members = all.map((each) => (ignored.includes(each.node) ? { ...each, tlsError: undefined } : each));
   if (!tlsHidesQuorum(members)) return;

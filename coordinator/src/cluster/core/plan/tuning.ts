@@ -1,4 +1,4 @@
-/** The etcd settings of a topology and of a single node. */
+/** Derives cluster-wide and per-node etcd settings from the topology. */
 import type { RehearsedSettings } from '@etcd-agent/protocol';
 import type { ClusterRecord, Tuning } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
@@ -11,7 +11,7 @@ export function tuningOf({ etcd }: WithEtcd): Tuning {
   return tuning;
 }
 
-/** During a rollout, a node that has had its turn is ahead of the stored topology. */
+/** During a rollout, nodes that are already updated have newer settings than the stored topology. */
 export function tuningOfNode(
   topology: WithEtcd,
   { rollout }: Pick<ClusterRecord, 'rollout'>,
@@ -30,7 +30,7 @@ export function sameTuning(a: Tuning, b: Tuning): boolean {
   return text(a) === text(b);
 }
 
-/** The etcd settings of one node. The key order is part of the stored spec digests. */
+/** Returns one node's etcd settings. Do not reorder the keys: the stored spec digests depend on their order. */
 export function etcdSettingsOf(tuning: Tuning, nodeAddress: NodeAddress): RehearsedSettings {
   return {
     ...tuning,

@@ -1,7 +1,7 @@
-/** What follows from the etcd versions of several nodes, as in the middle of an upgrade. Pure. */
+/** Compares etcd versions across nodes, which can differ during an upgrade. Pure. */
 import { compareVersions, type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 
-/** What all of them can do, the oldest can. */
+/** The oldest version determines which features the cluster can use. */
 export function oldestOf(versions: readonly EtcdVersion[]): EtcdVersion | undefined {
   return [...versions].sort(compareVersions)[0];
 }
@@ -11,8 +11,8 @@ export function newestOf(versions: readonly EtcdVersion[]): EtcdVersion | undefi
 }
 
 /**
- * The version that agents are told: the oldest that any member runs. It stays where a member does not tell its own, which may be
- * older than all others.
+ * Returns the oldest running version, which is published to the agents. Keeps the recorded version if any member's
+ * version is unknown, since that member could be the oldest.
  */
 export function versionToRecord(recorded: string, running: readonly (string | undefined)[]): string {
   const versions = running.map((text) => parseEtcdVersion(text ?? ''));
@@ -26,13 +26,16 @@ export function versionToRecord(recorded: string, running: readonly (string | un
 
 type Members = readonly { readonly version?: string | undefined }[];
 
-/** The version that limits which requests are safe. A member that does not answer is assumed to run the recorded version. */
+/**
+ * Returns the version that determines which requests are safe. Unreachable members are assumed to run the recorded
+ * version.
+ */
 export function oldestRunning(members: Members, recorded: string): EtcdVersion {
   const fallback = parseEtcdVersion(recorded)!;
   return oldestOf(members.map(({ version = '' }) => parseEtcdVersion(version) ?? fallback)) ?? fallback;
 }
 
-/** The distinct versions of the members that answer, oldest first. */
+/** Returns the distinct versions of the reachable members, oldest first. */
 export function runningVersions(members: Members): EtcdVersion[] {
   return members
     .flatMap(({ version = '' }) => parseEtcdVersion(version) ?? [])

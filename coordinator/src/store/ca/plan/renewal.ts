@@ -1,19 +1,19 @@
 /**
- * Which certificates are made anew now. A CA is renewed when it could not sign for a whole life any more, and only when it is to sign:
- * members know its new certificate after a restart. Pure.
+ * Decides which certificates to renew. A CA is renewed only if it is about to issue a certificate that would outlive
+ * it, because members must restart to load a new CA certificate. Pure.
  */
 import { isDue, type Life } from '@etcd-agent/pki';
 
-/** etcd: servers and clients. peer: raft between members. agent: the link. */
+/** The `etcd` CA covers servers and clients, `peer` covers raft traffic, and `agent` covers agent links. */
 export type AuthorityName = 'etcd' | 'peer' | 'agent';
 
 export interface AuthorityFacts {
   readonly life: Required<Life>;
-  /** SHA-256 of the CA that is trusted first, and of those that this state knows beside it. */
+  /** SHA-256 fingerprints of the primary trusted CA, followed by the other CAs in the state. */
   readonly known: readonly [string, ...string[]];
-  /** SHA-256 of what follows each certificate: a CA between, or the one that a former CA has given. */
+  /** SHA-256 of the certificate that follows each leaf in its chain, either an intermediate CA or a cross-certificate. */
   readonly follower?: string | undefined;
-  /** How long what it signs is to be valid. */
+  /** The lifetime of the certificates that this CA issues. */
   readonly signsForMs: number;
 }
 
@@ -24,17 +24,17 @@ export interface Shown extends Life {
 
 export interface NodeFacts {
   readonly node: string;
-  /** Undefined where it has none. */
+  /** Undefined if the node does not have the certificate. */
   readonly agent: Life | undefined;
   readonly etcd: Shown | undefined;
   readonly peer: Shown | undefined;
-  /** That of the agent itself, as a client of etcd. */
+  /** The agent's own etcd client certificate. */
   readonly client?: Life | undefined;
-  /** The CAs that it has; left out: an older agent does not tell. */
+  /** The CAs installed on the node. Older agents do not report them. */
   readonly authorities: Readonly<Partial<Record<AuthorityName, Life & { readonly sha256: string }>>>;
-  /** SHA-256 of the CAs that it trusts as the previous ones of a rotation. */
+  /** SHA-256 fingerprints of the previous CAs that the node still trusts after a rotation. */
   readonly previous?: readonly string[];
-  /** The CAs that its etcd was started with, where it has others by now. */
+  /** The CAs that etcd loaded at startup, if they have since been replaced on disk. */
   readonly inUse: readonly Life[];
 }
 
@@ -49,15 +49,15 @@ export interface Renewal {
   readonly authorities: readonly AuthorityName[];
   readonly operator: boolean;
   readonly coordinator: boolean;
-  /** Nodes whose agent gets another certificate. */
+  /** Nodes that need a new agent certificate. */
   readonly agents: readonly string[];
-  /** Nodes whose etcd does. */
+  /** Nodes that need new etcd certificates. */
   readonly members: readonly string[];
 }
 
 const names = ['etcd', 'peer', 'agent'] as const;
 
-/** `all`: also what has long to go. */
+/** If `all` is set, also renews certificates that are not due yet. */
 export function planRenewal(
   { authorities, operator, coordinator, nodes }: RenewalFacts,
   all: boolean,
@@ -87,7 +87,7 @@ export function planRenewal(
       isBehind(node, 'peer') ||
       !isFollowed(node.etcd, authorities.etcd) ||
       !isFollowed(node.peer, authorities.peer) ||
-      // Its etcd takes no new connection any more, and restarts when it is given the CAs once more.
+      // etcd rejects new connections once its loaded CA expires. Reinstalling the CAs triggers a restart.
       node.inUse.some((life) => endOf(life) <= now.getTime()),
   );
   const isShort = ({ life, signsForMs }: AuthorityFacts) =>
@@ -108,7 +108,7 @@ export function planRenewal(
   };
 }
 
-/** Nodes with a CA that is newer than this state's: another copy of it has renewed or exchanged that one. */
+/** Returns the nodes that have a newer CA, meaning that it was renewed or rotated from another copy of the state. */
 export function nodesAhead({
   authorities,
   nodes,
@@ -126,7 +126,7 @@ export function nodesAhead({
     .map(({ node }) => node);
 }
 
-/** One that an older agent tells of has no beginning. */
+/** Falls back to the expiry date, because older agents do not report `notBefore`. */
 function isNewer(one: Life, other: Life): boolean {
   return one.notBefore === undefined || other.notBefore === undefined
     ? endOf(one) > endOf(other)

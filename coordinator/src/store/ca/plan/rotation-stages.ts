@@ -1,17 +1,17 @@
 /**
- * The state machine of a CA rotation. A stage is stored before its work begins, and that work can be repeated.
+ * The CA rotation state machine. Each stage is saved before it starts and is safe to repeat.
  *
  *     [trusting →] issuing → restarting → overlapping → finishing     applications depend on the previous etcd CA
- *                          → dropping → finishing                     they do not, or its key is stolen
- *     issuing, restarting, overlapping → aborting                     unless a key is stolen
+ *                          → dropping → finishing                     they do not, or its key is compromised
+ *     issuing, restarting, overlapping → aborting                     unless a key is compromised
  *
- * - trusting: members restart to trust the new CAs too. Needed only if the previous CAs do not cross-sign them.
- * - issuing: the new CAs sign, and every node gets certificates from them.
+ * - trusting: members restart to also trust the new CAs. Needed only if the previous CAs do not cross-sign them.
+ * - issuing: the new CAs become active and issue certificates to every node.
  * - restarting: members restart to trust both CAs.
  * - overlapping: waits for `--finish` while applications get new certificates.
  * - dropping: members restart to trust only the new CAs.
  * - finishing: the previous CAs and the cross-certificates are deleted.
- * - aborting: the previous CAs sign again, and the new ones are deleted.
+ * - aborting: the previous CAs become active again, and the new ones are deleted.
  */
 import type { RotationRecord } from '../../state/records.js';
 import type { AuthorityName } from './renewal.js';
@@ -31,7 +31,7 @@ export function atStage({ startedAt, former, stolen }: RotationRecord, stage: Ro
   return { startedAt, former, stolen, stage, exchanged, finishing: isFinishing || undefined };
 }
 
-/** This stage and those that follow it without another command. */
+/** Returns `stage` and the stages that follow it automatically. */
 export function stagesFrom(record: RotationRecord, stage: RotationStage): RotationStage[] {
   const successors: Partial<Record<RotationStage, RotationStage>> = {
     trusting: 'issuing',
