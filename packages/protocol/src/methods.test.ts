@@ -1,4 +1,4 @@
-/** Who may call what, written out a second time, so that a change of rights is seen in review. */
+/** Deliberately duplicates the method permissions, so that any change to them stands out in review. */
 import { describe, expect, it } from 'vitest';
 import { agentMethods, enrolmentMethods } from './methods.js';
 import { limits } from './rpc/limits.js';

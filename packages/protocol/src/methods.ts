@@ -1,6 +1,6 @@
 /**
- * Everything an agent answers on an established link: parameters, results and who may call. There is no
- * generic command execution, and none may be added.
+ * The agent's RPC methods, with their parameters, results and allowed roles. There is no method for running arbitrary
+ * commands, and none may be added.
  */
 import * as z from 'zod';
 import { nameSchema } from './enrolment/identity.js';
@@ -36,12 +36,12 @@ import {
   storedSnapshotsMax,
 } from './schemas/stored-snapshots.js';
 
-/** A database of eight gigabytes on a slow disk. */
+/** Long enough to defragment an 8 GB database on a slow disk. */
 const announceMsMax = 2 * 60 * 60 * 1_000;
 
-/** The SHA-256 of a file with etcd that was installed, or the distribution's. */
+/** Selects an etcd binary: the SHA-256 of an installed file, or `package` for the distribution's etcd. */
 const etcdChoiceSchema = z.union([sha256Schema, z.literal('package')]);
-/** etcd runs meanwhile: the file is unpacked beside the etcd in use, for `etcd.restart` to take. */
+/** Stages the file alongside the running etcd, for a later `etcd.restart` to activate. */
 const forLaterSchema = z.literal(true).optional();
 
 const namePart = z.string().max(128).optional();
@@ -72,11 +72,14 @@ const keyRequest = z.discriminatedUnion('algo', [
   z.strictObject({ algo: z.literal('ecdsa'), size: z.union([z.literal(256), z.literal(384)]) }),
 ]);
 
-/** Of one log in one answer; in JSON it may take a multiple of this. */
+/** Maximum log size per response. JSON escaping can make the frame several times larger. */
 export const logBytesMax = 512 * 1024;
 
 export const agentMethods = defineMethods({
-  /** Who answers, and how far it is. The first call on every link of a coordinator; it burns the join token. */
+  /**
+   * Returns the agent's identity, version and generation. The coordinator calls it first on every link. Invalidates the
+   * join token.
+   */
   'agent.hello': {
     roles: ['coordinator'],
     params: z.strictObject({ coordinatorVersion: z.string() }),
@@ -84,32 +87,35 @@ export const agentMethods = defineMethods({
       cluster: nameSchema,
       node: nameSchema,
       version: z.string(),
-      /** The agent's wall clock when it answered. */
+      /** The agent's wall-clock time when it responded. */
       now: instantSchema,
-      /** Highest generation seen; 0 where no spec was ever applied. */
+      /** The highest generation seen, or 0 if no spec has been applied. */
       generation: z.int().min(0),
     }),
   },
-  /** Rises with every release that adds a capability on which the coordinator's plans depend. */
+  /** The level increases with every release that adds a capability that the coordinator's plans depend on. */
   'agent.level': {
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({ level: z.int().min(3) }),
   },
 
-  /** The source address the listener saw: what etcd will compare with a peer certificate's addresses. */
+  /** Returns the caller's source address, which etcd will check against the addresses in the peer certificate. */
   'peer.whoami': {
     roles: ['coordinator', 'peer'],
     params: z.strictObject({}),
     result: z.strictObject({ node: nameSchema, sourceAddress: z.string() }),
   },
-  /** One look at the host. `etcd: 'leave'` leaves etcd itself alone: quicker, and the answer is of files and the service. */
+  /** Observes the host. `etcd: 'leave'` is faster: it reports on files and the service without querying etcd. */
   'node.observe': {
     roles: ['coordinator'],
     params: z.strictObject({ etcd: z.enum(['ask', 'leave']).optional() }),
     result: nodeObservationSchema,
   },
-  /** Facts about the host, and temporary listeners on the two etcd ports until `preflight.end` or the link closes. */
+  /**
+   * Returns host facts and opens temporary listeners on both etcd ports until `preflight.end` is called or the link
+   * closes.
+   */
   'preflight.begin': { roles: ['coordinator'], params: preflightBeginSchema, result: preflightFactsSchema },
   'preflight.probe': {
     roles: ['coordinator'],
@@ -129,11 +135,12 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ settings: rehearsedSettingsSchema, program: etcdChoiceSchema.optional() }),
     result: rehearsalResultSchema,
   },
-  /** The etcd that is there, and which could be installed by what. */
+  /** Reports the installed etcd and the available installation methods. */
   'install.look': { roles: ['coordinator'], params: z.strictObject({}), result: etcdInstallationSchema },
   /**
-   * A file with an etcd is about to be sent. Answers how many bytes of it are there already: the next piece begins there.
-   * Other files that were sent and not installed are removed. Refused where nothing may be installed, or there is no room.
+   * Starts or resumes an etcd upload. Returns the number of bytes already received, which is the offset of the next
+   * chunk. Removes other uploads that were never installed. Refused if installation is not allowed or disk space is
+   * insufficient.
    */
   'install.begin': {
     roles: ['coordinator'],
@@ -144,17 +151,17 @@ export const agentMethods = defineMethods({
     }),
     result: receivedSchema,
   },
-  /** The next piece, at the end of what is there; one for another place is not written. Synced when it is answered. */
+  /** Appends the next chunk and syncs it before responding. A chunk with the wrong offset is ignored. */
   'install.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
-  /** Checks the whole file, unpacks etcd, etcdctl and etcdutl from it, and makes them the ones in use. Idempotent. */
+  /** Verifies the uploaded file, extracts etcd, etcdctl and etcdutl, and activates them. Idempotent. */
   'install.file': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, forLater: forLaterSchema }),
     result: installResultSchema,
   },
-  /** Has the distribution's package manager install its etcd, which is not started. Takes minutes. Idempotent. */
+  /** Installs the distribution's etcd package without starting etcd. Can take minutes. Idempotent. */
   'install.package': { roles: ['coordinator'], params: z.strictObject({}), result: installResultSchema },
-  /** Snapshots that are kept on this host, the oldest first. */
+  /** Lists the snapshots stored on this host, oldest first. */
   'snapshot.list': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -165,7 +172,10 @@ export const agentMethods = defineMethods({
       schedule: snapshotScheduleSchema.nullable(),
     }),
   },
-  /** A snapshot is about to be sent, as with `install.begin`. One that is kept here already is whole: `received` says so. */
+  /**
+   * Starts or resumes a snapshot upload, like `install.begin`. If the snapshot is already stored, `received` is its
+   * full size.
+   */
   'snapshot.begin': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, bytes: z.int().min(1).max(snapshotBytesMax) }),
@@ -173,8 +183,9 @@ export const agentMethods = defineMethods({
   },
   'snapshot.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
   /**
-   * Checks SHA-256 and seal of a snapshot that was sent or is kept, and keeps it. With `trial` it is restored into a directory
-   * that is thrown away, and what an etcd serves from it is read: minutes for a large one. Idempotent.
+   * Verifies the SHA-256 and embedded checksum of an uploaded or stored snapshot, and stores it. With `trial`, also
+   * runs a test restore in a temporary directory and reads the data through etcd, which takes minutes for a large
+   * snapshot. Idempotent.
    */
   'snapshot.verify': {
     roles: ['coordinator'],
@@ -187,51 +198,60 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ sha256: sha256Schema, program: etcdChoiceSchema }),
     result: storedSnapshotSchema,
   },
-  /** Keeps a copy of the database of this node's etcd, which does not answer: `busy` while that still changes it. */
+  /**
+   * Stores a copy of the database file of this node's unresponsive etcd. Fails with `busy` while etcd is still writing
+   * to the file.
+   */
   'snapshot.ofDatabase': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
   /**
-   * Keeps a snapshot of the data that this operation has moved aside, which stays as it is: all that its log has is in it, as a cluster
-   * would go on from there. An etcd is started on a copy for it: minutes for a large one.
+   * Stores a snapshot of the data that this operation quarantined, without modifying that data. Starts etcd on a copy
+   * so that the snapshot includes every WAL entry, which takes minutes for a large database.
    */
   'snapshot.ofOperation': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
     result: storedSnapshotSchema,
   },
-  /** The bytes from `offset`; none at the end. */
+  /** Reads a chunk starting at `offset`. The chunk is empty at the end of the file. */
   'snapshot.read': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, offset: z.int().min(0) }),
     result: z.strictObject({ bytes: z.int().min(1), piece: pieceSchema }),
   },
-  /** Removes a snapshot that a coordinator has sent. Those that the agent takes by itself are pruned by it alone. */
+  /** Removes a snapshot uploaded by a coordinator. Only the agent prunes its scheduled snapshots. */
   'snapshot.forget': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema }),
     result: z.strictObject({ removed: z.boolean() }),
   },
-  /** Makes the etcd and peer keys where there are none of this kind yet and returns requests for them. Keys stay. */
+  /**
+   * Returns CSRs for the etcd and peer keys, generating keys of this type if necessary. Private keys never leave the
+   * host.
+   */
   'pki.request': {
     roles: ['coordinator'],
     params: z.strictObject({
       key: keyRequest,
-      /** What the requests say of themselves, for a CA that goes by them. */
+      /** Subjects and hosts to include in the CSRs, for a CA that copies them into the certificates. */
       names: z.strictObject({ etcd: namedSchema, peer: namedSchema }).optional(),
     }),
     result: z.strictObject({
       etcd: pemSchema,
       peer: pemSchema,
-      /** For the agent itself, as a client of etcd. */
+      /** The CSR for the agent's own etcd client certificate. */
       client: pemSchema.optional(),
-      /** The peer certificate in use, and the addresses that the host has: it goes on being certified for those in both. */
+      /**
+       * The current peer certificate and the host's addresses. The new certificate keeps the addresses that appear in
+       * both.
+       */
       present: z
         .strictObject({ peer: pemSchema, addresses: z.array(z.string().max(64)).max(256) })
         .optional(),
     }),
   },
   /**
-   * Installs certificates for the keys of `pki.request`. Other CAs may follow each of them, and several CAs may be trusted, the one that
-   * signs first. Refused where a certificate does not fit its key.
+   * Installs certificates for the keys from `pki.request`. Each certificate may be followed by its chain. A trust
+   * bundle may contain several CAs, with the signing CA first. Refused if a certificate does not match its key.
    */
   'pki.install': {
     roles: ['coordinator'],
@@ -244,15 +264,15 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ certificates: nodeCertificatesSchema, rollBack: z.boolean() }),
     result: z.strictObject({ problem: z.string().nullable() }),
   },
-  /** Presents certificates to OpenSSL and to a throwaway etcd, under each trust alone. Installs nothing. */
+  /** Tests certificates with OpenSSL and a throwaway etcd, against each trust bundle separately. Installs nothing. */
   'pki.rehearse': {
     roles: ['coordinator'],
     params: z.strictObject({
       certificates: nodeCertificatesSchema,
       trusts: z.array(z.strictObject({ etcd: pemSchema, peer: pemSchema })).max(2),
-      /** Also under the CAs that the member has loaded. */
+      /** Also test against the CAs that the running member has loaded. */
       running: z.boolean(),
-      /** An address of this host that both member certificates name. */
+      /** An address of this host that appears in both member certificates. */
       address: z.string().max(64),
     }),
     result: rehearsalResultSchema,
@@ -268,7 +288,10 @@ export const agentMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ certificates: nodeCertificatesSchema.nullable() }),
   },
-  /** Another certificate for the key that the agent shows on links, and its CA, which the former one vouches for. Refused where they do not fit. */
+  /**
+   * Installs a new certificate for the agent's link key, along with its CA, which the previous CA must vouch for.
+   * Refused if they do not match.
+   */
   'link.renew': {
     roles: ['coordinator'],
     params: z.strictObject({ certificate: pemSchema, agentCa: pemSchema }),
@@ -293,15 +316,15 @@ export const agentMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ spec: memberSpecSchema.nullable() }),
   },
-  /** Keeps the spec and writes `etcd.conf` and the unit's drop-in from it. Starts nothing. Idempotent. */
+  /** Stores the spec and renders `etcd.conf` and the systemd drop-in from it. Does not start etcd. Idempotent. */
   'spec.apply': {
     roles: ['coordinator'],
     params: z.strictObject({ spec: memberSpecSchema }),
     result: z.strictObject({ changed: z.boolean() }),
   },
   /**
-   * Starts etcd for the applied spec; on an empty data dir under a permit for `memberId`. Returns when the service
-   * manager has accepted the start, not when etcd is ready.
+   * Starts etcd with the applied spec, using a first-start permit for `memberId` if the data directory is empty.
+   * Returns when the service manager has accepted the start, not when etcd is ready.
    */
   'etcd.start': {
     roles: ['coordinator'],
@@ -309,25 +332,28 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ started: z.boolean() }),
   },
   /**
-   * Stops etcd and starts it again on the same data, for settings of the applied spec that count from a start only. Under
-   * the guards of healing: the other voters do without it, it does not lead, nothing else is under way, and it has this
-   * generation. Returns when the service manager has accepted the start.
+   * Restarts etcd on its existing data to apply settings that are only read at startup. The healing guards apply: the
+   * other voters must keep quorum, the member must not be the leader, no other change may be in progress, and the
+   * generation must match. Returns when the service manager has accepted the start.
    */
   'etcd.restart': {
     roles: ['coordinator'],
     params: z.strictObject({
       generation: z.int().min(1),
       by: z.string().min(1).max(200),
-      /** The operator knows that this stops the service: fewer than three members cannot do without one. Left out otherwise. */
+      /** Set if the operator accepts downtime. A cluster with fewer than three members loses quorum during a restart. */
       stopsService: z.literal(true).optional(),
       /**
-       * Starts another etcd on the data: the one from this file, which was installed `forLater`, or the distribution's. One that does not
-       * answer is restarted then too, since this may be how it comes back.
+       * Switches to another etcd binary: a file installed with `forLater`, or the distribution's package. In this case
+       * an unresponsive member is restarted too, because the switch may be what recovers it.
        */
       program: etcdChoiceSchema.optional(),
-      /** The whole host boots anew. Left out otherwise. */
+      /** Set to reboot the whole host. */
       host: z.literal(true).optional(),
-      /** The member does not serve, and the restart is meant to repair it. Needs no quorum. Ignored if the member is healthy. */
+      /**
+       * Set if the restart is meant to repair a member that is not serving. Does not require quorum. Ignored if the
+       * member is healthy.
+       */
       repair: z.literal(true).optional(),
     }),
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), restarted: z.boolean() }),
@@ -339,27 +365,30 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ state: z.enum(['none', 'pending', 'rolledBack']), why: z.string().max(500) }),
   },
 
-  /** What an upgrade of this member depends on, as only its host can tell. */
+  /** Returns the upgrade prerequisites that can only be checked on the member's host. */
   'etcd.upgradeFacts': {
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({
-      /** On the file system of the data dir. */
+      /** Free space on the data directory's file system. */
       freeBytes: z.number().min(0),
-      /** Told by the first agents that had this method. */
+      /** Reported by the earliest agents that support this method. */
       memberChangesInLog: z.int().min(0).nullable(),
-      /** Keys by the API of etcd 2 in etcd's last snapshot of its log, and requests in the log since; null where they cannot be read. */
+      /**
+       * The number of v2 API keys in the latest raft snapshot, and of v2 requests in the WAL since then. Null if
+       * unreadable.
+       */
       v2Keys: z.int().min(0).nullable().optional(),
       v2Requests: z.int().min(0).nullable().optional(),
     }),
   },
-  /** The member list in this member's database, read now. etcd 3.6 starts from it. */
+  /** Reads the member list from this member's database. etcd 3.6 uses this list at startup. */
   'etcd.storedMembers': {
     roles: ['coordinator'],
     params: z.strictObject({}),
     result: z.strictObject({ members: z.array(reportedMemberSchema.omit({ name: true })).max(100) }),
   },
-  /** Who has a connection to this node's etcd as its client, agents and the coordinator included. */
+  /** Lists client connections to this node's etcd, including those from agents and the coordinator. */
   'etcd.clients': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -369,49 +398,52 @@ export const agentMethods = defineMethods({
         .max(1_000),
     }),
   },
-  /** Asks the etcd that is installed here, or `program`, whether it has these options and takes these values. Starts nothing. */
+  /** Checks whether the installed etcd, or `program`, accepts these options and values. Does not start a member. */
   'etcd.tryOptions': {
     roles: ['coordinator'],
     params: z.strictObject({ options: etcdOptionsSchema, program: etcdChoiceSchema.optional() }),
     result: z.strictObject({ problems: z.array(z.string().max(500)).max(50) }),
   },
   /**
-   * A defragmentation of this node's database begins, which explains an etcd that does not answer for so long; 0: it is
-   * over. Forgotten when the agent restarts. Answers the room on the disk of the data dir.
+   * Announces a defragmentation, so that the agent tolerates an unresponsive etcd for `forMs`. Pass 0 when it finishes.
+   * The announcement does not survive an agent restart. Returns the free space on the data directory's disk.
    */
   'defrag.announce': {
     roles: ['coordinator'],
     params: z.strictObject({ forMs: z.int().min(0).max(announceMsMax), by: z.string().min(1).max(200) }),
     result: z.strictObject({ freeBytes: z.number().min(0) }),
   },
-  /** Stops etcd and moves a data dir of `bootstrapId` aside. Refused for any other. */
+  /** Stops etcd and quarantines the data directory. Refused unless the data belongs to `bootstrapId`. */
   'etcd.quarantine': {
     roles: ['coordinator'],
     params: z.strictObject({ bootstrapId: z.uuid() }),
     result: z.strictObject({ movedTo: z.string().nullable(), dataDir: dataDirSchema }),
   },
-  /** What an operation has moved aside on this node, and how its data dir is: read-only, of any operation. */
+  /**
+   * Reports the state of the data directory and any data that the operation quarantined on this node. Read-only, and
+   * allowed for any operation.
+   */
   'operation.look': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
     result: operationViewSchema,
   },
   /**
-   * The steps of the operation that this node's spec names, and of no other. Each is idempotent. This one stops etcd and moves
-   * its data aside: that of a cluster which the spec names as a former one.
+   * Stops etcd and quarantines its data, which must belong to a previous cluster listed in the spec. This step and the
+   * following ones are idempotent, and are allowed only for the operation in this node's spec.
    */
   'operation.quarantine': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
     result: z.strictObject({ movedTo: z.string().nullable() }),
   },
-  /** Makes a data dir of the snapshot that the spec names, and puts it in the place of the one that was moved aside. */
+  /** Restores the snapshot in the spec to a new data directory, which replaces the quarantined one. */
   'operation.place': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
     result: z.strictObject({ placed: z.boolean() }),
   },
-  /** Puts back what the operation that is undone had moved aside; what is there now is moved aside for it. */
+  /** Quarantines the current data and restores the data that was quarantined by the operation being undone. */
   'operation.putBack': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
@@ -423,42 +455,48 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ operation: z.uuid(), program: etcdChoiceSchema }),
     result: z.strictObject({ version: z.string() }),
   },
-  /** Starts etcd on the data that was put there, and never on anything else. */
+  /** Starts etcd, but only on the data that the operation installed. */
   'operation.start': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
     result: z.strictObject({ started: z.boolean() }),
   },
-  /** What this agent knows of itself and sees of the others: read-only, from memory, nothing is asked for it. */
+  /** Returns this agent's view of itself and its peers. Read-only and served from memory. */
   'peer.view': { roles: ['coordinator', 'peer'], params: z.strictObject({}), result: peerViewSchema },
   'heal.status': { roles: ['coordinator'], params: z.strictObject({}), result: healStatusSchema },
-  /** No repair begins until `until`; one that has removed its old entry goes on to its end. Survives restarts. */
+  /**
+   * Blocks new repairs until the pause expires. A repair that has already removed the old member runs to completion.
+   * The pause survives restarts.
+   */
   'heal.pause': { roles: ['coordinator'], params: pauseSchema, result: z.strictObject({}) },
   'heal.resume': {
     roles: ['coordinator'],
     params: z.strictObject({ by: z.string().min(1).max(200) }),
     result: z.strictObject({ wasPaused: z.boolean() }),
   },
-  /** Events with a number above `after`, oldest first; `after: 0` begins with the oldest that is kept. */
+  /** Returns events with a sequence number above `after`, oldest first. Pass 0 to start at the oldest retained event. */
   'events.read': {
     roles: ['coordinator'],
     params: z.strictObject({ after: z.int().min(0), limit: z.int().min(1).max(eventsPageMax) }),
     result: z.strictObject({
       events: z.array(agentEventSchema).max(eventsPageMax),
-      /** The highest number there is; 0 where there are none. */
+      /** The highest sequence number, or 0 if there are no events. */
       newest: z.int().min(0),
     }),
   },
   /**
-   * Removes another node's member through the guards of a repair, for a host that does not come back. Sent to the agent
-   * of a healthy voter. With `dryRun` the guards are only told.
+   * Removes the member of a permanently lost host, subject to the repair guards. Call it on the agent of a healthy
+   * voter. `dryRun` only reports the guard results.
    */
   'member.remove': {
     roles: ['coordinator'],
     params: z.strictObject({ memberId: hexIdSchema, dryRun: z.boolean(), by: z.string().min(1).max(200) }),
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), removed: z.boolean() }),
   },
-  /** Asks the node itself for a repair of its healthy or unhealthy member, through all guards. Returns when it is accepted. */
+  /**
+   * Asks the node to repair its own member, healthy or not, subject to all guards. Returns once the request is
+   * accepted.
+   */
   'member.replace': {
     roles: ['coordinator'],
     params: z.strictObject({ dryRun: z.boolean(), by: z.string().min(1).max(200) }),
@@ -468,15 +506,21 @@ export const agentMethods = defineMethods({
       accepted: z.boolean(),
     }),
   },
-  /** The end of a log, for a bug report: private keys and the keys of users are taken out before it leaves the host. */
+  /**
+   * Returns the tail of a log for a bug report. Private keys and application keys are redacted before the log leaves
+   * the host.
+   */
   'logs.read': {
     roles: ['coordinator'],
     params: z.strictObject({ of: z.enum(['agent', 'etcd']), bytesMax: z.int().min(1).max(logBytesMax) }),
     result: z.strictObject({ text: z.string() }),
   },
-  /** What this node's disk holds, and what it has seen of the others: read-only, takes no quorum. */
+  /**
+   * Reports the data on this node's disk and the last known positions of other members. Read-only; does not require
+   * quorum.
+   */
   'disk.report': { roles: ['coordinator'], params: z.strictObject({}), result: diskReportSchema },
-  /** The file system that is under the data dir now is the right one, though it is new and empty. */
+  /** Accepts the data directory's current file system as correct, even though it is new and empty. */
   'disk.accept': {
     roles: ['coordinator'],
     params: z.strictObject({ by: z.string().min(1).max(200) }),
@@ -484,9 +528,9 @@ export const agentMethods = defineMethods({
   },
 });
 
-/** What an agent without identity answers, once per connection, and nothing else. */
+/** The only methods available before an agent is enrolled. Each can be called once per connection. */
 export const enrolmentMethods = defineMethods({
-  /** The coordinator proves itself first; the agent answers with its request and its own proof. */
+  /** The coordinator sends its proof first. The agent responds with its CSR and its own proof. */
   'enrolment.prove': {
     roles: ['coordinator'],
     params: z.strictObject({

@@ -1,6 +1,6 @@
 /**
- * Makes a directory that another program has written last: everything in it belongs to whom it is for, and is on the disk.
- * It is not used yet, so that nobody puts links in its way meanwhile.
+ * Sets the owner of a directory tree that another program wrote, and syncs it to disk. The tree must not be in use yet,
+ * so that no other process can add symlinks during the walk.
  */
 import { constants } from 'node:fs';
 import { open, readdir } from 'node:fs/promises';
@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { asFileError } from './file-error.js';
 import type { Owner } from './files.js';
 
-/** Files first, then the directories that name them. `owner` left out: as they are. Refuses links (ELOOP). */
+/** Syncs files before their parent directories. Without `owner`, ownership is unchanged. Rejects symlinks (ELOOP). */
 export function chownAndSyncTree(path: string, owner?: Owner): Promise<void> {
-  return asFileError('settle', path, () => settle(path, owner));
+  return asFileError('chown and sync', path, () => settle(path, owner));
 }
 
 async function settle(path: string, owner: Owner | undefined): Promise<void> {

@@ -1,7 +1,4 @@
-/**
- * What a failed file operation tells: which operation, on which path, and the kernel's errno. Every function of the
- * Files port throws this and nothing else.
- */
+/** The only error type that the Files port throws. It carries the operation, the path and the errno. */
 
 /** A file operation failed. `code` is the kernel's errno name (`ENOENT`, `EACCES`, `ENOSPC` …) or `EFBIG` for a read over its limit. */
 export class FileError extends Error {
@@ -17,12 +14,12 @@ export class FileError extends Error {
     super(`cannot ${operation} ${path}: ${detail}`, { cause });
   }
 
-  /** Nothing is at this path. */
+  /** True if the path does not exist. */
   get missing(): boolean {
     return this.code === 'ENOENT' || this.code === 'ENOTDIR';
   }
 
-  /** True when the same call may succeed later without anybody changing the path or its permissions. */
+  /** True if a retry may succeed without any change to the path or its permissions. */
   get retryable(): boolean {
     return ['ENOSPC', 'EDQUOT', 'EMFILE', 'ENFILE', 'EINTR', 'EAGAIN', 'EBUSY'].includes(this.code);
   }
@@ -34,7 +31,7 @@ export function errnoOf(error: unknown): string {
   return typeof code === 'string' ? code : 'UNKNOWN';
 }
 
-/** For `.catch`: undefined for a path at which nothing is; anything else is thrown on. */
+/** A `.catch` handler that returns undefined if the path does not exist and rethrows any other error. */
 export function missingAsUndefined(error: unknown): undefined {
   const code = errnoOf(error);
   if (code === 'ENOENT' || code === 'ENOTDIR') {
@@ -43,7 +40,7 @@ export function missingAsUndefined(error: unknown): undefined {
   throw error;
 }
 
-/** Runs `action`; whatever it throws leaves as a FileError that names `operation` and `path`. */
+/** Runs `action` and wraps any error in a FileError for `operation` and `path`. */
 export async function asFileError<T>(operation: string, path: string, action: () => Promise<T>): Promise<T> {
   try {
     return await action();

@@ -127,7 +127,7 @@ test('of many that find the same stale lock at once, exactly one gets it', async
 test('of many processes that fight for the lock, some of them killed while they hold it, never two hold it', async () => {
   const directory = temporaryDirectory();
   mkdirSync(join(directory, 'arena'));
-  // Each holder claims the witness file; finding a living owner's claim there means that two hold the lock.
+  // Each holder claims the witness file. An existing claim by a live process means that two processes hold the lock.
   const fighter = `
     import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
     import { acquireLock, LockedError, lockHolder } from './files/file-lock.js';

@@ -1,11 +1,11 @@
 /**
- * One owner at a time for something on this host (a state directory, a bootstrap). A lock is a file that names its
- * holder by process identity, so a killed holder never leaves a lock that somebody must remove by hand.
+ * An exclusive lock on a local resource, such as a state directory or a bootstrap. The lock file records the holder's
+ * process identity, so a killed holder never leaves a stale lock that needs manual cleanup.
  *
- * The lock `L` is a row of files `L.1`, `L.2` …; the highest number counts. A taker links a complete file to the next
- * number, which exactly one can do, and then looks whether its number is still the highest. Files are removed only
- * below the highest and numbers never go back, so a slow taker that acts on an old look at the row loses the link, or
- * the look after it. Holders in different pid namespaces do not see each other: one namespace per lock.
+ * Lock `L` is a sequence of files `L.1`, `L.2` …, and the highest number is current. To acquire the lock, a process
+ * hard-links a complete file to the next number, which only one process can do, and then checks that its number is
+ * still the highest. Only lower numbers are removed and the highest never decreases, so a process with a stale
+ * directory listing fails either the link or the check. All users of a lock must share a PID namespace.
  */
 import { randomBytes } from 'node:crypto';
 import { link, open, readdir, readFile, rename, unlink } from 'node:fs/promises';
@@ -15,13 +15,13 @@ import { asFileError, errnoOf, FileError } from './file-error.js';
 
 export interface FileLock {
   /**
-   * Gives the lock up. A second call does nothing. A process that ends without it loses the lock as well. Throws a
-   * FileError where the disk does not take it (full, read-only); the lock is held on then until the process ends.
+   * Releases the lock. Idempotent. The lock is also released when the process exits. Throws a FileError if the disk is
+   * full or read-only, in which case the lock stays held until the process exits.
    */
   release(): Promise<void>;
 }
 
-/** Somebody alive holds the lock; possibly this very process. */
+/** A running process, possibly this one, holds the lock. */
 export class LockedError extends Error {
   override readonly name = 'LockedError';
 
@@ -29,14 +29,13 @@ export class LockedError extends Error {
     readonly path: string,
     readonly holderPid: number,
     readonly since: Date,
-    /** What the holder said it wants the lock for. */
+    /** The holder's stated reason for taking the lock. */
     readonly purpose: string,
   ) {
     super(`${path} is held by process ${holderPid} since ${since.toISOString()} (${purpose})`);
   }
 }
 
-/** Who holds a lock, since when and what for. */
 export interface LockHolder {
   readonly pid: number;
   readonly since: Date;
@@ -50,17 +49,17 @@ interface LockRecord {
   readonly released: boolean;
 }
 
-/** Takers that keep colliding give up after this many rounds; one round is won by somebody, so this is never seen. */
+/** Retry limit under contention. Every round has a winner, so the limit is not reached in practice. */
 const roundsMax = 100;
 
 /**
- * Takes the lock or throws a LockedError at once; does not wait. The directory of `path` must exist. Throws a FileError
- * when the directory cannot be used or the lock's content is not ours (code `EBADMSG`; remove the file by hand).
+ * Acquires the lock, or throws a LockedError without waiting. The parent directory must exist. Throws a FileError if
+ * the directory is unusable or the lock file is invalid (code `EBADMSG`; remove the file manually).
  */
 export async function acquireLock(path: string, purpose: string): Promise<FileLock> {
   const self = await processIdentity(process.pid);
   if (self.kind === 'gone') {
-    throw new FileError('lock', path, 'ENOSYS', '/proc does not show this process');
+    throw new FileError('lock', path, 'ENOSYS', 'cannot find this process in /proc');
   }
   const holding: LockRecord = {
     holder: self.identity,
@@ -76,11 +75,11 @@ export async function acquireLock(path: string, purpose: string): Promise<FileLo
 }
 
 /**
- * Who holds the lock right now; undefined where nobody does, or the directory of `path` is not there. Only reads: it never
- * stands in the way of somebody who takes the lock. Throws a FileError as acquireLock does.
+ * Returns the current holder, or undefined if the lock is free or its directory does not exist. Read-only, so it never
+ * blocks a process that is acquiring the lock. Throws the same FileErrors as `acquireLock`.
  */
 export async function lockHolder(path: string): Promise<LockHolder | undefined> {
-  return asFileError('look at', path, async () => {
+  return asFileError('inspect', path, async () => {
     for (let round = 0; round < roundsMax; round += 1) {
       const highest = (await numbers(path).catch(noneIfMissing)).at(-1);
       if (highest === undefined) {
@@ -92,7 +91,7 @@ export async function lockHolder(path: string): Promise<LockHolder | undefined> 
       }
       return look === 'free' ? undefined : { pid: look.holderPid, since: look.since, purpose: look.purpose };
     }
-    throw new FileError('look at', path, 'EAGAIN', `no answer after ${roundsMax} rounds`);
+    throw new FileError('inspect', path, 'EAGAIN', `the lock holder was still changing after ${roundsMax} attempts`);
   });
 }
 
@@ -119,13 +118,13 @@ async function take(path: string, holding: LockRecord): Promise<FileLock | Locke
       }
       await unlinkIfThere(numberedPath(path, mine));
     }
-    throw new FileError('lock', path, 'EAGAIN', `no decision after ${roundsMax} rounds`);
+    throw new FileError('lock', path, 'EAGAIN', `the lock was still contended after ${roundsMax} attempts`);
   } finally {
     await unlinkIfThere(complete);
   }
 }
 
-/** What the highest number says; `moved` when it was removed meanwhile, because there is a higher one. */
+/** Reads one lock file. Returns `moved` if a higher-numbered file has replaced it. */
 async function readHolder(path: string, number: number): Promise<'free' | 'moved' | LockedError> {
   const text = await readFile(numberedPath(path, number), 'utf8').catch((error: unknown) => {
     if (errnoOf(error) === 'ENOENT') {
@@ -151,7 +150,7 @@ function lockOn(path: string, number: number, holding: LockRecord): FileLock {
         return;
       }
       released = true;
-      // The number stays taken: removing it would let the row start again from 1 under a slow taker's feet.
+      // Keep the file. Removing it would restart the sequence at 1 and race with a slow contender.
       await asFileError('release', path, async () => {
         const marker = await writeTemporary(path, { ...holding, released: true });
         await rename(marker, numberedPath(path, number));
@@ -160,7 +159,7 @@ function lockOn(path: string, number: number, holding: LockRecord): FileLock {
   };
 }
 
-/** A file with all its content, synced, under a name nobody looks at. */
+/** Writes and syncs the record under a temporary name that readers ignore. */
 async function writeTemporary(path: string, holding: LockRecord): Promise<string> {
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(8).toString('hex')}.lock-tmp`);
   const handle = await open(temporary, 'wx', 0o600);
@@ -188,7 +187,7 @@ async function linkExclusively(from: string, to: string): Promise<boolean> {
   }
 }
 
-/** The numbers in the row, ascending. */
+/** Sequence numbers of the existing lock files, in ascending order. */
 async function numbers(path: string): Promise<readonly number[]> {
   const prefix = `${basename(path)}.`;
   return (await readdir(dirname(path)))
@@ -215,9 +214,9 @@ function parse(path: string, text: string): LockRecord {
       return value;
     }
   } catch {
-    // Falls through to the one error for every kind of foreign content.
+    // All invalid content produces the same error below.
   }
-  throw new FileError('lock', path, 'EBADMSG', 'it is not one of our locks; look at it, then remove it');
+  throw new FileError('lock', path, 'EBADMSG', 'not a valid lock file; inspect it, then remove it');
 }
 
 async function unlinkIfThere(path: string): Promise<void> {

@@ -1,7 +1,7 @@
 /**
- * Whole directory trees: how much they take, and their removal. What is removed may belong to etcd's account, which could
- * put a link in the place of a directory while root is at work: so every directory is opened without following links,
- * and its entries are reached through the open directory.
+ * Measures and removes directory trees. A tree may belong to the etcd user, who could swap a directory for a symlink
+ * while root is removing it. Removal therefore opens each directory without following symlinks and accesses its entries
+ * through the open descriptor.
  */
 import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath, rmdir, unlink } from 'node:fs/promises';
@@ -9,11 +9,11 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin, readMounts } from '../host/mounts.js';
 import { errnoOf, FileError, missingAsUndefined } from './file-error.js';
 
-/** lstat counts blocks of this size, whatever the file system's own. */
+/** lstat reports 512-byte blocks regardless of the file system's block size. */
 const blockBytes = 512;
 const openDirectory = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
-/** Bytes on disk of everything at the path; what goes while it is measured does not count. */
+/** Disk usage of the tree in bytes. Entries deleted during the walk are skipped. */
 export async function usedBytes(path: string): Promise<number> {
   const entry = await lstat(path).catch(missingAsUndefined);
   if (entry === undefined) {
@@ -28,7 +28,7 @@ export async function usedBytes(path: string): Promise<number> {
   return total;
 }
 
-/** As `Files.removeTree` says. */
+/** See `Files.removeTree`. */
 export async function removeTree(path: string): Promise<void> {
   const place = await placeOf(path);
   if (place === undefined) {
@@ -47,14 +47,14 @@ export async function removeTree(path: string): Promise<void> {
   }
 }
 
-/** The path with every link above its last part resolved; undefined where no parent is. */
+/** Resolves symlinks in all but the last path component. Returns undefined if the parent does not exist. */
 async function placeOf(path: string): Promise<string | undefined> {
   const named = resolve(path);
   const parent = await realpath(dirname(named)).catch(missingAsUndefined);
   const place = parent === undefined ? named : join(parent, basename(named));
   for (const each of [named, place]) {
     if (!path.startsWith('/') || each.split('/').filter(Boolean).length < 2) {
-      throw new FileError('remove', path, 'EINVAL', 'a tree so near to the root is never removed');
+      throw new FileError('remove', path, 'EINVAL', 'the path must be absolute and at least two levels below the root');
     }
   }
   return parent === undefined ? undefined : place;

@@ -1,30 +1,33 @@
 /**
- * The host's file system as a port: exactly what the agent and the coordinator do to a disk, with durability in the
- * contract. The Linux adapter is linux-files.ts; a simulated disk implements the same interface.
- * What the files mean (etcd.conf, certificates, WAL) does not belong here.
+ * The file system port: the disk operations that the agent and the coordinator need, with their durability guarantees.
+ * It is implemented by linux-files.ts and by the simulated disk. File formats (etcd.conf, certificates, WAL) are
+ * handled elsewhere.
  */
 
-/** Numeric owner of a file. Look names up with `lookupAccount`. */
+/** Numeric file owner. Use `lookupAccount` to resolve a user name. */
 export interface Owner {
   readonly uid: number;
   readonly gid: number;
 }
 
-/** What is at a path. Symbolic links are followed; `link` says that the path itself is one (a rename would move the link). */
+/**
+ * The status of a path, following symlinks. `link` is true if the path itself is a symlink, so a rename would move only
+ * the link.
+ */
 export type FileStatus =
   | { readonly kind: 'missing' }
   | {
       readonly kind: 'file' | 'directory' | 'other';
-      /** Device and inode: two paths with the same pair are the same file; the same `dev` means a rename is possible. */
+      /** Device and inode together identify a file. A rename requires both paths to have the same `dev`. */
       readonly dev: number;
       readonly ino: number;
       /** Permission bits only, e.g. 0o640. */
       readonly mode: number;
       readonly uid: number;
       readonly gid: number;
-      /** Bytes. */
+      /** Size in bytes. */
       readonly size: number;
-      /** When content, owner, mode or name last changed, by the host's wall clock (ctime); left out where nobody can tell. */
+      /** Wall-clock time of the last change to content, owner, mode or name (ctime). Omitted if unknown. */
       readonly changedMs?: number;
       readonly link: boolean;
     }
@@ -35,11 +38,11 @@ export type FileStatus =
 export interface WriteOptions {
   /** Permission bits of the finished file; the umask does not apply. */
   readonly mode: number;
-  /** Left out: the calling user. Giving another user needs root. */
+  /** Defaults to the current user. Setting a different owner requires root. */
   readonly owner?: Owner;
 }
 
-/** How long a small write takes to reach the disk. Milliseconds. */
+/** Latency of a small synced write, in milliseconds. */
 export interface FsyncLatency {
   readonly medianMs: number;
   readonly maxMs: number;
@@ -47,30 +50,33 @@ export interface FsyncLatency {
   readonly rounds: number;
 }
 
-/** Every method rejects with a FileError and nothing else. Paths are absolute. */
+/** Methods reject only with a FileError. Paths must be absolute. */
 export interface Files {
-  /** The whole file as UTF-8. Refuses (code `EFBIG`) more than `bytesMax`, default 16 MiB. Missing: FileError with `missing`. */
+  /**
+   * Reads a whole file as UTF-8. Fails with `EFBIG` above `bytesMax` (default 16 MiB), and with `missing` set if the
+   * file does not exist.
+   */
   readText(path: string, bytesMax?: number): Promise<string>;
-  /** The first `bytes` bytes, fewer when the file is shorter. */
+  /** Reads up to `bytes` bytes from the start of the file. */
   readHead(path: string, bytes: number): Promise<Uint8Array>;
-  /** `bytes` bytes from `offset`, fewer (or none) at the end of the file. */
+  /** Reads up to `bytes` bytes from `offset`. The result is short or empty at the end of the file. */
   readRange(path: string, offset: number, bytes: number): Promise<Uint8Array>;
-  /** The end of the file as UTF-8, at most `bytes` bytes of it, whole characters only. */
+  /** Reads up to `bytes` bytes from the end of the file as UTF-8, without splitting a character. */
   readTail(path: string, bytes: number): Promise<string>;
-  /** Something is at the path, of any kind. False only when nothing is; a denied look throws. */
+  /** True if an entry of any type exists at the path. Throws if permission is denied. */
   exists(path: string): Promise<boolean>;
   stat(path: string): Promise<FileStatus>;
   /** Names in the directory, sorted, without `.` and `..`. */
   list(directory: string): Promise<readonly string[]>;
   /**
-   * Afterwards the directory exists with this mode and owner, also when it existed before. Missing parents are made
-   * with 0755. Durable when it returns.
+   * Ensures that the directory exists with this mode and owner, updating an existing one if necessary. Creates missing
+   * parents with mode 0755. Durable on return.
    */
   makeDirectory(path: string, options: WriteOptions): Promise<{ readonly created: boolean }>;
   /**
-   * Replaces the file as a whole: readers and a crash see the old or the new content, never a part. A temporary file
-   * in the same directory has its final mode and owner before it has content. Durable when it returns, unless it is
-   * `volatile`: of no use after a boot.
+   * Replaces the file atomically: readers see either the old or the new content, even after a crash. The temporary file
+   * gets its final mode and owner before any data is written. Durable on return unless `volatile` is set, which is for
+   * files that are not needed after a reboot.
    */
   writeAtomic(
     path: string,
@@ -78,26 +84,26 @@ export interface Files {
     options: WriteOptions & { readonly volatile?: true },
   ): Promise<void>;
   /**
-   * Appends one line (without a line feed in it) and syncs it. A torn last line left by a crash is closed off first,
-   * so a reader meets at most one broken line. Creates the file with `mode`, default 0600.
+   * Appends one line, which must not contain a newline, and syncs it. A partial last line left by a crash is terminated
+   * first, so it cannot corrupt the new line. Creates the file with `mode` (default 0600).
    */
   appendDurable(path: string, line: string, options?: { readonly mode?: number }): Promise<void>;
-  /** Removes one file or link, never a directory. Nothing there is no error. Durable when it returns. */
+  /** Removes a file or symlink, but not a directory. Succeeds if the path does not exist. Durable on return. */
   remove(path: string): Promise<void>;
   /**
-   * Removes a directory with everything in it, or one file. A link is removed, never followed. Refuses, with nothing
-   * removed: a path of fewer than two parts (`EINVAL`); a mount point, or a tree with one in it (`EBUSY`). Nothing there
-   * is no error. Durable when it returns; one cut short is finished by calling it again.
+   * Recursively removes a directory or file without following symlinks. Fails before removing anything if the path has
+   * fewer than two components (`EINVAL`), or if it is or contains a mount point (`EBUSY`). Succeeds if the path does
+   * not exist. Durable on return. Call it again to finish an interrupted removal.
    */
   removeTree(path: string): Promise<void>;
   /**
-   * Renames within one file system (`EXDEV` otherwise) and syncs both parents. Refuses with `EEXIST` when anything is
-   * at `to`. A file move cut short by a crash is completed by calling it again.
+   * Renames within one file system (`EXDEV` otherwise) and syncs both parent directories. Fails with `EEXIST` if `to`
+   * exists. Call it again to finish a file move that a crash interrupted.
    */
   move(from: string, to: string): Promise<void>;
-  /** Bytes an unprivileged writer can still use on the file system of the path, or of its nearest existing parent. */
+  /** Bytes available to unprivileged users on the file system that contains the path or its nearest existing parent. */
   freeBytes(path: string): Promise<number>;
-  /** Bytes that the file, or the directory with everything in it, takes on its disk. Follows no links; 0 where nothing is. */
+  /** Disk usage of a file or directory tree in bytes, without following symlinks. Returns 0 if the path does not exist. */
   usedBytes(path: string): Promise<number>;
   /**
    * Measures small synced writes in the directory, or in its nearest existing parent: at most 15 rounds and about

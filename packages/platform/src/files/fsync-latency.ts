@@ -1,6 +1,6 @@
 /**
- * How fast this disk makes a small write durable: the one property of a disk that decides whether etcd is happy.
- * The file keeps its name while it is measured, because some file systems skip the journal for an unlinked file.
+ * Measures fsync latency, the disk property that matters most to etcd. The test file is unlinked only after the
+ * measurement, because some file systems skip the journal for unlinked files.
  */
 import { open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,12 +8,12 @@ import type { FsyncLatency } from './files.js';
 import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
 const roundsMax = 15;
-/** Enough for 15 rounds on a good disk; a bad one shows itself in fewer. */
+/** Enough for 15 rounds on a fast disk. Fewer rounds suffice to detect a slow disk. */
 const budgetMs = 300;
-/** About what one small etcd proposal adds to the WAL, rounded up to a block. */
+/** Approximate WAL size of a small etcd proposal, rounded up to one block. */
 const blockBytes = 4096;
 
-/** Measures in an existing directory. Throws the system error of the failing call; the file is removed in every case. */
+/** `directory` must exist. System errors propagate unwrapped. The test file is always removed. */
 export async function measureFsync(directory: string): Promise<FsyncLatency> {
   const target = join(directory, 'fsync-latency');
   await removeStaleTemporaries(target);

@@ -1,6 +1,6 @@
 /**
- * Files that are too large to be held in memory: received piece by piece, hashed, and put in place by a link. Everything
- * else that is done to a disk is in the Files port.
+ * Operations on files too large for memory: receiving them in chunks, hashing them and activating them with a symlink.
+ * Other disk operations are in the Files port.
  */
 import { createHash } from 'node:crypto';
 import { constants, createReadStream } from 'node:fs';
@@ -10,8 +10,8 @@ import { asFileError, errnoOf, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './sync-directory.js';
 
 /**
- * Appends `bytes` to the file if it is `offset` bytes long, else writes nothing. Returns how long it is then. Durable when
- * it returns, but for the name of a new file: one that is lost is simply sent again.
+ * Appends `bytes` only if the file is exactly `offset` bytes long, and returns the resulting size. The data is durable
+ * on return. The directory entry of a new file is not synced, because a lost file is simply sent again.
  */
 export function appendAt(path: string, offset: number, bytes: Uint8Array): Promise<number> {
   return asFileError('write', path, async () => {
@@ -27,7 +27,7 @@ export function appendAt(path: string, offset: number, bytes: Uint8Array): Promi
         }
         await handle.datasync();
       } catch (error) {
-        // A piece that is there in part (a full disk) would be taken for a whole one.
+        // Discard a partial write, for example on a full disk, so that it is not mistaken for a complete chunk.
         await handle.truncate(offset).catch(() => undefined);
         throw error;
       }
@@ -45,7 +45,7 @@ export async function sha256OfFile(path: string): Promise<string> {
   return hash.digest('hex');
 }
 
-/** Hands a whole file over, piece by piece and in order. */
+/** Passes the file's contents to `take` in sequential chunks. */
 export function readChunks(path: string, take: (chunk: Uint8Array) => void): Promise<void> {
   return asFileError('read', path, async () => {
     for await (const chunk of createReadStream(path, { highWaterMark: 256 * 1024 })) take(chunk as Buffer);
@@ -53,19 +53,19 @@ export function readChunks(path: string, take: (chunk: Uint8Array) => void): Pro
 }
 
 /**
- * Makes `path` a symbolic link to `target`, whatever link was there before; readers and a crash see the former one or this
- * one. Something that is no link is not replaced (`EEXIST`). Durable when it returns.
+ * Atomically points the symlink `path` at `target`, replacing any previous symlink. Fails with `EEXIST` if `path`
+ * exists and is not a symlink. Durable on return.
  */
 export function switchLink(path: string, target: string): Promise<void> {
   return asFileError('link', path, async () => {
-    // Readlink of what is no link fails (EINVAL), and a rename would replace a file.
+    // The rename below would overwrite a regular file. readlink detects that case by failing with EINVAL.
     const before = await readlink(path).catch((error: unknown) => {
       if (errnoOf(error) !== 'EINVAL') return missingAsUndefined(error);
-      throw Object.assign(new Error('something that is no link is there'), { code: 'EEXIST' });
+      throw Object.assign(new Error('the path exists and is not a symbolic link'), { code: 'EEXIST' });
     });
     if (before === target) return;
     const temporary = join(dirname(path), `.${basename(path)}.new`);
-    // Of a run that was cut short here. There is one writer.
+    // Clean up after an interrupted run. This is safe because there is only one writer.
     await unlink(temporary).catch(missingAsUndefined);
     await symlink(target, temporary);
     try {

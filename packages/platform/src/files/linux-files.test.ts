@@ -102,7 +102,7 @@ test('a failed write leaves no temporary file behind', async () => {
 
 test('what a killed writer left is removed by the next write; what may be in use or is not ours stays', async () => {
   const directory = temporaryDirectory();
-  const deadPid = 4_194_304; // Above the kernel's largest pid.
+  const deadPid = 4_194_304; // Above the kernel's maximum PID.
   const old = new Date(Date.now() - 3_600_000);
   const put = (name: string, time: Date) => {
     writeFileSync(join(directory, name), '');
@@ -178,7 +178,7 @@ test('a path behind a closed directory is denied, not missing', async () => {
   mkdirSync(closed);
   chmodSync(directory, 0o755);
   chmodSync(closed, 0);
-  // Root may look everywhere, so a process of its own becomes somebody else first.
+  // Root bypasses permission checks, so use a child process that drops privileges.
   const onlooker = runChildProgram(
     `import { linuxFiles } from './files/linux-files.js';
      if (process.getuid() === 0) process.seteuid(65534);
@@ -254,7 +254,7 @@ test('the end of a file never holds more bytes than asked for, nor half a charac
   expect(await files.readTail(path, 1_000)).toBe('a line\nfür €5\n');
   const tails = await Promise.all([0, 2, 3, 4, 5, 6].map((bytes) => files.readTail(path, bytes)));
   expect(tails).toEqual(['', '5\n', '5\n', '5\n', '€5\n', ' €5\n']);
-  // What is not UTF-8 becomes a longer character; the limit holds all the same.
+  // Invalid UTF-8 expands to replacement characters, but the limit still applies.
   writeFileSync(path, Buffer.alloc(100, 0xff));
   expect(Buffer.byteLength(await files.readTail(path, 50))).toBeLessThanOrEqual(50);
 });
@@ -272,7 +272,7 @@ test('the bytes of a tree are those on the disk, links not followed', async () =
   expect(usedBytes).toBeGreaterThanOrEqual(1024 * 1024);
   expect(usedBytes).toBeLessThan(2 * 1024 * 1024);
   expect(emptyBytes).toBeLessThan(1024 * 1024);
-  // A hole in a file takes nothing.
+  // Holes in a sparse file use no disk space.
   truncateSync(join(tree, 'snap', 'db'), 1024 * 1024 * 1024);
   expect(await files.usedBytes(tree)).toBeLessThan(3 * 1024 * 1024);
   expect(await files.usedBytes(join(tree, 'absent'))).toBe(0);
@@ -304,7 +304,7 @@ test('no tree near the root, and none with a mount point in it, is removed', asy
     await expect(files.removeTree(path), path).rejects.toMatchObject({ name: 'FileError', code: 'EINVAL' });
   }
   const directory = temporaryDirectory();
-  // Through a link, a path of two parts and more can mean one of a single part.
+  // A deep path can resolve to a top-level directory through a symlink.
   symlinkSync('/', join(directory, 'root'));
   await expect(files.removeTree(join(directory, 'root', 'no-such-directory'))).rejects.toMatchObject({
     code: 'EINVAL',

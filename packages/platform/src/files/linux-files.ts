@@ -1,6 +1,6 @@
 /**
- * The Files port on a real Linux disk. Order matters everywhere: a change is reported only after the file and the
- * directory that names it are synced.
+ * The Linux implementation of the Files port. The order of operations matters: a change returns only after both the
+ * file and its parent directory are synced.
  */
 import { constants, type Stats } from 'node:fs';
 import {
@@ -25,7 +25,7 @@ import { nearestExisting } from './nearest-existing.js';
 import { syncDirectory } from './sync-directory.js';
 import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
-/** Everything we read as text is configuration or PEM; more than this is somebody else's file. */
+/** The text files that we read are configuration or PEM, so a larger file cannot be ours. */
 const readBytesMaxDefault = 16 * 1024 * 1024;
 const permissionBits = 0o7777;
 
@@ -34,7 +34,7 @@ export const linuxFiles: Files = {
     asFileError('read', path, async () => {
       const head = await readUpTo(path, bytesMax + 1);
       if (head.length > bytesMax) {
-        throw new FileError('read', path, 'EFBIG', `it is larger than ${bytesMax} bytes`);
+        throw new FileError('read', path, 'EFBIG', `the file is larger than ${bytesMax} bytes`);
       }
       return head.toString('utf8');
     }),
@@ -44,7 +44,7 @@ export const linuxFiles: Files = {
     asFileError('read', path, async () =>
       textTail(await readRange(path, (size) => Math.max(size - bytes, 0), bytes), bytes),
     ),
-  exists: (path) => asFileError('look at', path, async () => (await entryAt(path)) !== undefined),
+  exists: (path) => asFileError('access', path, async () => (await entryAt(path)) !== undefined),
   stat: statusOf,
   list: (directory) => asFileError('list', directory, async () => (await readdir(directory)).sort()),
   makeDirectory,
@@ -77,7 +77,7 @@ export const linuxFiles: Files = {
 };
 
 async function statusOf(path: string): Promise<FileStatus> {
-  return asFileError('look at', path, async (): Promise<FileStatus> => {
+  return asFileError('access', path, async (): Promise<FileStatus> => {
     try {
       const entry = await entryAt(path);
       if (entry === undefined) {
@@ -103,7 +103,7 @@ function describe(target: Stats, link: boolean): FileStatus {
 }
 
 async function makeDirectory(path: string, options: WriteOptions): Promise<{ created: boolean }> {
-  return asFileError('make directory', path, async () => {
+  return asFileError('create directory', path, async () => {
     const parent = dirname(path);
     if ((await entryAt(parent)) === undefined) {
       await makeDirectory(parent, { mode: 0o755 });
@@ -139,7 +139,7 @@ async function writeAtomic(
   await asFileError('write', path, async () => {
     await removeStaleTemporaries(path);
     const temporary = temporaryPath(path);
-    // O_EXCL and no permissions for others: nobody can have the file open before its owner and mode are right.
+    // O_EXCL and mode 0600 prevent other users from opening the file before its owner and mode are set.
     const handle = await open(temporary, 'wx', 0o600);
     try {
       try {
@@ -198,10 +198,10 @@ async function move(from: string, to: string): Promise<void> {
     const target = await entryAt(to);
     const alreadyLinked = target !== undefined && target.ino === source.ino && target.dev === source.dev;
     if (target !== undefined && (!alreadyLinked || source.isDirectory())) {
-      throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'something is there already');
+      throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'the destination already exists');
     }
     if (source.isDirectory()) {
-      // The kernel has no exclusive rename that Node reaches; it still refuses to replace a directory with content.
+      // Node does not expose RENAME_NOREPLACE, but a plain rename still refuses to replace a non-empty directory.
       await rename(from, to);
     } else {
       if (!alreadyLinked) {
@@ -226,7 +226,7 @@ async function readUpTo(path: string, bytes: number): Promise<Buffer> {
   const handle = await open(path, 'r');
   try {
     const { size } = await handle.stat();
-    // Files in /proc say size 0; read those in steps of a page as well.
+    // Files in /proc report size 0, so read at least one page at a time.
     const chunks: Buffer[] = [];
     let total = 0;
     while (total < bytes) {

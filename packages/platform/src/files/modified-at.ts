@@ -1,8 +1,8 @@
-/** When a file was last changed, as its file system has it: for people to read, and nothing is decided from it. */
+/** Reads a file's modification time. It is for display only; no decision depends on it. */
 import { stat } from 'node:fs/promises';
 import { asFileError } from './file-error.js';
 
 /** Rejects with a FileError. */
 export function modifiedAt(path: string): Promise<Date> {
-  return asFileError('look at', path, async () => (await stat(path)).mtime);
+  return asFileError('access', path, async () => (await stat(path)).mtime);
 }

@@ -1,6 +1,6 @@
 /**
- * A large file that arrives as a stream. It grows beside its place, as `NAME.part`, and has its name only when all of it is on
- * the disk. What has arrived is written while more arrives; only a little is in memory.
+ * Streams a large file to `NAME.part` and gives it its final name only when it is complete and synced. Writing overlaps
+ * with receiving, and memory use is bounded.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';
@@ -8,12 +8,12 @@ import { dirname } from 'node:path';
 import { asFileError, FileError, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './sync-directory.js';
 
-/** Written in one go; twice as much is in memory. */
+/** Size of each write. Two blocks are kept in memory. */
 const blockBytes = 1024 * 1024;
-/** Sent on to the disk while the rest arrives, so that the end does not wait for all of it. */
+/** Sync in the background during the transfer to keep the final sync short. */
 const syncEveryBytes = 32 * 1024 * 1024;
 
-/** Every method rejects with a FileError. Not to be used by two at once. */
+/** Methods reject with a FileError. Not safe for concurrent use. */
 export class PartialFile {
   private block = Buffer.allocUnsafe(blockBytes);
   private spare = Buffer.allocUnsafe(blockBytes);
@@ -25,13 +25,16 @@ export class PartialFile {
   private isSyncing = false;
 
   private constructor(
-    /** Where it grows. */
+    /** Path of the temporary file. */
     readonly part: string,
     private readonly handle: FileHandle,
     private readonly onBlock: (bytes: Uint8Array) => void,
   ) {}
 
-  /** What an earlier attempt left there goes. 0600. `onBlock` sees all bytes in order, in large pieces that are soon reused. */
+  /**
+   * Creates the file with mode 0600, replacing any leftover from an earlier attempt. `onBlock` receives all data in
+   * order and must not retain the buffer, which is reused.
+   */
   static begin(part: string, onBlock: (bytes: Uint8Array) => void = () => {}): Promise<PartialFile> {
     return asFileError('write', part, async () => {
       await unlink(part).catch(missingAsUndefined);
@@ -40,7 +43,7 @@ export class PartialFile {
     });
   }
 
-  /** Takes the bytes over before it returns; waits while the disk is behind. */
+  /** Copies `bytes` before returning. Applies backpressure if the disk falls behind. */
   append(bytes: Uint8Array): Promise<void> {
     return asFileError('write', this.part, async () => {
       for (let from = 0; from < bytes.length; ) {
@@ -53,7 +56,7 @@ export class PartialFile {
     });
   }
 
-  /** Everything is on the disk when it returns, and can be read at `part`. */
+  /** On return, all data is durable and readable at `part`. */
   sync(): Promise<void> {
     return asFileError('write', this.part, async () => {
       await this.flush();
@@ -63,17 +66,17 @@ export class PartialFile {
     });
   }
 
-  /** After `settle`. Leaves it where it grew, for whoever moves it. */
+  /** Call after `sync`. Leaves the file at `part` for the caller to move. */
   async close(): Promise<void> {
     await this.handle.close();
   }
 
-  /** After `settle`. Gives the file its name; refuses with `EEXIST` where something has it, and leaves that as it is. */
+  /** Call after `sync`. Moves the file to `path`. Fails with `EEXIST` instead of overwriting an existing file. */
   publish(path: string): Promise<void> {
-    return asFileError('name', path, async () => {
+    return asFileError('create', path, async () => {
       if (!(await this.isOurs()))
-        throw new FileError('name', path, 'EBUSY', `something else writes to ${this.part}`);
-      // A link refuses what is there, which a rename would replace.
+        throw new FileError('create', path, 'EBUSY', `another process is writing to ${this.part}`);
+      // Unlike rename, link fails if the destination exists.
       await link(this.part, path);
       await unlink(this.part);
       await syncDirectory(dirname(path));
@@ -81,32 +84,32 @@ export class PartialFile {
     });
   }
 
-  /** Removes what is there of it. Never rejects. */
+  /** Removes the partial file. Never rejects. */
   async discard(): Promise<void> {
     await Promise.allSettled([this.writing, this.syncing]);
     if (await this.isOurs().catch(() => false)) await unlink(this.part).catch(() => {});
     await this.handle.close().catch(() => {});
   }
 
-  /** Somebody else may have begun the same file since. */
+  /** Another writer may have recreated the file since we opened it. */
   private async isOurs(): Promise<boolean> {
     const [own, there] = await Promise.all([this.handle.stat(), lstat(this.part)]);
     return own.ino === there.ino && own.dev === there.dev;
   }
 
-  /** Hands the block over and goes on with the other one. */
+  /** Starts writing the current block and switches to the spare buffer. */
   private async flush(): Promise<void> {
     await this.writing;
     const bytes = this.block.subarray(0, this.filled);
     [this.block, this.spare] = [this.spare, this.block];
     this.filled = 0;
     this.writing = this.write(bytes, this.written);
-    // While it is being written.
+    // Runs concurrently with the write.
     this.onBlock(bytes);
-    // Whoever waits for it next is told.
+    // The next await of this promise reports the error.
     this.writing.catch(() => {});
     this.written += bytes.length;
-    // Nobody waits for a disk that is behind: the end does.
+    // Do not wait for a background sync here. The final `sync` waits for it.
     if (this.isSyncing || this.written - this.syncedTo < syncEveryBytes) return;
     this.syncedTo = this.written;
     this.isSyncing = true;

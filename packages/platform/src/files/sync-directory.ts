@@ -1,4 +1,4 @@
-/** Makes names in a directory durable: a file that was made, renamed or removed there. */
+/** Syncs a directory so that file creations, renames and removals in it are durable. */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 

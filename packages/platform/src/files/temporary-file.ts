@@ -1,6 +1,6 @@
 /**
- * Names and lifetimes of our temporary files. A name carries the writer's pid, so that what a killed writer left
- * beside a file is recognised and removed by the next one; nobody else's file matches the pattern.
+ * Naming and cleanup of temporary files. Each name includes the writer's PID, so the next writer can identify and
+ * remove leftovers from a killed process. Files from other programs never match the pattern.
  */
 import { randomBytes } from 'node:crypto';
 import { readdir, stat, unlink } from 'node:fs/promises';
@@ -8,15 +8,15 @@ import { basename, dirname, join } from 'node:path';
 
 const suffix = '.etcd-agent-tmp';
 
-/** Younger files are left alone even when their writer seems gone: it may live in another pid namespace. */
+/** Newer files are kept even if their writer appears dead, because it may be running in another PID namespace. */
 const staleAgeMs = 60_000;
 
-/** A fresh temporary path in the directory of `path`. */
+/** Returns a unique temporary path in the same directory as `path`. */
 export function temporaryPath(path: string): string {
   return join(dirname(path), `.${basename(path)}.${process.pid}.${randomBytes(6).toString('hex')}${suffix}`);
 }
 
-/** Removes temporaries of `path` whose writer is dead. Best effort: a leftover harms nobody, so errors are not reported. */
+/** Removes temporary files for `path` whose writer has exited. Errors are ignored because leftovers are harmless. */
 export async function removeStaleTemporaries(path: string): Promise<void> {
   const directory = dirname(path);
   const prefix = `.${basename(path)}.`;

@@ -31,7 +31,7 @@ function message(bytes: Uint8Array): Buffer {
   return Buffer.concat([head, bytes]);
 }
 
-/** Answers with these bytes and ends with this status. */
+/** Responds with the given bytes and trailers. */
 function answering(bytes: Uint8Array, trailers: Record<string, string>) {
   return (stream: ServerHttp2Stream) => {
     stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });
@@ -118,7 +118,8 @@ it('a server that refuses our certificate is told, by a later call too', async (
   const subject = ['-subj', '/CN=a', '-addext', 'subjectAltName=IP:127.0.0.1'];
   const made = ['-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', 'key.pem', '-out', 'cert.pem'];
   execFileSync('openssl', ['req', ...made, ...subject], { cwd, stdio: 'pipe' });
-  // With TLS 1.3 a client hears of it when it is connected already. Node's own server does not say it so.
+  // With TLS 1.3, the rejection arrives after the client has connected. Node's server does not send it this way, so use
+  // OpenSSL.
   const listening = ['-accept', '127.0.0.1:0', '-cert', 'cert.pem', '-key', 'key.pem', '-alpn', 'h2'];
   const server = spawn('openssl', ['s_server', ...listening, '-Verify', '1', '-verify_return_error'], {
     cwd,

@@ -1,6 +1,6 @@
 /**
- * Calls of a gRPC server that are answered with one message, over one HTTP/2 connection: for a command that asks a few questions
- * and ends. To load a library for it takes longer than all the answers. What the messages say does not belong here.
+ * A minimal client for unary gRPC calls over one HTTP/2 connection. For a short-lived command, loading a gRPC library
+ * takes longer than all its calls. Message encoding is left to the caller.
  */
 import { type ClientHttp2Stream, connect } from 'node:http2';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -10,7 +10,7 @@ import { assertOk, endOf, failureOf, headBytes, requestOn, unavailable } from '.
 export interface GrpcServer {
   /** `https://host:port`. */
   readonly endpoint: string;
-  /** PEM: whom to trust, and what to show. */
+  /** The trusted CA, client certificate and client key, in PEM format. */
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
@@ -18,21 +18,21 @@ export interface GrpcServer {
 
 export interface GrpcCalls {
   /**
-   * Sends a request once, to a path such as `/etcdserverpb.KV/Range`. Throws an Error whose text begins as gRPC's own do, `14
-   * UNAVAILABLE: `, where no answer comes.
+   * Sends a request to a path such as `/etcdserverpb.KV/Range`, without retries. On failure, throws an Error with a
+   * standard gRPC prefix such as `14 UNAVAILABLE: `.
    */
   call(path: string, request: Uint8Array, deadlineMs: number): Promise<Uint8Array>;
-  /** Calls under way fail. May be called twice. */
+  /** Fails any calls in flight. Idempotent. */
   close(): void;
 }
 
-/** A list of members or a status has some kilobytes. */
+/** A member list or status response is only a few kilobytes. */
 const answerBytesMax = 4 * 1024 * 1024;
 
 /** Parsing the credentials costs more than a handshake, and a command uses the same ones for every connection. */
 let cached: { readonly pem: string; readonly secureContext: SecureContext } | undefined;
 
-/** Dials at once. Throws where the PEM cannot be used. */
+/** Connects immediately. Throws if the PEM data is invalid. */
 export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
   const pem = [ca, cert, key].join('\0');
   if (cached?.pem !== pem) cached = { pem, secureContext: createSecureContext({ ca, cert, key }) };
@@ -42,7 +42,7 @@ export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
   return {
     async call(path, request, deadlineMs) {
       if (session.destroyed) {
-        // Where the server refuses our certificate, Node destroys the session without any event.
+        // If the server rejects our certificate, Node destroys the session without emitting an event.
         await Promise.race([lost, nextTurn()]);
         throw last;
       }
@@ -55,7 +55,7 @@ export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
         return await Promise.race([answerOn(stream), lost, late]);
       } catch (error) {
         last = error;
-        // What happened to the connection says more than what that did to the stream.
+        // Prefer the connection error, which is more informative than the resulting stream error.
         await Promise.race([lost, nextTurn()]);
         throw error;
       } finally {
@@ -73,16 +73,16 @@ async function answerOn(stream: ClientHttp2Stream): Promise<Uint8Array> {
   stream.on('data', (chunk: Buffer) => {
     length += chunk.length;
     if (length <= answerBytesMax) chunks.push(chunk);
-    else stream.destroy(new Error(`an answer of more than ${answerBytesMax} bytes`));
+    else stream.destroy(new Error(`the response is larger than ${answerBytesMax} bytes`));
   });
   assertOk(await endOf(stream));
   const bytes = Buffer.concat(chunks);
   if (bytes.length < headBytes || bytes[0] !== 0 || bytes.readUInt32BE(1) !== bytes.length - headBytes)
-    throw unavailable('the answer is not one message');
+    throw unavailable('the response is not a single gRPC message');
   return bytes.subarray(headBytes);
 }
 
-/** gRPC's words for a server that was never reached are others than for one that does not answer. */
+/** gRPC uses different messages for a connection timeout and a response timeout. */
 function tooLate(deadlineMs: number, isConnecting: boolean): Error {
   const why = isConnecting
     ? `Deadline exceeded after ${deadlineMs} ms: no connection`

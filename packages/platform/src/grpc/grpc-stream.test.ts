@@ -34,7 +34,7 @@ function message(bytes: Buffer): Buffer {
   return Buffer.concat([head, bytes]);
 }
 
-/** Answers with these bytes, a bit at a time, and ends with this status. */
+/** Responds with the given bytes in small chunks, followed by the trailers. */
 function answering(bytes: Buffer, trailers: Record<string, string>, step: number) {
   return (stream: ServerHttp2Stream) => {
     stream.respond({ ':status': 200, 'content-type': 'application/grpc' }, { waitForTrailers: true });

@@ -1,6 +1,6 @@
 /**
- * One call of a gRPC server that answers with a stream of messages, over HTTP/2 of its own: for what is so large that a library's
- * layers between socket and file cost more than everything else. What the messages say does not belong here.
+ * A server-streaming gRPC call on a dedicated HTTP/2 connection, for transfers so large that the overhead of a gRPC
+ * library would dominate. Message encoding is left to the caller.
  */
 import { type ClientHttp2Stream, connect } from 'node:http2';
 import { assertOk, endOf, failureOf, headBytes, requestOn, unavailable } from './grpc-wire.js';
@@ -8,29 +8,26 @@ import { assertOk, endOf, failureOf, headBytes, requestOn, unavailable } from '.
 export interface GrpcCall {
   /** `https://host:port`. */
   readonly endpoint: string;
-  /** PEM: whom to trust, and what to show. */
+  /** The trusted CA, client certificate and client key, in PEM format. */
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
-  /** Such as `/etcdserverpb.Maintenance/Snapshot`. */
+  /** For example, `/etcdserverpb.Maintenance/Snapshot`. */
   readonly path: string;
-  /** The request's bytes. */
+  /** The encoded request message. */
   readonly request: Uint8Array;
 }
 
-/**
- * What the server may send before it hears that it was taken. The default of 64 KiB makes it wait for this process twenty
- * thousand times for a gigabyte.
- */
+/** HTTP/2 flow-control window. With the default of 64 KiB, the server stalls about 20,000 times per gigabyte. */
 const windowBytes = 4 * 1024 * 1024;
-/** More than any message that is streamed in pieces. */
+/** Larger than any single message in a chunked stream. */
 const messageBytesMax = 16 * 1024 * 1024;
 const lotBytes = 1024 * 1024;
 const pauseMs = 50;
 
 /**
- * The messages, whole and in order, as many as have arrived each time. Whoever stops asking, or aborts, ends the call. Throws an
- * Error whose text begins as gRPC's own do, `14 UNAVAILABLE: `, where it does not come to its end.
+ * Yields batches of complete messages in order. Stopping the iteration or aborting the signal cancels the call. If the
+ * stream does not complete, throws an Error with a standard gRPC prefix such as `14 UNAVAILABLE: `.
  */
 export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGenerator<Uint8Array[]> {
   const session = connect(call.endpoint, {
@@ -56,7 +53,7 @@ export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGe
   }
 }
 
-/** Whole messages, as many as have arrived. */
+/** Splits the byte stream into batches of complete messages. */
 async function* messagesIn(stream: ClientHttp2Stream, lost: Promise<never>): AsyncGenerator<Uint8Array[]> {
   const arrivals = new Arrivals(stream, lost);
   let rest: Buffer = Buffer.alloc(0);
@@ -77,8 +74,8 @@ async function* messagesIn(stream: ClientHttp2Stream, lost: Promise<never>): Asy
 }
 
 /**
- * What arrives, a lot at a time: an HTTP/2 frame has 16 KiB, and to wait for each of them would be most of the work. The stream
- * stands still while twice as much waits to be taken.
+ * Batches incoming data, because awaiting each 16 KiB HTTP/2 frame would dominate the CPU cost. Pauses the stream while
+ * two batches are buffered.
  */
 class Arrivals {
   private chunks: Buffer[] = [];
@@ -107,18 +104,18 @@ class Arrivals {
     });
   }
 
-  /** Nothing: it has ended. Whether it ended well, only its trailers say. */
+  /** Returns an empty array at the end of the stream. Only the trailers show whether the call succeeded. */
   async next(): Promise<Buffer[]> {
     const isReady = () => this.bytes >= lotBytes || this.ended || this.failure !== undefined;
     if (!isReady()) {
       const ready = new Promise<void>((resolve) => {
         this.wake = resolve;
       });
-      // Slow is not nothing: what has come after a while is handed on.
+      // Deliver a partial batch after a short wait, so that a slow stream still shows progress.
       await Promise.race([ready, this.lost, pause()]);
       if (!isReady() && this.bytes === 0) return this.next();
     }
-    // What happened to the connection says more than what that did to the stream.
+    // Prefer the connection error, which is more informative than the resulting stream error.
     if (this.failure !== undefined) await Promise.race([this.lost, pause()]);
     if (this.failure !== undefined) throw this.failure;
     const { chunks } = this;
@@ -128,7 +125,7 @@ class Arrivals {
   }
 }
 
-/** Long beside what a lot takes to arrive, short beside what anybody waits for. */
+/** Normally long enough for a full batch to arrive, but well below any caller's timeout. */
 function pause(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, pauseMs));
 }
@@ -136,6 +133,6 @@ function pause(): Promise<void> {
 function lengthIn(head: Buffer): number {
   const length = head.readUInt32BE(1);
   if (head[0] !== 0 || length > messageBytesMax)
-    throw new Error('2 UNKNOWN: the server sends what is no message, or a compressed one');
+    throw new Error('2 UNKNOWN: the server sent an invalid or compressed message');
   return length;
 }

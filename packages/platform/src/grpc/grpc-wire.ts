@@ -1,4 +1,4 @@
-/** What every gRPC call over HTTP/2 has in common: how a request is framed, and how its end is read. */
+/** Request framing and status handling shared by unary and streaming gRPC calls. */
 import type {
   ClientHttp2Session,
   ClientHttp2Stream,
@@ -6,10 +6,10 @@ import type {
   OutgoingHttpHeaders,
 } from 'node:http2';
 
-/** Before each message: a byte that says whether it is compressed, and its length. */
+/** Message prefix: a one-byte compression flag and a four-byte length. */
 export const headBytes = 5;
 
-/** Sends one request, as gRPC has them. `headers`: more of them. */
+/** Sends one framed gRPC request. `headers` are added to the standard headers. */
 export function requestOn(
   session: ClientHttp2Session,
   path: string,
@@ -27,7 +27,7 @@ export function requestOn(
   return stream;
 }
 
-/** Rejects when the connection fails or ends; never an unhandled one. */
+/** Rejects when the connection fails or closes. Never causes an unhandled rejection. */
 export function failureOf(session: ClientHttp2Session): Promise<never> {
   const lost = new Promise<never>((_, reject) => {
     session.once('error', ({ message }) =>
@@ -39,7 +39,7 @@ export function failureOf(session: ClientHttp2Session): Promise<never> {
   return lost;
 }
 
-/** The trailers, or the headers where there is nothing else. */
+/** Resolves with the trailers, or with the headers if the response has no trailers. */
 export function endOf(stream: ClientHttp2Stream): Promise<IncomingHttpHeaders> {
   let status: IncomingHttpHeaders = {};
   stream.once('response', (headers) => {
@@ -60,7 +60,7 @@ function framed(request: Uint8Array): Buffer {
   return Buffer.concat([head, request]);
 }
 
-/** By their numbers. */
+/** Indexed by gRPC status code. */
 const statusNames = [
   'OK',
   'CANCELLED',
@@ -81,7 +81,7 @@ const statusNames = [
   'UNAUTHENTICATED',
 ];
 
-/** Throws in gRPC's own words. An end without a status is none: the rest was lost on the way. */
+/** Throws an error in gRPC's format unless the status is OK. A missing status means that the response was truncated. */
 export function assertOk(headers: IncomingHttpHeaders): void {
   const status = headers['grpc-status'];
   if (status === '0') return;

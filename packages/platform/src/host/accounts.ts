@@ -1,6 +1,6 @@
 /**
- * Users and groups of this host by name. The files are read first; `getent` is asked for what they do not hold
- * (LDAP, systemd-userdb). Creating accounts does not belong here.
+ * Looks up users and groups by name. Checks the local files first, then falls back to `getent` for LDAP and
+ * systemd-userdb. This module does not create accounts.
  */
 import { readFile } from 'node:fs/promises';
 import { runProgram } from './run-program.js';
@@ -12,15 +12,15 @@ export type AccountLookup =
 export type GroupLookup = { readonly kind: 'group'; readonly gid: number } | { readonly kind: 'missing' };
 
 export interface Accounts {
-  /** The user of this name; `gid` is its primary group. */
+  /** `gid` is the user's primary group. */
   lookupAccount(name: string): Promise<AccountLookup>;
   lookupGroup(name: string): Promise<GroupLookup>;
 }
 
-/** Names as useradd accepts them. Anything else is missing, and never reaches `getent`'s argv. */
+/** Names that useradd accepts. Any other name is reported as missing and is never passed to `getent`. */
 const namePattern = /^[a-z_][a-z0-9_-]{0,31}$/i;
 
-/** The user of this name, from /etc/passwd or getent. Never throws. */
+/** Looks up a user in /etc/passwd, then with getent. Never throws. */
 export async function lookupAccount(name: string): Promise<AccountLookup> {
   const [, , uid, gid, , home] = await databaseEntry('passwd', name);
   if (!isId(uid) || !isId(gid)) {
@@ -29,7 +29,7 @@ export async function lookupAccount(name: string): Promise<AccountLookup> {
   return { kind: 'account', uid: Number(uid), gid: Number(gid), home: home ?? '/' };
 }
 
-/** The group of this name, from /etc/group or getent. Never throws. */
+/** Looks up a group in /etc/group, then with getent. Never throws. */
 export async function lookupGroup(name: string): Promise<GroupLookup> {
   const [, , gid] = await databaseEntry('group', name);
   return isId(gid) ? { kind: 'group', gid: Number(gid) } : { kind: 'missing' };

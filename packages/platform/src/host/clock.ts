@@ -1,10 +1,10 @@
 /**
- * Time as a port. Loops and deadlines take a Clock, so that the simulated world can run hours in milliseconds.
- * Formatting and parsing of dates do not belong here.
+ * The clock port. Loops and deadlines take a Clock so that the simulator can run hours of activity in milliseconds.
+ * Date formatting and parsing are handled elsewhere.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Longest single timer Node accepts (2^31 - 1 ms, about 24.8 days); longer sleeps are cut to it. */
+/** Node's maximum timer duration (2^31 - 1 ms, about 24.8 days). Longer sleeps are clamped to it. */
 const timerMsMax = 2_147_483_647;
 
 export interface Clock {
@@ -16,7 +16,6 @@ export interface Clock {
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
-/** The machine's own clock. */
 export const systemClock: Clock = {
   now: () => new Date(),
   monotonicMs: () => performance.now(),

@@ -1,4 +1,4 @@
-/** Connections as the kernel lists them. */
+/** Tests for reading the kernel's TCP connection table. */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';

@@ -1,7 +1,7 @@
-/** Who is connected to a port of this host, as the kernel lists it for everybody. */
+/** Lists the clients connected to a local port, using the kernel's world-readable TCP tables. */
 import { readFile } from 'node:fs/promises';
 
-/** By remote address, how many connections are established. Empty where the kernel has no such list. */
+/** Counts established connections by remote address. The result is empty if the TCP tables are unavailable. */
 export async function connectionsTo(port: number): Promise<ReadonlyMap<string, number>> {
   const texts = await Promise.all(
     ['/proc/net/tcp', '/proc/net/tcp6'].map((path) => readFile(path, 'utf8').catch(() => '')),
@@ -14,7 +14,7 @@ export async function connectionsTo(port: number): Promise<ReadonlyMap<string, n
 
 const established = '01';
 
-/** Of each connection that `/proc/net/tcp` or `tcp6` lists: `  0: 0100007F:094B 0200007F:D6F2 01 ...`. */
+/** Extracts remote addresses from `/proc/net/tcp` or `tcp6` lines such as `  0: 0100007F:094B 0200007F:D6F2 01 ...`. */
 export function remotesIn(text: string, port: number): string[] {
   return text
     .split('\n')
@@ -26,7 +26,7 @@ export function remotesIn(text: string, port: number): string[] {
     });
 }
 
-/** Words of four bytes, each as this machine stores it: the lowest byte first. */
+/** Decodes an address printed as 32-bit words in host byte order (little-endian). */
 function addressOf(hex: string): string {
   const bytes = (hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex').reverse()]);
   const isMapped = bytes.length === 16 && bytes.slice(0, 12).join() === '0,0,0,0,0,0,0,0,0,0,255,255';
@@ -34,6 +34,6 @@ function addressOf(hex: string): string {
   const groups = Array.from({ length: 8 }, (_, at) =>
     ((bytes[2 * at]! << 8) | bytes[2 * at + 1]!).toString(16),
   );
-  // As people write it: the URL parser shortens the longest row of zeros.
+  // The URL parser produces the canonical form, with the longest run of zeros compressed.
   return new URL(`http://[${groups.join(':')}]`).hostname.slice(1, -1);
 }

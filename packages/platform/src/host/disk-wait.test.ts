@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../testing/scratch.js';
 import { uninterruptible, waitingForDisk } from './disk-wait.js';
 
-/** A /proc with these threads: `pid/tid` → state, children. */
+/** Builds a fake /proc from a map of `pid/tid` to state and children. */
 function procWith(threads: Readonly<Record<string, readonly [stat: string, children?: string]>>): string {
   const proc = temporaryDirectory();
   for (const [id, [stat, children]] of Object.entries(threads)) {

@@ -1,4 +1,4 @@
-/** What another account can reach, tried as root by a real one. */
+/** Tests directory access with a real second account. Requires root. */
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

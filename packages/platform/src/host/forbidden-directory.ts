@@ -1,6 +1,6 @@
 /**
- * Whether another account gets as far as a directory. It is tried as that account, so that groups and access lists count, too. The
- * agent's own unit may not change its account: under systemd a transient unit tries it.
+ * Checks whether another user can access a directory. The check runs as that user, so groups and ACLs apply. Under
+ * systemd it runs in a transient unit, because the agent's unit is not allowed to switch users.
  */
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -15,15 +15,15 @@ export interface TestedAccount {
 }
 
 const tryMsMax = 15_000;
-/** The exit code that tells of the first directory; others are those of systemd-run. */
+/** Exit code for the first directory. Lower codes come from systemd-run. */
 const firstCode = 100;
-/** Exit codes end at 255. */
+/** Keeps the exit code within the maximum of 255. */
 const directoriesMax = 100;
 const script = `n=${firstCode}; for each; do cd -- "$each" || exit $n; n=$((n + 1)); done`;
 
 /**
- * The first directory from the root to one of `paths`, or to what is there of it, that the account may not enter. Undefined: none, or
- * nobody can tell.
+ * Walks from the root along the existing part of each path and returns the first directory that the user cannot enter.
+ * Returns undefined if all are accessible or the check could not run.
  */
 export async function firstForbiddenDirectory(
   account: TestedAccount,

@@ -1,4 +1,4 @@
-/** What a host says of its distribution. */
+/** Tests for Linux distribution detection. */
 import { expect, it } from 'vitest';
 import { hostFacts, memoryFacts, parseOsRelease } from './host-facts.js';
 

@@ -1,7 +1,7 @@
 /**
- * What this host is: facts that change rarely (read once) and cheap ones that are read anew each time. Of systeminformation only
- * the memory is taken, which it reads from a file. Its osInfo runs `hostname -f` and waits for the end of it: without a name
- * server that holds a program up for many seconds, just after a power cut.
+ * Host information. Facts that rarely change are cached; cheap ones are read on every call. The systeminformation
+ * package is used only for memory, which it reads from a file. Its osInfo blocks on `hostname -f`, which takes many
+ * seconds if DNS is down, for example after a power outage.
  */
 import { readFile } from 'node:fs/promises';
 import { availableParallelism, hostname, networkInterfaces, release, totalmem } from 'node:os';
@@ -17,41 +17,41 @@ export interface HostFacts {
     /** E.g. `12`. */
     readonly release: string;
     readonly kernel: string;
-    /** Node's name for it: `x64`, `arm64`. */
+    /** Node's architecture name, such as `x64` or `arm64`. */
     readonly arch: string;
   };
   readonly memoryBytes: number;
   /** CPUs that this process may use. */
   readonly cpus: number;
   readonly bootId: string;
-  /** From the CPU's own flag; `unknown` where the CPU has no such flag. */
+  /** Based on the CPU's hypervisor flag; `unknown` on architectures that lack the flag. */
   readonly virtual: 'yes' | 'no' | 'unknown';
 }
 
 export interface MemoryFacts {
   readonly totalBytes: number;
-  /** What programs can have before something is swapped out. */
+  /** Memory available to programs without swapping. */
   readonly availableBytes: number;
   readonly swapUsedBytes: number;
 }
 
 export interface LocalAddress {
-  /** Without scope and prefix length. */
+  /** Excludes the scope ID and prefix length. */
   readonly address: string;
   readonly family: 'IPv4' | 'IPv6';
   readonly interface: string;
-  /** Loopback. */
+  /** True for loopback addresses. */
   readonly internal: boolean;
 }
 
-/** How much of the last ten seconds some task waited for a disk, in percent (pressure stall information). */
+/** Percentage of the last 10 seconds in which at least one task was stalled on I/O (pressure stall information). */
 export type IoPressure =
   | { readonly kind: 'known'; readonly someAvg10: number }
   | { readonly kind: 'unknown' };
 
 let remembered: Promise<HostFacts> | undefined;
 
-/** Read once per process; a failed reading is tried again at the next call. */
+/** Cached for the life of the process. A failed read is retried on the next call. */
 export function hostFacts(): Promise<HostFacts> {
   remembered ??= readFacts().catch((error: unknown) => {
     remembered = undefined;
@@ -72,7 +72,7 @@ export function localAddresses(): readonly LocalAddress[] {
   );
 }
 
-/** Unknown where the kernel does not keep it (before 4.20, or switched off). Never rejects. */
+/** Returns `unknown` if the kernel is older than 4.20 or has PSI disabled. Never rejects. */
 export async function ioPressure(): Promise<IoPressure> {
   return parseIoPressure(await readFile('/proc/pressure/io', 'utf8').catch(() => ''));
 }
@@ -83,7 +83,7 @@ export function parseIoPressure(text: string): IoPressure {
   return someAvg10 === undefined ? { kind: 'unknown' } : { kind: 'known', someAvg10: Number(someAvg10) };
 }
 
-/** As it is now. */
+/** Reads current memory usage without caching. */
 export async function memoryFacts(): Promise<MemoryFacts> {
   const { default: information } = await import('systeminformation');
   const { total, available, swapused } = await information.mem();
@@ -111,7 +111,10 @@ async function readOsRelease(): Promise<Distribution> {
   return parseOsRelease(text);
 }
 
-/** Reads the lines of os-release(5). What is not there is `unknown`; a rolling release has its code name, or nothing. */
+/**
+ * Parses os-release(5). Missing values become `unknown`. A rolling release is identified by its codename, if it has
+ * one.
+ */
 export function parseOsRelease(text: string): Distribution {
   const { NAME, VERSION_ID, VERSION_CODENAME } = parseEnv(text);
   return { distro: NAME || 'unknown', release: VERSION_ID || VERSION_CODENAME || 'unknown' };

@@ -1,4 +1,4 @@
-/** What is asked of the host: programs, ports, accounts, facts, time. */
+/** Tests for the host adapters: programs, ports, accounts, host facts and the clock. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { totalmem } from 'node:os';

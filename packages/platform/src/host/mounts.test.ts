@@ -1,4 +1,4 @@
-/** Which file system a path is on: real-looking mountinfo, and this machine's own. */
+/** Tests for finding a path's file system, using both sample and real mountinfo. */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -44,7 +44,7 @@ test.each([
   ['/var/lib/etcdother', 'ext4'],
   ['/mnt/bind mount/x', 'ext4'],
   ['/var/lib/containers/merged/etc', 'overlay'],
-  // Mounted over the xfs: what is on top counts.
+  // This tmpfs is mounted over the xfs, and the topmost mount wins.
   ['/var/lib/etcd/member', 'tmpfs'],
 ])('%s lies on the %s', (path, type) => {
   expect(mountAt(parseMountInfo(mountInfo), path)?.fileSystemType).toBe(type);

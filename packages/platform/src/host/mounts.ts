@@ -1,6 +1,6 @@
 /**
- * What is mounted where, as /proc/self/mountinfo tells it, and a lasting name for the file system under a path. Only
- * reads; what follows from another file system in the place of the remembered one is the agent's to decide.
+ * Reads /proc/self/mountinfo and derives a stable ID for the file system that contains a path. The agent decides what
+ * to do if that ID changes.
  */
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -8,7 +8,7 @@ import { nearestExisting } from '../files/nearest-existing.js';
 
 export interface Mount {
   readonly mountPoint: string;
-  /** `254:0`. Not a block device's where the file system has none, or several. */
+  /** Device number, such as `254:0`. It is synthetic if the file system has no block device or spans several. */
   readonly device: string;
   readonly fileSystemType: string;
   /** `/dev/vda1`, `server:/export`, `tmpfs` … */
@@ -17,8 +17,8 @@ export interface Mount {
 
 export interface FileSystemView {
   /**
-   * Mount point, type, and the UUID of the block device or else the mount's source. The same after a reboot; another
-   * one when another file system is mounted there, or none where there was one.
+   * Combines the mount point, the type and the block device UUID (or the mount source if there is no UUID). Stable
+   * across reboots. Changes if the file system is replaced or unmounted.
    */
   readonly id: string;
   readonly mountPoint: string;
@@ -26,27 +26,27 @@ export interface FileSystemView {
 
 const byUuid = '/dev/disk/by-uuid';
 
-/** The file system that holds the path, or would hold it: the nearest existing parent counts. */
+/** Returns the file system that contains the path or its nearest existing parent. */
 export async function fileSystemOf(path: string): Promise<FileSystemView> {
   const [mounts, place] = [await readMounts(), await realpath(await nearestExisting(path))];
   const mount = mountAt(mounts, place);
   if (mount === undefined) {
-    throw new Error(`/proc/self/mountinfo names no mount for ${place}`);
+    throw new Error(`no mount found for ${place} in /proc/self/mountinfo`);
   }
   const { mountPoint, fileSystemType } = mount;
   const name = (await deviceUuid(mount, byUuid)) ?? mount.source;
   return { id: `${mountPoint} ${fileSystemType} ${name}`, mountPoint };
 }
 
-/** Every mount that this process sees, in the order in which they were made. */
+/** Returns all mounts visible to this process, in mount order. */
 export async function readMounts(): Promise<readonly Mount[]> {
   return parseMountInfo(await readFile('/proc/self/mountinfo', 'utf8'));
 }
 
-/** Parses mountinfo (proc_pid_mountinfo(5)); lines that are not understood are left out. */
+/** Parses mountinfo (proc_pid_mountinfo(5)), skipping unrecognized lines. */
 export function parseMountInfo(text: string): readonly Mount[] {
   return text.split('\n').flatMap((line) => {
-    // A hyphen by itself ends the optional fields, of which there may be any number.
+    // A single hyphen terminates the variable-length list of optional fields.
     const [left, right] = [line.split(' - ')[0], line.split(' - ').slice(1).join(' - ')];
     const [, , device, , mountPoint] = (left ?? '').split(' ');
     const [fileSystemType, source] = right.split(' ');
@@ -56,7 +56,10 @@ export function parseMountInfo(text: string): readonly Mount[] {
   });
 }
 
-/** The mount that a resolved path lies on: the longest mount point above it; of two at one place, the one on top. */
+/**
+ * Returns the mount that contains a resolved path. The longest matching mount point wins, and the topmost mount breaks
+ * a tie.
+ */
 export function mountAt(mounts: readonly Mount[], path: string): Mount | undefined {
   return mounts
     .filter(({ mountPoint }) => isWithin(path, mountPoint))
@@ -72,7 +75,7 @@ export function isWithin(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
 
-/** The UUID of the mount's block device, from the links in `directory`; undefined where there is no such link. */
+/** Looks up the UUID of the mount's block device from the symlinks in `directory`. Returns undefined if none matches. */
 export async function deviceUuid(mount: Mount, directory: string): Promise<string | undefined> {
   const device = await devicePath(mount);
   const names = device === undefined ? [] : await readdir(directory).catch(() => []);
@@ -88,7 +91,7 @@ async function devicePath({ source, device }: Mount): Promise<string | undefined
   if (!source.startsWith('/')) {
     return undefined;
   }
-  // The kernel calls what it mounted itself /dev/root, which nobody finds under /dev.
+  // A root file system mounted by the kernel is listed as /dev/root, which does not exist in /dev.
   return realpath(source).catch(() =>
     realpath(`/sys/dev/block/${device}`).then(
       (directory) => `/dev/${basename(directory)}`,
@@ -97,7 +100,7 @@ async function devicePath({ source, device }: Mount): Promise<string | undefined
   );
 }
 
-/** Space, tab, line feed and backslash are written as three octal digits. */
+/** Decodes the octal escapes for space, tab, newline and backslash. */
 function plain(field: string): string {
   return field.replace(/\\([0-7]{3})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),

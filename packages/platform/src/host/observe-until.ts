@@ -1,14 +1,14 @@
-/** Waiting for something that nobody announces: observe it again and again. */
+/** Polling for conditions that have no change notification. */
 import type { Clock } from './clock.js';
 
 export interface Repetition {
   readonly clock: Clock;
   readonly everyMs: number;
-  /** On the clock's monotonic time. */
+  /** Deadline on the monotonic clock. */
   readonly untilMs: number;
 }
 
-/** The first observation that `suffices`, or the last one before the time was over. Observes once at least. */
+/** Returns the first observation that satisfies `suffices`, or the last one on timeout. Always observes at least once. */
 export async function observeUntil<T>(
   observe: () => Promise<T>,
   suffices: (observed: T) => boolean,

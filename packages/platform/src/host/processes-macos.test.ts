@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { expect, it, onTestFinished } from 'vitest';
 import { startSeconds } from './processes-macos.js';
 
-// `ps` of Linux has the same columns.
+// This also runs on Linux, where `ps` has the same columns.
 it('tells when a process was started, and that another is gone', async () => {
   const beforeS = Date.now() / 1_000;
   const child = spawn('sleep', ['600']);

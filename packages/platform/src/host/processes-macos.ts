@@ -1,4 +1,4 @@
-/** What macOS, which has no /proc, tells of a process: enough for the locks of a coordinator on a laptop. */
+/** Process identity on macOS, which has no /proc. Provides just enough for the coordinator's locks. */
 import { runProgram } from './run-program.js';
 
 const callMsMax = 5_000;
@@ -12,7 +12,7 @@ async function outputOf(program: string, args: readonly string[]): Promise<strin
   return result.kind === 'exited' && result.code === 0 ? result.stdout.trim() : undefined;
 }
 
-/** When it was started, in seconds since 1970; undefined when the process is gone or a zombie. */
+/** Process start time in Unix seconds, or undefined if the process has exited or is a zombie. */
 export async function startSeconds(pid: number): Promise<number | undefined> {
   const [state = 'Z', ...started] = (
     (await outputOf('ps', ['-o', 'state=,lstart=', '-p', String(pid)])) ?? ''
@@ -21,9 +21,9 @@ export async function startSeconds(pid: number): Promise<number | undefined> {
   return state.startsWith('Z') || Number.isNaN(atMs) ? undefined : atMs / 1_000;
 }
 
-/** Another value means that the host was restarted. Throws an Error where there is none. */
+/** Returns an ID that changes on every reboot. Throws if the ID is unavailable. */
 export async function bootSession(): Promise<string> {
   const id = await outputOf('sysctl', ['-n', 'kern.bootsessionuuid']);
-  if (id === undefined) throw new Error('sysctl does not tell kern.bootsessionuuid');
+  if (id === undefined) throw new Error('cannot read kern.bootsessionuuid with sysctl');
   return id;
 }

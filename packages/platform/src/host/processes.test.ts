@@ -42,7 +42,7 @@ test('a process that got the pid of an earlier one is not signalled', async () =
 });
 
 test('a zombie counts as gone', async () => {
-  // The shell becomes sleep by exec before its child ends, and sleep never waits for a child.
+  // The shell execs sleep before its child exits, and sleep never reaps children.
   const parent = spawn('/bin/sh', ['-c', '/bin/sleep 0.2 & echo $!; exec /bin/sleep 60']);
   onTestFinished(() => {
     parent.kill('SIGKILL');

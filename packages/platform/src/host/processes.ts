@@ -1,27 +1,27 @@
 /**
- * Who a process is. A pid alone is reused by the kernel; together with its start time and the boot it belongs to, it
- * names one process for ever. Reads /proc. Starting processes does not belong here.
+ * Process identity, read from /proc. The kernel reuses PIDs, but the PID, start time and boot ID together identify a
+ * process uniquely. This module does not start processes.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { bootSession, startSeconds } from './processes-macos.js';
 
 const isMacos = process.platform === 'darwin';
 
-/** One process, distinguishable from a later one with the same pid. Plain JSON. */
+/** Identifies a process even if its PID is later reused. JSON-serializable. */
 export interface ProcessIdentity {
   readonly pid: number;
   /** Start time in clock ticks since boot (field 22 of /proc/PID/stat); on macOS in seconds since 1970. */
   readonly startTicks: number;
-  /** The kernel's boot id; another value means that the host restarted and the process cannot live. */
+  /** The kernel's boot ID. If it has changed, the host has rebooted and the process is gone. */
   readonly bootId: string;
 }
 
 export type ProcessLookup =
   | { readonly kind: 'running'; readonly identity: ProcessIdentity }
-  /** No such process, or only its zombie. */
+  /** The process does not exist or is a zombie. */
   | { readonly kind: 'gone' };
 
-/** The identity of the process that has this pid now. */
+/** Returns the identity of the process that currently has this PID. */
 export async function processIdentity(pid: number): Promise<ProcessLookup> {
   const started = isMacos ? startSeconds(pid) : processStat(pid).then((stat) => stat?.startTicks);
   const [startTicks, bootId] = await Promise.all([started, currentBootId()]);
@@ -30,7 +30,7 @@ export async function processIdentity(pid: number): Promise<ProcessLookup> {
     : { kind: 'running', identity: { pid, startTicks, bootId } };
 }
 
-/** True while exactly this process runs. */
+/** True if the process is still running and its PID has not been reused. */
 export async function isSameProcess(identity: ProcessIdentity): Promise<boolean> {
   const found = await processIdentity(identity.pid);
   return (
@@ -41,8 +41,9 @@ export async function isSameProcess(identity: ProcessIdentity): Promise<boolean>
 }
 
 /**
- * Sends a signal to exactly this process; `gone` when it no longer runs, whoever has its pid now. Throws what
- * `process.kill` throws otherwise (EPERM). The instant between check and kill is shorter than any pid reuse.
+ * Sends a signal to the process, or returns `gone` if it has exited, even if its PID has been reused. Other
+ * `process.kill` errors, such as EPERM, propagate. The window between the check and the signal is too short for PID
+ * reuse.
  */
 export async function signalProcess(
   identity: ProcessIdentity,
@@ -62,13 +63,13 @@ export async function signalProcess(
   }
 }
 
-/** Every process that was started with an argument that is `path` or lies below it, this one excepted. */
+/** Finds all other processes that have `path`, or a path under it, as a command-line argument. */
 export async function processesWithArgument(path: string): Promise<ProcessIdentity[]> {
   const found: ProcessIdentity[] = [];
   for (const name of await readdir('/proc')) {
     const pid = Number(name);
     if (!Number.isSafeInteger(pid) || pid === process.pid) continue;
-    // One that ends meanwhile is none.
+    // Skip processes that exit during the scan.
     const line = await readFile(`/proc/${name}/cmdline`, 'utf8').catch(() => '');
     if (!line.split('\0').some((argument) => argument === path || argument.startsWith(`${path}/`))) continue;
     const looked = await processIdentity(pid);
@@ -79,7 +80,7 @@ export async function processesWithArgument(path: string): Promise<ProcessIdenti
 
 let bootId: Promise<string> | undefined;
 
-/** The kernel's id of this boot, which no process outlives. */
+/** The kernel's boot ID. It is safe to cache because no process survives a reboot. */
 export function currentBootId(): Promise<string> {
   bootId ??= isMacos
     ? bootSession()
@@ -90,11 +91,11 @@ export function currentBootId(): Promise<string> {
 export interface ProcessStat {
   readonly sessionId: number;
   readonly startTicks: number;
-  /** Stopped by a signal, or by a debugger: it reacts to SIGKILL alone. */
+  /** The process is stopped by a signal or a debugger, so only SIGKILL can terminate it. */
   readonly frozen: boolean;
 }
 
-/** What we need of /proc/PID/stat; undefined when the process is gone or a zombie. */
+/** Reads /proc/PID/stat. Returns undefined if the process has exited or is a zombie. */
 export async function processStat(pid: number): Promise<ProcessStat | undefined> {
   if (!Number.isSafeInteger(pid) || pid <= 0) {
     return undefined;
@@ -103,7 +104,10 @@ export async function processStat(pid: number): Promise<ProcessStat | undefined>
   return text === undefined ? undefined : parseStat(text);
 }
 
-/** Parses one /proc/PID/stat line. The second field, the name, may hold spaces and parentheses: count from the last one. */
+/**
+ * Parses a /proc/PID/stat line. The name (field 2) may contain spaces and parentheses, so fields are counted from the
+ * last `)`.
+ */
 export function parseStat(text: string): ProcessStat | undefined {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
   const [state] = fields;

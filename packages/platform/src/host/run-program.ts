@@ -1,6 +1,6 @@
 /**
- * Runs one program to its end with a deadline and an output limit, never through a shell. The outcome is a value:
- * callers decide what a non-zero exit means. Long-lived children (etcd) do not belong here.
+ * Runs a program to completion with a timeout and an output limit, without a shell. The outcome is returned rather than
+ * thrown, so callers decide how to treat a non-zero exit code. Not for long-running children such as etcd.
  */
 import { spawn } from 'node:child_process';
 import type { Owner } from '../files/files.js';
@@ -8,16 +8,16 @@ import type { Owner } from '../files/files.js';
 export interface RunOptions {
   /** After this many milliseconds the program and its children are killed. */
   readonly timeoutMs: number;
-  /** Limit for stdout and for stderr each; one byte more kills the program. Default 1 MiB. */
+  /** Applies to stdout and stderr separately. The program is killed if it exceeds the limit. Defaults to 1 MiB. */
   readonly maxBytes?: number;
-  /** The whole environment. Left out: a system PATH and LC_ALL=C, so that output is the same everywhere. */
+  /** The complete environment. Defaults to a system PATH and LC_ALL=C, for consistent output on every host. */
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
-  /** Whom it runs as; only root can choose. */
+  /** The user to run as. Requires root. */
   readonly owner?: Owner;
-  /** What it reads on stdin; left out: nothing, stdin is closed. */
+  /** Text to write to stdin before closing it. Defaults to empty. */
   readonly input?: string;
-  /** Once aborted, the program and its children are killed: it was `signalled`. */
+  /** Aborting kills the program and its children, and the result is `signalled`. */
   readonly signal?: AbortSignal;
 }
 
@@ -36,7 +36,7 @@ export type ProgramResult = Output &
     | { readonly kind: 'notStarted'; readonly code: string; readonly message: string }
   );
 
-/** What a program gets when the caller names no environment. */
+/** The default environment for child processes. */
 export const plainEnvironment: Readonly<Record<string, string>> = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   LC_ALL: 'C',
@@ -50,7 +50,7 @@ export function runProgram(
 ): Promise<ProgramResult> {
   const { timeoutMs, maxBytes = 1024 * 1024, env = plainEnvironment, cwd, input, signal, owner } = options;
   return new Promise((resolve) => {
-    // Detached makes it a process group of its own, so that a deadline also ends what it started.
+    // `detached` creates a new process group, so a timeout also kills the program's children.
     const child = spawn(file, args, {
       cwd,
       env: { ...env },
@@ -58,7 +58,7 @@ export function runProgram(
       detached: true,
       ...owner,
     });
-    // A program that ends without reading its input is no error.
+    // The program may exit without reading its input.
     child.stdin.on('error', () => {});
     child.stdin.end(input ?? '');
     const abort = () => killGroup(child.pid);
@@ -72,7 +72,7 @@ export function runProgram(
     const end = (why: NonNullable<typeof verdict>) => {
       verdict ??= why;
       killGroup(child.pid);
-      // A grandchild that left the group could hold the pipes open for ever.
+      // A grandchild that left the process group could keep the pipes open indefinitely.
       child.stdout.destroy();
       child.stderr.destroy();
     };
@@ -108,7 +108,7 @@ export function runProgram(
   });
 }
 
-/** One line that says how a program ended, for error messages. */
+/** Summarizes a program's result in one line for error messages. */
 export function describeResult(program: string, result: ProgramResult): string {
   const said = (result.stderr || result.stdout).trim().split('\n').slice(-3).join(' / ').slice(0, 500);
   const suffix = said === '' ? '' : `: ${said}`;
@@ -116,7 +116,7 @@ export function describeResult(program: string, result: ProgramResult): string {
     case 'exited':
       return `${program} exited with ${result.code}${suffix}`;
     case 'signalled':
-      return `${program} was ended by ${result.signal}${suffix}`;
+      return `${program} was terminated by ${result.signal}${suffix}`;
     case 'timedOut':
       return `${program} did not finish within ${result.timeoutMs} ms${suffix}`;
     case 'tooMuchOutput':
@@ -133,7 +133,7 @@ function killGroup(pid: number | undefined): void {
   try {
     process.kill(-pid, 'SIGKILL');
   } catch {
-    // It ended by itself in the meantime.
+    // The process has already exited.
   }
 }
 

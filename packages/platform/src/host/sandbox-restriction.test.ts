@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { restrictionIn, sandboxRestrictionOn } from './sandbox-restriction.js';
 
-// As a process in a unit with ProtectSystem=yes, ProtectHome=yes and PrivateTmp=yes sees them.
+// The mounts inside a unit with ProtectSystem=yes, ProtectHome=yes and PrivateTmp=yes.
 const mounts = `
 538 435 0:89 / / rw,relatime shared:1 - overlay overlay rw,lowerdir=/x
 602 538 0:24 /systemd/inaccessible/dir /home ro,nosuid,nodev,noexec shared:2 - tmpfs tmpfs rw,mode=755
@@ -23,7 +23,7 @@ test.each([
   ['/var/lib/etcd', undefined],
   ['/homes/etcd', undefined],
   ['/data/etcd', undefined],
-  // Read-only for everybody: opening the unit would not help.
+  // The file system itself is read-only, so relaxing the sandbox would not help.
   ['/boot/rescue/etcd', undefined],
 ])('%s: %j', (path, closed) => {
   expect(restrictionIn(mounts, path)).toEqual(closed);

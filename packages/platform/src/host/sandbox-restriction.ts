@@ -1,26 +1,24 @@
-/**
- * Whether the unit that this process runs in keeps a path from it: systemd's sandbox shows in the process's own mounts.
- */
+/** Inspects this process's mounts to detect whether its systemd sandbox restricts access to a path. */
 import { readFile, realpath } from 'node:fs/promises';
 import { nearestExisting } from '../files/nearest-existing.js';
 import { isWithin } from './mounts.js';
 
-/** A setting of the unit, in the words that end it. */
+/** The unit setting that must be disabled to lift the restriction. */
 type SandboxSetting = 'ProtectHome' | 'ProtectSystem' | 'PrivateTmp';
 
 export interface SandboxRestriction {
   readonly setting: SandboxSetting;
-  /** What it closes, e.g. `/home`. */
+  /** The restricted mount point, such as `/home`. */
   readonly mountPoint: string;
 }
 
-/** Undefined: nothing keeps this process from it, or not systemd. */
+/** Returns undefined unless the systemd sandbox restricts the path. */
 export async function sandboxRestrictionOn(path: string): Promise<SandboxRestriction | undefined> {
   const place = await realpath(await nearestExisting(path));
   return restrictionIn(await readFile('/proc/self/mountinfo', 'utf8'), place);
 }
 
-/** The same for the text of a mountinfo (proc_pid_mountinfo(5)) and a resolved path. Pure. */
+/** Pure version of `sandboxRestrictionOn` that takes mountinfo text (proc_pid_mountinfo(5)) and a resolved path. */
 export function restrictionIn(mountInfo: string, path: string): SandboxRestriction | undefined {
   const mount = mountInfo
     .split('\n')
@@ -47,7 +45,7 @@ interface Mounted {
   readonly root: string;
   readonly mountPoint: string;
   readonly options: readonly string[];
-  /** Options of the file system itself, wherever it is mounted. */
+  /** Superblock options, which apply to every mount of the file system. */
   readonly fileSystem: readonly string[];
 }
 

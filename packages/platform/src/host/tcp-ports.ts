@@ -1,25 +1,25 @@
 /**
- * Can this process listen on an address, and does somebody? The answers are true only for the moment of asking. To wait
- * for another process to listen, only the second will do: the first would take the port from it for an instant.
+ * Point-in-time checks of whether a TCP port is free or accepts connections. To wait for another process to start
+ * listening, use `acceptsConnections`, because `probeListen` briefly occupies the port.
  */
 import { type AddressInfo, connect, createServer } from 'node:net';
 
 export type ListenProbe =
   | { readonly kind: 'free' }
-  /** Another socket listens there (also one on the wildcard address of the same port). */
+  /** Another socket is listening on this port, on either this address or the wildcard address. */
   | { readonly kind: 'inUse' }
-  /** The address is not one of this host's. */
+  /** The address is not assigned to this host. */
   | { readonly kind: 'notLocal' }
-  /** This user may not (a port below 1024 without the right). */
+  /** Permission denied, for example for a privileged port (below 1024). */
   | { readonly kind: 'denied' }
   | { readonly kind: 'other'; readonly code: string; readonly message: string };
 
-/** Listens on `host`:`port` for an instant. `host` is an IP address without brackets. Never rejects. */
+/** Briefly listens on `host`:`port`. `host` is an IP address without brackets. Never rejects. */
 export function probeListen(host: string, port: number): Promise<ListenProbe> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => resolve(verdict(error)));
-    // Somebody may connect in that instant; they get nothing.
+    // Drop any connection that arrives during the probe.
     server.on('connection', (socket) => socket.destroy());
     try {
       server.listen({ host, port, exclusive: true }, () => server.close(() => resolve({ kind: 'free' })));
@@ -29,7 +29,7 @@ export function probeListen(host: string, port: number): Promise<ListenProbe> {
   });
 }
 
-/** True when a TCP connection to `host`:`port` is accepted within `timeoutMs`; it is closed at once. Never rejects. */
+/** True if `host`:`port` accepts a TCP connection within `timeoutMs`. Closes the connection immediately. Never rejects. */
 export function acceptsConnections(host: string, port: number, timeoutMs: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, timeout: timeoutMs });
@@ -44,8 +44,8 @@ export function acceptsConnections(host: string, port: number, timeoutMs: number
 }
 
 /**
- * Ports of 127.0.0.1 that nobody listens on. Somebody may take one before its user does: then that one tries again with
- * others.
+ * Finds free ports on 127.0.0.1. Another process may bind one of them first, in which case the caller should retry with
+ * new ports.
  */
 export async function freeLoopbackPorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer());

@@ -1,11 +1,11 @@
 /**
- * A WebSocket as a channel of text frames, with what every link needs: pings, a bound on what is queued, and early
- * frames kept until somebody listens.
+ * Wraps a WebSocket as a channel of text frames. Adds keepalive pings, limits the send queue, and buffers incoming
+ * frames until a listener is attached.
  */
 import type { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
 
-/** Bounds that the owner of the protocol hands in. All times in milliseconds, sizes in bytes. */
+/** Limits supplied by the protocol layer. Times are in milliseconds and sizes in bytes. */
 export interface LinkLimits {
   readonly frameBytesMax: number;
   readonly handshakeMsMax: number;
@@ -16,11 +16,10 @@ export interface LinkLimits {
 
 /** One established connection. */
 export interface LinkChannel {
-  /** DER of the other side's leaf certificate; undefined where it sent none. */
+  /** The peer's leaf certificate in DER format, if it sent one. */
   readonly peerCertificate: Buffer | undefined;
-  /** The address the other side came from, or was reached at. */
   readonly remoteAddress: string;
-  /** Keying material of this very TLS connection (RFC 5705). */
+  /** Exports keying material bound to this TLS connection (RFC 5705). */
   exportKey(label: string, bytes: number): Buffer;
   send(text: string): void;
   onFrame(listener: (text: string) => void): void;
@@ -28,7 +27,7 @@ export interface LinkChannel {
   close(code: number, reason: string): void;
 }
 
-// Codes that a WebSocket may not send itself (RFC 6455 section 7.4.1), as seen by a local close.
+// Close code 1006 is only reported locally and must never be sent (RFC 6455 section 7.4.1).
 const abnormal = 1006;
 const overloaded = 4429;
 
@@ -40,7 +39,7 @@ export function channelOver(ws: WebSocket, socket: TLSSocket, limits: LinkLimits
   const closeListeners: ((code: number, reason: string) => void)[] = [];
 
   ws.on('message', (data, isBinary) => {
-    // A binary frame is no text of ours: hand on something that no decoder accepts.
+    // The protocol has no binary frames. Pass on an empty string, which the decoder rejects.
     frame(isBinary ? '' : data.toString());
   });
   // An error is always followed by 'close', which carries the code.
@@ -77,7 +76,7 @@ export function channelOver(ws: WebSocket, socket: TLSSocket, limits: LinkLimits
       if (ws.readyState !== ws.OPEN) return;
       ws.send(text);
       if (ws.bufferedAmount > limits.bufferedBytesMax) {
-        ws.close(overloaded, 'the other side does not read');
+        ws.close(overloaded, 'send buffer full: the peer is not reading');
         ws.terminate();
       }
     },
@@ -95,13 +94,13 @@ export function channelOver(ws: WebSocket, socket: TLSSocket, limits: LinkLimits
   };
 }
 
-/** An IPv4 address that a dual-stack socket shows as `::ffff:1.2.3.4` is told as `1.2.3.4`. */
+/** Converts an IPv4-mapped address from a dual-stack socket (`::ffff:1.2.3.4`) to plain IPv4 (`1.2.3.4`). */
 export function withoutIpv4Prefix(address: string): string {
   return address.startsWith('::ffff:') && address.includes('.') ? address.slice('::ffff:'.length) : address;
 }
 
-/** DER of the other side's leaf; undefined where it sent none, and where it has hung up already. */
+/** Returns the peer's leaf certificate in DER format, or undefined if the peer sent none or has disconnected. */
 export function leafCertificate(socket: TLSSocket): Buffer | undefined {
-  // Node answers null for a socket that is gone, whatever its types say.
+  // Despite its type declarations, Node returns null for a destroyed socket.
   return (socket.getPeerCertificate() as { raw?: Buffer } | null)?.raw;
 }

@@ -1,6 +1,6 @@
 /**
- * The dialling end of a link. Every failure comes back as one DialError that says at which stage it ended: name,
- * TCP, TLS, or the other side's own refusal.
+ * The client side of a link. Every failure is reported as a DialError that identifies the stage: name resolution, TCP,
+ * TLS or rejection by the server.
  */
 import type { TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
@@ -11,12 +11,14 @@ export interface DialOptions {
   readonly port: number;
   readonly path: string;
   readonly subprotocol: string;
-  /** PEM of the dialling side. */
+  /** The client certificate and key, in PEM format. */
   readonly certificate: string;
   readonly key: string;
   /**
-   * How the listener is to be known. `ca`: its certificate chains to this CA (PEM) and `accept` agrees with the leaf
-   * (DER). `mayBeExpired`: the CA is not asked, and `accept` has to know the key. `nobody`: whoever answers; only for an enrolment, which proves itself by other means.
+   * How to authenticate the server.
+   * - `ca`: the certificate must chain to this CA (PEM), and `accept` must approve the leaf (DER). With `mayBeExpired`,
+   *   the chain is not verified, so `accept` must pin the key.
+   * - `nobody`: accept any server. Only for enrolment, which has its own authentication.
    */
   readonly trust:
     | {
@@ -29,7 +31,7 @@ export interface DialOptions {
   readonly limits: LinkLimits;
 }
 
-/** Where a dial ended. `refused`: the listener answered with an HTTP status and a reason. */
+/** The stage at which a connection attempt failed. `refused` means that the server returned an HTTP error and a reason. */
 export type DialStage = 'resolve' | 'connect' | 'tls' | 'identity' | 'refused' | 'timeout';
 
 export class DialError extends Error {
@@ -39,9 +41,9 @@ export class DialError extends Error {
     message: string,
     /** HTTP status, for `refused`. */
     readonly status?: number,
-    /** The system's own code, such as ECONNREFUSED. */
+    /** The system error code, such as ECONNREFUSED. */
     readonly code?: string,
-    /** See DialledChannel; for `refused`. */
+    /** Clock offset, set for `refused`. See DialledChannel. */
     readonly offsetMs?: number,
   ) {
     super(message);
@@ -49,11 +51,14 @@ export class DialError extends Error {
 }
 
 export interface DialledChannel extends LinkChannel {
-  /** The other side's clock less this one, to the second. Undefined: an older one does not tell. */
+  /**
+   * Remote clock minus local clock, with one-second resolution. Undefined for older agents, which do not send their
+   * time.
+   */
   readonly offsetMs: number | undefined;
 }
 
-/** Dials and upgrades. Rejects with DialError. */
+/** Connects and upgrades to a WebSocket. Rejects with a DialError. */
 export function dialLink(options: DialOptions): Promise<DialledChannel> {
   const { limits, trust } = options;
   const host = options.host.includes(':') ? `[${options.host}]` : options.host;
@@ -62,23 +67,23 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
       perMessageDeflate: false,
       maxPayload: limits.frameBytesMax,
       followRedirects: false,
-      // Masks keep a script in a browser from writing what a proxy takes for HTTP. Here is neither, all of it is within TLS, and the
-      // two loops over every byte are a fifth of a second of CPU for each MiB that is sent (Node 20, --no-opt). Zeros mask nothing.
+      // Masking stops browser scripts from sending data that a proxy mistakes for HTTP. This TLS link involves neither,
+      // and masking costs 0.2 s of CPU per MiB (Node 20, --no-opt). An all-zero mask disables it.
       generateMask: (mask) => mask.fill(0),
       minVersion: 'TLSv1.3',
       cert: options.certificate,
       key: options.key,
       ...(trust.kind === 'ca' ? { ca: trust.ca } : {}),
       rejectUnauthorized: trust.kind === 'ca' && trust.mayBeExpired !== true,
-      // The identity is in a URI of the certificate, not in a host name: `accept` looks at it below.
-      // (Node takes undefined for "agreed"; the types of ws say boolean.)
+      // The identity is a URI in the certificate rather than a host name, and `accept` checks it below. Node treats
+      // undefined as success, although the ws types require a boolean.
       checkServerIdentity: (() => undefined) as never,
     });
     let socket: TLSSocket | undefined;
     let offsetMs: number | undefined;
-    // A timeout of the request would count anew from the moment TCP is connected: twice as long, where a process is stopped.
+    // A request timeout would restart once TCP connects, doubling the wait if the server process is frozen.
     const timer = setTimeout(() => {
-      fail(new DialError('timeout', `the handshake was not over after ${limits.handshakeMsMax} ms`));
+      fail(new DialError('timeout', `the handshake timed out after ${limits.handshakeMsMax} ms`));
     }, limits.handshakeMsMax);
     const fail = (error: DialError) => {
       clearTimeout(timer);
@@ -106,7 +111,7 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
       if (socket === undefined) return fail(new DialError('connect', 'the connection has no TLS socket'));
       if (trust.kind === 'ca') {
         const leaf = leafCertificate(socket);
-        if (leaf === undefined) return fail(new DialError('connect', 'the other side hung up'));
+        if (leaf === undefined) return fail(new DialError('connect', 'the peer closed the connection'));
         const objection = trust.accept(leaf);
         if (objection !== undefined) return fail(new DialError('identity', objection));
       }

@@ -1,6 +1,6 @@
 /**
- * The listening end of a link: HTTPS with TLS 1.3 and a client certificate, upgraded to a WebSocket where the owner
- * admits it. Who may come in is the owner's decision; this file only carries it out.
+ * The server side of a link: HTTPS with TLS 1.3 and client certificates, upgraded to a WebSocket. The caller's `admit`
+ * callback decides which clients to accept.
  */
 import type { IncomingMessage } from 'node:http';
 import { createServer } from 'node:https';
@@ -9,38 +9,38 @@ import type { TLSSocket } from 'node:tls';
 import { WebSocketServer } from 'ws';
 import { channelOver, type LinkChannel, type LinkLimits, leafCertificate } from './link-channel.js';
 
-/** What the listener shows and trusts; replaced as a whole when the identity changes. PEM. */
+/** The listener's certificate, key and trusted CA, in PEM format. They are always replaced together. */
 export interface ServerIdentity {
   readonly certificate: string;
   readonly key: string;
-  /** Clients are checked against it; the outcome is in `Arrival.verified`. Undefined: nothing verifies. */
+  /** The CA for verifying clients; see `UpgradeRequest.verified`. If undefined, no client passes verification. */
   readonly trustedCa: string | undefined;
 }
 
-/** Somebody knocks: what is known before the upgrade is answered. */
+/** An incoming WebSocket upgrade request that has not been answered yet. */
 export interface UpgradeRequest {
   readonly path: string;
   readonly remoteAddress: string;
-  /** The TLS stack found the client certificate to chain to `trustedCa` and in date, or why not. */
+  /** Whether the client certificate chains to `trustedCa` and is within its validity period. */
   readonly verified: { readonly kind: 'yes' } | { readonly kind: 'no'; readonly why: string };
-  /** DER of the client's leaf certificate. */
+  /** The client's leaf certificate in DER format. */
   readonly certificate: Buffer | undefined;
 }
 
 export type Admission =
   | { readonly kind: 'admit'; readonly subprotocol: string; readonly serve: (channel: LinkChannel) => void }
-  /** `reason` is sent to the client as text and must hold nothing secret. */
+  /** `reason` is sent to the client and must not contain secrets. */
   | { readonly kind: 'refuse'; readonly status: 401 | 403 | 404 | 429; readonly reason: string };
 
 export interface LinkServer {
   readonly port: number;
   replaceIdentity(identity: ServerIdentity): void;
-  /** Ends every connection and stops listening. */
+  /** Closes all connections and stops listening. */
   close(): Promise<void>;
 }
 
 export interface ListenOptions {
-  /** `::`: every address, IPv6 and IPv4; those of IPv4 on a host without IPv6. */
+  /** Use `::` for all IPv6 and IPv4 addresses. It falls back to IPv4 on hosts without IPv6. */
   readonly host: string;
   readonly port: number;
   readonly identity: ServerIdentity;
@@ -48,14 +48,15 @@ export interface ListenOptions {
   readonly admit: (arrival: UpgradeRequest) => Admission;
 }
 
-/** Listens; rejects with the socket's own error (EADDRINUSE, EADDRNOTAVAIL, EACCES). */
+/** Starts the listener. Rejects with the underlying socket error (EADDRINUSE, EADDRNOTAVAIL, EACCES). */
 export async function listenLink(options: ListenOptions): Promise<LinkServer> {
   const { limits } = options;
   const server = createServer({
     ...contextOf(options.identity),
     minVersion: 'TLSv1.3',
     requestCert: true,
-    // Checked below, where the refusal can say why; nothing is served to an unverified client but that answer.
+    // Certificates are checked during the upgrade instead, so that a rejection can include the reason. A rejected
+    // client receives nothing else.
     rejectUnauthorized: false,
     handshakeTimeout: limits.handshakeMsMax,
     headersTimeout: limits.handshakeMsMax,
@@ -88,7 +89,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
       return;
     }
     if (!offers(request, admission.subprotocol)) {
-      refuse(socket, 401, `this agent speaks ${admission.subprotocol}: are both sides of the same version?`);
+      refuse(socket, 401, `this agent speaks ${admission.subprotocol}; check that both sides run the same version`);
       return;
     }
     admitted.set(request, admission.subprotocol);
@@ -97,7 +98,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
 
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    // Without a host Node takes `::`, for both families, and 0.0.0.0 where there is no IPv6.
+    // Without a host, Node binds to `::` (dual-stack), or to 0.0.0.0 if IPv6 is unavailable.
     const host = options.host === '::' ? undefined : options.host;
     server.listen({ host, port: options.port }, () => {
       server.off('error', reject);
@@ -121,7 +122,8 @@ function contextOf(identity: ServerIdentity) {
   return {
     cert: identity.certificate,
     key: identity.key,
-    // An empty list would mean the public roots: an identity without a CA trusts itself, that is nobody.
+    // An empty list would enable the public root CAs. Without a CA, trust only our own certificate, which verifies no
+    // client.
     ca: identity.trustedCa ?? identity.certificate,
     minVersion: 'TLSv1.3' as const,
   };
@@ -144,7 +146,7 @@ function offers(request: IncomingMessage, subprotocol: string): boolean {
   return header.split(',').some((name) => name.trim() === subprotocol);
 }
 
-/** A clock that is far off is why certificates are refused: the client can see the difference. */
+/** Lets the client detect clock skew, a common cause of rejected certificates. */
 function dateHeader(): string {
   return `Date: ${new Date().toUTCString()}`;
 }

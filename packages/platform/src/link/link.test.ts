@@ -15,7 +15,7 @@ const limits: LinkLimits = {
   connectionsMax: 4,
   pingMs: 100,
 };
-/** Where a test waits for that limit. */
+/** For tests that wait for the handshake timeout. */
 const impatient: LinkLimits = { ...limits, handshakeMsMax: 2_000 };
 
 let dir: string;
@@ -168,7 +168,7 @@ it('a client that never finishes the handshake is dropped at the configured time
   expect(setSocketTimeout.mock.calls.map(([ms]) => ms)).toContain(impatient.handshakeMsMax);
 });
 
-/** Starts the listener; `arrived` is the first channel that it admits. */
+/** Starts the listener. `arrived` resolves with the first accepted channel. */
 async function serve(bounds = limits, host = '127.0.0.1'): Promise<{ arrived: Promise<LinkChannel> }> {
   let arrive: (channel: LinkChannel) => void;
   const arrived = new Promise<LinkChannel>((resolve) => {

@@ -1,9 +1,9 @@
 /**
- * Logs without the stacks that Go prints as it dies. A runtime fault prints those of all goroutines: some 200 lines at a start,
- * tens of thousands in an etcd that serves, each time. What it died of stands before them. Pure.
+ * Strips goroutine stack traces from logs. A Go runtime fault dumps every goroutine: about 200 lines at startup, and
+ * tens of thousands if etcd is serving clients. The cause of the crash is printed before the traces.
  */
 
-/** The lines without stacks, in their order. journald takes the blanks at the beginning of a line away. */
+/** Removes stack trace lines, preserving order. Cannot rely on indentation, because journald strips leading whitespace. */
 export function withoutGoStacks<T>(lines: Iterable<T>, textOf: (line: T) => string): T[] {
   const kept: T[] = [];
   let inStack = false;
@@ -12,12 +12,12 @@ export function withoutGoStacks<T>(lines: Iterable<T>, textOf: (line: T) => stri
     if (stackHead.test(text)) inStack = true;
     const isPart: boolean = inStack && !otherLine.test(text);
     if (!isPart) kept.push(line);
-    // The empty line behind a stack belongs to it.
+    // The blank line after a stack trace is part of the trace.
     inStack = isPart && text.trim() !== '';
   }
   return kept;
 }
 
 const stackHead = /^goroutine \d+ .*\[.*\]:$/;
-/** What follows a stack without an empty line between: a log's own lines, and the next thing that the runtime says. */
+/** Lines that can directly follow a stack trace: normal log lines and further runtime errors. */
 const otherLine = /^(\{"|\d{4}-\d\d-\d\d |panic: |fatal error: |unexpected fault address )/;

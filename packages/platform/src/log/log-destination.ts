@@ -1,20 +1,20 @@
 /**
- * Where log lines go: written synchronously, and never a reason for the program to end. A full disk, a closed pipe: the line is
- * lost and counted, and the next one that can be written is preceded by how many were.
+ * A synchronous log destination that never crashes the program. If the disk is full or the pipe is closed, lines are
+ * dropped, and the next successful write reports how many were lost.
  */
 import { mkdirSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** How often a reader that does not keep up is waited for, and how long each time, milliseconds: a log never stops the program. */
+/** Retry count and delay for a slow reader. Both are bounded so that logging cannot hang the program. */
 const busyTriesMax = 10;
 const busyMs = 10;
 
-/** What pino needs of a stream. */
+/** The part of the stream interface that pino needs. */
 export interface LogDestination {
   write(line: string): void;
 }
 
-/** `target`: a file descriptor, or a path, which is appended to and made with its directory. */
+/** `target` is a file descriptor or a path to append to. The file and its directory are created if necessary. */
 export function lossyDestination(target: number | string): LogDestination {
   let lost = 0;
   let cutOff = false;
@@ -45,7 +45,7 @@ function lostLine(count: number): string {
   return `${JSON.stringify({ level: 'warn', time: new Date().toISOString(), msg })}\n`;
 }
 
-/** Throws where it cannot; `begun` is called once a part has been written. */
+/** Throws if the write fails. Calls `begun` after a partial write. */
 function writeWhole(fd: number, text: string, begun: () => void): void {
   let rest = Buffer.from(text);
   for (let busy = 0; rest.length > 0; ) {

@@ -1,6 +1,6 @@
 /**
- * The log: one JSON object per line, written synchronously so that the last line before a crash is there. Logging never fails. Secrets are
- * taken out here, once, for everybody; see redaction.ts. What is logged where is the caller's business.
+ * Structured logging with one JSON object per line. Writes are synchronous, so the last line before a crash is not
+ * lost. Logging never throws. Secrets are redacted here for all callers; see redaction.ts.
  */
 import type { Writable } from 'node:stream';
 import { lossyDestination } from './log-destination.js';
@@ -9,12 +9,12 @@ import { redactObject, redactText } from './redaction.js';
 type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal' | 'silent';
 
 interface LogMethod {
-  /** Fields first, message second; an Error goes into the field `err`. */
+  /** Takes the fields first and the message second. Pass an Error in the `err` field. */
   (fields: object, message?: string): void;
   (message: string): void;
 }
 
-/** What the product uses of a logger. pino's own logger is one. */
+/** The subset of pino's logger interface that we use. */
 export interface Logger {
   readonly trace: LogMethod;
   readonly debug: LogMethod;
@@ -27,19 +27,19 @@ export interface Logger {
 }
 
 export interface LoggerOptions {
-  /** Which program writes, e.g. `etcd-agent`. */
+  /** The program name, such as `etcd-agent`. */
   readonly name: string;
   readonly node?: string;
-  /** Default `info`. */
+  /** Defaults to `info`. */
   readonly level?: LogLevel;
-  /** Left out: stderr. A path is appended to and made with its directory. */
+  /** Defaults to stderr. A path is opened for appending, and the file and its directory are created if necessary. */
   readonly destination?: string | Writable;
 }
 
-/** Makes a logger. Asynchronous only because pino is loaded here and not by everybody who imports this package. */
+/** Asynchronous only because pino is loaded lazily, so that other users of this package do not pay for it. */
 export async function createLogger(options: LoggerOptions): Promise<Logger> {
   const { name, node, level = 'info', destination } = options;
-  // By its default export: of a CommonJS module that is loaded late, a bundle has no other.
+  // In a bundle, a dynamically imported CommonJS module has only a default export.
   const { default: pino } = await import('pino');
   const plainErrors = { serializeError: (error: Error): unknown => pino.stdSerializers.err(error) };
   const stream =
@@ -51,7 +51,7 @@ export async function createLogger(options: LoggerOptions): Promise<Logger> {
       level,
       base: node === undefined ? { name } : { name, node },
       timestamp: pino.stdTimeFunctions.isoTime,
-      // The formatter below has already made plain objects of errors, at every depth.
+      // The formatter below has already converted errors to plain objects at every depth.
       serializers: { err: (error: unknown) => error },
       formatters: {
         level: (label) => ({ level: label }),
@@ -61,7 +61,7 @@ export async function createLogger(options: LoggerOptions): Promise<Logger> {
     },
     stream,
   );
-  // pino does not pass the fields of a child through the formatters; its children inherit this method.
+  // pino does not run a child logger's fields through the formatters. Child loggers inherit this override.
   const plainChild = logger.child;
   logger.child = function child(this: typeof logger, fields: object) {
     return plainChild.call(this, redactObject(fields, plainErrors));
@@ -72,7 +72,6 @@ export async function createLogger(options: LoggerOptions): Promise<Logger> {
 
 const ignore: LogMethod = () => undefined;
 
-/** Writes nothing. */
 export const silentLogger: Logger = {
   trace: ignore,
   debug: ignore,

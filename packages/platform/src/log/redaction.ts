@@ -1,6 +1,6 @@
 /**
- * Takes secrets out of what is about to be logged: by the name of a field at any depth, and private keys in PEM
- * wherever they stand in a text. A net under careful callers, not a licence to log secrets.
+ * Redacts secrets from log entries: sensitive fields at any depth, and PEM private keys anywhere in the text. This is
+ * only a safety net; callers must still avoid logging secrets.
  */
 
 const redacted = '[redacted]';
@@ -8,7 +8,7 @@ const redacted = '[redacted]';
 const depthMax = 8;
 const entriesMax = 200;
 
-/** Whole names, lower case and without `_` and `-`. `key` is one: what is called just that is a private key or an etcd key. */
+/** Exact field names, lowercased and without `_` or `-`. A field named `key` holds either a private key or an etcd key. */
 const secretNames = new Set([
   'key',
   'secret',
@@ -21,11 +21,11 @@ const secretNames = new Set([
 ]);
 const secretEndings = /(secret|token|password|passphrase|privatekey|keypem|privatepem)$/;
 
-/** Also a block that is cut off before its end, also with the line feeds that JSON writes as `\n`. */
+/** Also matches truncated blocks and JSON-escaped newlines (`\n`). */
 const privateKeyBlock =
   /-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----(?:\\+[nr]|[\sA-Za-z0-9+/=:,]|-(?!-))*(?:-----END [A-Z0-9 ]*PRIVATE KEY-----)?/g;
 
-/** The text without private keys. */
+/** Redacts PEM private keys. */
 export function redactText(text: string): string {
   return text.includes('PRIVATE KEY') ? text.replace(privateKeyBlock, redacted) : text;
 }
@@ -34,7 +34,7 @@ export interface ErrorSerializer {
   serializeError(error: Error): unknown;
 }
 
-/** A copy of the fields without secrets; errors become plain objects, bytes become their count. */
+/** Returns a redacted copy of the fields. Errors become plain objects, and byte arrays are replaced by their length. */
 export function redactObject(fields: object, errors: ErrorSerializer): Record<string, unknown> {
   return redactEntries(fields, errors, 0);
 }
@@ -58,7 +58,7 @@ function redactValue(value: unknown, errors: ErrorSerializer, depth: number): un
     return value;
   }
   if (depth > depthMax) {
-    return '[deeper than logged]';
+    return '[max depth exceeded]';
   }
   if (value instanceof Uint8Array) {
     return `[${value.byteLength} bytes]`;

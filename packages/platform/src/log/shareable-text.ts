@@ -1,13 +1,13 @@
 /**
- * Logs as they may leave a host for a bug report: without private keys, and without the requests that etcd prints when one takes long.
- * Those name users' keys.
+ * Sanitizes logs for bug reports. Removes private keys, and the contents of the slow requests that etcd logs, which
+ * include application keys.
  */
 import { redactText } from './redaction.js';
 
-/** From a key or a password on, the rest of the line: either may hold any character, quotes included. */
+/** Matches to the end of the line, because a key or password may contain any character, including quotes. */
 const request = /\b(?:key|range_end|value|(?:hashed_)?password):\s*\\*["'].*$/gm;
 
-/** etcd 3.3 prints the request of a slow read as `read-only range request "key:..."`, which the same pattern finds. */
+/** The pattern also covers etcd 3.3, which logs a slow read as `read-only range request "key:..."`. */
 export function shareableText(text: string): string {
   return redactText(text).replace(request, '[request removed]');
 }

@@ -1,8 +1,8 @@
-/** The end of a text within a number of bytes, for logs that are shown or searched. Pure. */
+/** Extracts the tail of a log, up to a byte limit, for display or searching. */
 
-/** Decodes the last `bytesMax` bytes; a character cut in half there is left out, so that the result fits as UTF-8 too. */
+/** Decodes the last `bytesMax` bytes. Drops a leading partial character so that the UTF-8 result stays within the limit. */
 export function textTail(bytes: Uint8Array, bytesMax: number): string {
-  // Decoding first makes what is not UTF-8 a replacement character, which is longer than what it replaces.
+  // Decode first, because invalid bytes expand to longer replacement characters.
   const valid = Buffer.from(Buffer.from(bytes).toString('utf8'), 'utf8');
   let from = Math.max(valid.length - bytesMax, 0);
   while (from > 0 && from < valid.length && isContinuation(valid[from])) {

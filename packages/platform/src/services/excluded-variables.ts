@@ -1,8 +1,8 @@
-/** Environment variables that never reach etcd, whoever sets them. */
+/** Environment variables that are never passed to etcd, regardless of where they are set. */
 
 /**
- * Go obeys them for every connection between members: each would dial the proxy, which knows no way back, and be cut off.
- * Hosts have them for package managers and for containers, often in systemd's `DefaultEnvironment=`.
+ * Go applies these to peer connections, so members would be isolated behind a proxy that cannot reach them. Hosts often
+ * set them for package managers and containers, for example in systemd's `DefaultEnvironment=`.
  */
 export const proxyVariables: readonly string[] = [
   'http_proxy',
@@ -14,8 +14,8 @@ export const proxyVariables: readonly string[] = [
 ].flatMap((name) => [name, name.toUpperCase()]);
 
 /**
- * What would make etcd read other settings, join another cluster or write its log elsewhere. None of them is ever in our
- * etcd.conf, so they can be taken away from whatever else sets them.
+ * Variables that would make etcd read another configuration, join another cluster or write its WAL elsewhere. Our
+ * etcd.conf never uses them, so they are safe to unset.
  */
 export const conflictingVariables: readonly string[] = [
   'ETCD_CONFIG_FILE',
@@ -26,7 +26,7 @@ export const conflictingVariables: readonly string[] = [
   'ETCD_PROXY',
 ];
 
-/** The names of proxy variables that are set to something in this environment. */
+/** Returns the names of the proxy variables that have a non-empty value. */
 export function proxyVariablesIn(environment: Readonly<Record<string, string | undefined>>): string[] {
   return proxyVariables.filter((name) => (environment[name] ?? '') !== '');
 }

@@ -1,160 +1,172 @@
 /**
- * Whoever starts and restarts etcd on this host, as a port: systemd on servers, a supervisor of our own in containers
- * and on laptops, a model in the simulated world.
+ * The port for starting and restarting etcd. It is implemented by systemd on servers, by a built-in supervisor in
+ * containers and on laptops, and by a model in the simulator.
  *
- * Rule one holds in every implementation: etcd is never started on an empty data directory unless the permit file
- * exists. A member that silently starts empty breaks a cluster; see start-condition.ts. Nor is it started before the
- * clearance of this boot, where the unit names one.
+ * Every implementation enforces the start conditions in start-condition.ts. etcd never starts on an empty data
+ * directory without the first-start permit, because a member that silently starts empty breaks the cluster. If the unit
+ * has a `diskVerifiedFile`, the disk must also have been verified since the last boot.
  */
 
 /** Everything an implementation needs to run etcd. Plain JSON; paths are absolute. */
 export interface EtcdUnit {
-  /** The etcd binary. It gets no arguments: configuration is the environment file alone. */
+  /** The etcd binary. It runs without arguments; all configuration comes from the environment file. */
   readonly binary: string;
   /** `KEY="value"` lines (etcd.conf). */
   readonly environmentFile: string;
   readonly dataDir: string;
-  /** Left out: `<dataDir>/member/wal`. */
+  /** Defaults to `<dataDir>/member/wal`. */
   readonly walDir?: string;
   /** While this file exists, etcd may start on an empty data directory. */
   readonly firstStartPermitFile: string;
   /**
-   * While this file is missing, nobody starts etcd, whatever else is true. The agent writes it after it has compared the
-   * disk with what the peers remember; a reboot, or an end that no agent watched, makes it void. Content: `diskVerifiedText`. While it has the mark of a
-   * log, etcd is started on that log only, and on all of it that the agent has seen. systemd does not compare the boot id, so there it
-   * must lie under /run.
+   * etcd cannot start while this file is missing. The agent writes it (see `diskVerifiedText`) after checking the disk
+   * against the raft position that the peers recorded. A reboot or an unsupervised exit invalidates it. If it contains
+   * a WAL mark, etcd starts only if the WAL is intact up to that mark. systemd does not compare the boot ID, so under
+   * systemd the file must be in /run.
    */
   readonly diskVerifiedFile?: string;
-  /** Where each start records what etcd was started with (started-with.ts). Left out: nowhere. */
+  /** The file that records the configuration of each start (started-with.ts). If omitted, nothing is recorded. */
   readonly startedWithFile?: string;
-  /** The CA files that etcd reads at its start and never again. */
+  /** The CA files, which etcd reads only at startup. */
   readonly trustFiles?: readonly string[];
-  /** Left out: systemd keeps the distribution's user; the process manager keeps its own. */
+  /** Defaults to the user in the distribution's unit (systemd) or to the current user (process manager). */
   readonly user?: string;
-  /** Left out: the user's own, where one is given. */
+  /** Defaults to the primary group of `user`, if that is set. */
   readonly group?: string;
-  /** Process manager only: etcd's stdout and stderr. Left out: `etcd.log` beside its state file. */
+  /** Receives etcd's stdout and stderr (process manager only). Defaults to `etcd.log` next to the state file. */
   readonly logFile?: string;
   readonly workingDirectory?: string;
 }
 
-/** How etcd last ended. */
+/** How etcd last exited. */
 export type ExitCause =
   | { readonly kind: 'exited'; readonly code: number }
   | { readonly kind: 'signalled'; readonly signal: string }
-  /** It could not be started at all. */
+  /** The process could not be spawned. */
   | { readonly kind: 'notStarted'; readonly message: string }
-  /** It ended while nobody watched. */
+  /** The exit status was not observed. */
   | { readonly kind: 'unknown' };
 
 /**
- * `exitsInARow`: how often it ended since it was last well (process: for a minute) or last started by somebody (systemd,
- * which counts only its own restarts). 0 where it is not known.
+ * `exitsInARow` counts consecutive exits, or is 0 if unknown. The process manager resets it after etcd has run for a
+ * minute. systemd counts only automatic restarts and resets it on an explicit start.
  */
 export type ServiceState =
-  /** Nothing is installed under this name. */
+  /** No unit with this name is installed. */
   | { readonly kind: 'missing' }
-  /** systemd only: `systemctl mask` forbids every start. */
+  /** The unit was masked with `systemctl mask` and cannot start (systemd only). */
   | { readonly kind: 'masked' }
-  /** systemd: etcd said READY (it has joined). process: it runs; only a client call shows whether it has joined. */
+  /**
+   * Under systemd, etcd has joined the cluster and sent READY. Under the process manager, etcd is running, but only a
+   * client request shows whether it has joined.
+   */
   | { readonly kind: 'active'; readonly pid: number; readonly startedAt?: Date }
   /** Started, not ready yet. With systemd this lasts until etcd has joined its cluster. */
   | { readonly kind: 'activating'; readonly pid?: number; readonly startedAt?: Date }
   | { readonly kind: 'deactivating'; readonly pid?: number }
-  /** It ended and will be started again without anybody's doing. */
+  /** etcd exited and will be restarted automatically. */
   | {
       readonly kind: 'restarting';
       readonly lastExit: ExitCause;
       readonly exitsInARow: number;
-      /** process only: when it is started again. */
+      /** Time of the next restart (process manager only). */
       readonly restartAt?: Date;
     }
   /**
-   * `enabled`, whether it is meant to run all the same. systemd: it is started at boot. process: it was started and not
-   * stopped since.
+   * etcd is not running. `enabled` indicates whether it should be: under systemd, the unit starts at boot; under the
+   * process manager, etcd was started and has not been explicitly stopped.
    */
   | {
       readonly kind: 'inactive';
       /** For display only. */
       readonly result: string;
-      /** It was stopped on request rather than found dead. systemd also reports this for a unit that has not run yet. */
+      /** etcd was stopped on request rather than found dead. systemd also reports this for a unit that has not run yet. */
       readonly stoppedCleanly: boolean;
       readonly enabled: 'yes' | 'no' | 'unknown';
     }
-  /** It ended and nobody will start it again. */
+  /** etcd exited and will not be restarted automatically. */
   | {
       readonly kind: 'failed';
       readonly result: string;
       readonly lastExit: ExitCause;
       readonly exitsInARow: number;
-      /** systemd only; as for `inactive`. */
+      /** Set only under systemd. See `inactive`. */
       readonly enabled?: 'yes' | 'no' | 'unknown';
     }
-  /** The last start was refused by rule one, for want of the clearance, or, with systemd, by another condition. */
+  /** The last start was blocked by a start condition (start-condition.ts) or by another systemd condition. */
   | { readonly kind: 'conditionFailed'; readonly why: string }
-  /** The service manager did not answer. */
+  /** The service manager did not respond. */
   | { readonly kind: 'unknown'; readonly why: string };
 
 export interface ServiceDescription {
   readonly manager: 'systemd' | 'process';
-  /** What an operator calls it: `etcd.service`, or the state file's path. */
+  /** The name shown to operators: `etcd.service` or the path of the state file. */
   readonly name: string;
-  /** The command that shows etcd's own log. */
+  /** The command that shows the etcd log. */
   readonly logCommand: string;
 }
 
-/** How old what `observeCached` tells is at most, milliseconds. */
+/** Maximum age of a result from `observeCached`. */
 export const observationAgeMsMax = 5_000;
 
-/** Methods that act reject with a ServiceError; `observe` and `glance` never reject. */
+/** Actions reject with a ServiceError. `observe` and `observeCached` never reject. */
 export interface ServiceManager {
   readonly kind: 'systemd' | 'process';
   describe(): ServiceDescription;
   observe(): Promise<ServiceState>;
   /**
-   * For whoever looks every second: what `observe` tells, or, while the process that it saw runs as etcd still lives and nothing was
-   * done here since, what it told up to `observationAgeMsMax` ago. An end shows at once; that somebody has asked it to end does not.
+   * A cheaper `observe` for frequent polling. Reuses the last result for up to `observationAgeMsMax`, provided that the
+   * same etcd process is running and this manager has taken no action since. An exit is detected immediately, but an
+   * external stop request is not.
    */
   observeCached(): Promise<ServiceState>;
-  /** Makes the unit what is given; starts and restarts nothing. `changed`: a running etcd still has the older settings. */
+  /**
+   * Installs or updates the unit without starting or restarting etcd. If `changed` is true, a running etcd still has
+   * the old settings.
+   */
   install(unit: EtcdUnit): Promise<{ readonly changed: boolean }>;
   /**
-   * Asks for a start and returns at once; `observe` tells how it went. Nothing happens when it runs already. Clears
-   * an earlier failure, so a start is always tried.
+   * Requests a start and returns immediately; use `observe` to get the outcome. Does nothing if etcd is already
+   * running. Clears any earlier failure, so the start is always attempted.
    */
   start(): Promise<void>;
   /**
-   * Ends etcd: politely, then at the deadline by SIGKILL; with a deadline of 0, and a process that is frozen, by SIGKILL at once
-   * (systemd sends its SIGTERM an instant before). Returns when it is gone; it stays stopped. Nothing happens when it is not running.
+   * Stops etcd with SIGTERM, followed by SIGKILL at the deadline. If the deadline is 0 or the process is frozen, sends
+   * SIGKILL immediately (systemd still sends SIGTERM just before). Returns once etcd has exited, and leaves it stopped.
+   * Does nothing if etcd is not running.
    */
   stop(deadlineMs: number): Promise<void>;
   /**
-   * Ends etcd by SIGKILL, and lets it be started again as one that failed by itself: after 100 ms, on the log that it ran on. Should
-   * this process end in between, etcd comes back all the same. Returns when it is gone. Nothing happens when it is not running.
+   * Kills etcd with SIGKILL so that it restarts as it would after a crash: after 100 ms, on the same WAL. etcd comes
+   * back even if this process exits in the meantime. Returns once the old process has exited. Does nothing if etcd is
+   * not running.
    */
   restart(): Promise<void>;
-  /** systemd: start at boot, or not. process: no effect; what was started and not stopped is started again. */
+  /**
+   * Controls whether systemd starts etcd at boot. Has no effect with the process manager, which restarts etcd until it
+   * is explicitly stopped.
+   */
   enable(): Promise<void>;
   disable(): Promise<void>;
-  /** The end of etcd's own log, at most `bytesMax` bytes of UTF-8; '' where there is none. */
+  /** Returns up to `bytesMax` bytes of UTF-8 from the end of the etcd log, or '' if there is no log. */
   logTail(bytesMax: number): Promise<string>;
   /**
-   * Calls `listener` after each change of what `observe` tells, until the returned function is called. process: at once.
-   * systemd: never, since its changes could only be polled for, which the caller does anyway.
+   * Subscribes to state changes and returns an unsubscribe function. The process manager notifies immediately. The
+   * systemd adapter never notifies, because it would have to poll, which the caller already does.
    */
   onChange(listener: () => void): () => void;
-  /** Lets go of etcd without touching it: ends watching and timers of this process. */
+  /** Stops this manager's watchers and timers without affecting etcd. */
   close(): Promise<void>;
 }
 
-/** A service manager refused or failed an operation. */
+/** A service manager operation failed or was rejected. */
 export class ServiceError extends Error {
   override readonly name = 'ServiceError';
 
   constructor(
     readonly operation: string,
     detail: string,
-    /** The same call may succeed later without anybody changing the host. */
+    /** True if a retry may succeed without any change to the host. */
     readonly retryable: boolean,
     cause?: unknown,
   ) {

@@ -1,4 +1,4 @@
-/** The start conditions as the agent's own supervisor asks them, and as systemd does by a shell: the same answers. */
+/** Checks that the built-in supervisor and the systemd shell scripts evaluate the start conditions identically. */
 import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
@@ -35,7 +35,7 @@ function world() {
     diskVerifiedFile: at('cleared'),
   };
   const wal = (name = '') => join(unit.dataDir, 'member', 'wal', name);
-  /** A write, as etcd does it: into a file that is longer than what is written. */
+  /** Writes into a preallocated segment, as etcd does. */
   const write = (segment: string, text: string) => {
     const size = (written.get(segment) ?? 0) + text.length;
     written.set(segment, size);
@@ -57,7 +57,7 @@ function world() {
   return { unit, at, wal, write, clear };
 }
 
-/** Every `ExecCondition=` of the drop-in, as systemd reads it. */
+/** Evaluates every `ExecCondition=` in the drop-in as systemd would. */
 function bySystemd(unit: EtcdUnit): 'met' | 'unmet' {
   const scripts = [...renderDropIn(unit).matchAll(/^ExecCondition=\+\/bin\/sh -c '([^']+)'$/gm)].map(
     ([, script]) => script!.replaceAll('$$', '$').replaceAll('%%', '%'),

@@ -1,7 +1,7 @@
 /**
- * Rule one, for implementations that check it themselves (systemd checks the same conditions through the unit).
- * An empty directory looks to etcd like a new member; only a deliberate permit may let that happen. A disk that was rolled
- * back looks to etcd like its own; only the agent's clearance says that somebody has looked.
+ * The etcd start conditions, for service managers that evaluate them in process. systemd checks the same conditions in
+ * the unit. etcd treats an empty data directory as a new member, so that requires an explicit permit. etcd also cannot
+ * detect a rolled-back disk, so the agent must verify the disk first.
  */
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
@@ -10,18 +10,18 @@ import type { EtcdUnit } from './service-manager.js';
 import { walDirectory } from './wal-directory.js';
 import { isMarked, isUndamaged, parseWalMark, type WalMark, walMarkLine } from './wal-mark.js';
 
-/** A boot id, a line for the mark of a log, one for the checksum of what stands before it, and one for the process that wrote it. */
+/** The file has four short lines: the boot ID, the WAL mark, the checksum up to the mark and the PID of the WAL writer. */
 const diskVerifiedBytesMax = 1_000;
 
 export type StartCondition =
   | { readonly kind: 'met'; readonly because: 'wal' | 'permit' }
   | { readonly kind: 'unmet'; readonly why: string };
 
-/** What the clearance file says: for which boot, and of which log. */
+/** Contents of the disk verification file, which is valid for one boot and one WAL. */
 export interface DiskVerified {
-  /** '' where a person has made the file. */
+  /** Empty if an operator created the file manually. */
   readonly bootId: string;
-  /** undefined: nothing was seen of the log yet, or an agent of an earlier version has written the file. */
+  /** Undefined if the WAL has not been read yet or an older agent wrote the file. */
   readonly mark: WalMark | undefined;
 }
 
@@ -30,7 +30,7 @@ export function diskVerifiedText({ bootId, mark }: DiskVerified): string {
   return [bootId, ...lines, ''].join('\n');
 }
 
-/** undefined: there is none that could be read. */
+/** Returns undefined if the file is missing or unreadable. */
 export async function readDiskVerified(files: Files, path: string): Promise<DiskVerified | undefined> {
   const text = await files.readText(path, diskVerifiedBytesMax).catch(() => undefined);
   if (text === undefined) return undefined;
@@ -43,8 +43,8 @@ export async function readDiskVerified(files: Files, path: string): Promise<Disk
 }
 
 /**
- * May etcd start? Yes when a `*.wal` exists or the permit does, and, where the unit names a clearance, it is of this
- * boot and of this log. What cannot be read counts as absent.
+ * Checks whether etcd may start. A `*.wal` file or the first-start permit must exist. If the unit has a
+ * `diskVerifiedFile`, it must match the current boot and WAL. Unreadable files count as missing.
  */
 export async function startCondition(
   files: Files,
@@ -53,9 +53,9 @@ export async function startCondition(
 ): Promise<StartCondition> {
   const verified =
     unit.diskVerifiedFile === undefined ? undefined : await readDiskVerified(files, unit.diskVerifiedFile);
-  // Only the content tells this boot from an earlier one: outside systemd the file may lie on a disk.
+  // Compare the boot ID, because without systemd the file may be on a persistent disk.
   if (unit.diskVerifiedFile !== undefined && verified?.bootId !== (await bootId())) {
-    return { kind: 'unmet', why: `no clearance for this boot at ${unit.diskVerifiedFile}` };
+    return { kind: 'unmet', why: `the disk has not been verified for this boot (${unit.diskVerifiedFile} is missing or stale)` };
   }
   const walDir = walDirectory(unit);
   const wal = await hasWal(files, walDir);
@@ -64,7 +64,7 @@ export async function startCondition(
       ? { kind: 'met', because: 'wal' }
       : {
           kind: 'unmet',
-          why: `the log in ${walDir} is not the one that etcd ran on, or a part of it is gone or damaged`,
+          why: `the write-ahead log in ${walDir} was replaced, truncated or damaged since etcd last ran`,
         };
   }
   if ((await files.stat(unit.firstStartPermitFile)).kind === 'file') {
@@ -80,7 +80,7 @@ async function isSameLog(files: Files, unit: EtcdUnit, mark: WalMark): Promise<b
   return (await isMarked(files, unit, mark)) && (await isUndamaged(files, unit, mark));
 }
 
-/** True, false, or in brackets why it is not known. */
+/** If the directory is unreadable, returns the error message in parentheses instead of a boolean. */
 async function hasWal(files: Files, walDir: string): Promise<boolean | string> {
   try {
     return (await files.list(walDir)).some((name) => name.endsWith('.wal') && !name.startsWith('.'));

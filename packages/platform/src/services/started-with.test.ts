@@ -1,4 +1,4 @@
-/** The record of a start, as the agent's own supervisor writes it and as systemd does by a shell: the same text. */
+/** Checks that the built-in supervisor and the systemd shell script write identical start records. */
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ function world() {
   return unit;
 }
 
-/** `ExecStartPre=` of the drop-in, as systemd reads it. */
+/** Runs the drop-in's `ExecStartPre=` as systemd would. */
 function startBySystemd(unit: ReturnType<typeof world>): void {
   const line = /^ExecStartPre=-\+\/bin\/sh -c '(.*)'$/m.exec(renderDropIn(unit))![1]!;
   execFileSync('/bin/sh', ['-c', line.replaceAll('$$', '$').replaceAll('%%', '%')], { stdio: 'ignore' });

@@ -1,10 +1,9 @@
 /**
- * What a running etcd was started with: its program, the CAs that it trusts and its settings. etcd reads these only at its start, so
- * a later change of them waits for the next one. Whoever starts etcd writes the record; systemd does so by `recordOfStart` in
- * start-scripts.ts.
+ * Records the binary, trusted CAs and settings that etcd was started with. etcd reads them only at startup, so a later
+ * change requires a restart. The service manager writes the record; systemd uses `recordOfStart` in start-scripts.ts.
  *
- * The file has the program as `<device>:<inode>`, a line of `sha256sum` over the CA files, and then the environment file as it was. While
- * etcd runs, its program keeps its inode, so another file at that path has another one.
+ * The file contains the binary's `<device>:<inode>`, a `sha256sum` line for the CA files, and a copy of the environment
+ * file. The inode cannot be reused while etcd is running, so a replaced binary always has a different one.
  */
 import { createHash } from 'node:crypto';
 import type { Files } from '../files/files.js';
@@ -13,7 +12,7 @@ import type { EtcdUnit } from './service-manager.js';
 export interface StartedWith {
   /** `<device>:<inode>`. */
   readonly program: string;
-  /** SHA-256, in hex, of all CA files one after the other. */
+  /** Hex SHA-256 of the concatenated CA files. */
   readonly trust: string;
   /** The text of the environment file. */
   readonly settings: string;
@@ -21,7 +20,7 @@ export interface StartedWith {
 
 type StartFiles = Pick<EtcdUnit, 'binary' | 'environmentFile' | 'trustFiles'>;
 
-/** What a start would take now. Rejects with a FileError. */
+/** Returns the configuration that etcd would use if it started now. Rejects with a FileError. */
 export async function wouldStartWith(files: Files, unit: StartFiles): Promise<StartedWith> {
   const [program, settings, ...trusted] = await Promise.all([
     files.stat(unit.binary),
@@ -35,7 +34,7 @@ export async function wouldStartWith(files: Files, unit: StartFiles): Promise<St
   };
 }
 
-/** Undefined where nobody has recorded it. */
+/** Returns undefined if there is no valid record. */
 export async function readStartedWith(files: Files, path: string): Promise<StartedWith | undefined> {
   const text = await files.readText(path).catch(() => undefined);
   const match = /^(\d+:\d+)\n([0-9a-f]{64}) .*\n([\s\S]*)$/.exec(text ?? '');
@@ -43,8 +42,10 @@ export async function readStartedWith(files: Files, path: string): Promise<Start
 }
 
 /**
- * For implementations that start etcd themselves. Where it fails there is no record: an older one would be wrong.
- * @param startedAt for an etcd that runs already, whose files are still the same: a program that is newer is not the one that runs
+ * Writes the start record, for service managers that spawn etcd directly. On failure, removes the previous record,
+ * which would be stale.
+ * @param startedAt start time of an already running etcd with unchanged configuration; a binary changed after this time
+ * is recorded as different
  */
 export async function recordStart(files: Files, unit: EtcdUnit, startedAt?: Date): Promise<void> {
   const { startedWithFile } = unit;

@@ -1,10 +1,11 @@
 /**
- * A mark near the end of a write-ahead log: where it stands, and which bytes stand there. A log is only ever appended to, so one that
- * has the mark is the log in which it was made, and ends no earlier. An older copy lacks it. Every record's checksum goes over all
- * records before it, so that equal bytes mean an equal past.
+ * A WAL mark is an offset near the end of the write-ahead log plus the bytes at that offset. The WAL is append-only, so
+ * a WAL that contains the mark is the same log and is at least as long, whereas an older copy lacks it. Record
+ * checksums are chained, so matching bytes imply a matching history.
  *
- * It is one line of text, which the shell compares before each start (start-scripts.ts):
- * `<member> <device>:<inode of the data directory> <segment> <offset> <bytes in hex, with spaces>`. The checksum and the process have lines of their own.
+ * The mark is stored as one line, which a shell script checks before each start (start-scripts.ts):
+ * `<member> <device>:<data directory inode> <segment> <offset> <space-separated hex bytes>`.
+ * The checksum and the PID are on separate lines.
  */
 import { join } from 'node:path';
 import type { Files } from '../files/files.js';
@@ -13,32 +14,32 @@ import { WalChecksum } from './wal-checksum.js';
 import { walDirectory } from './wal-directory.js';
 
 export interface WalMark {
-  /** Whose log it is, in the words of whoever makes the mark. */
+  /** Identifies the member that owns the WAL. The caller chooses the format. */
   readonly member: string;
   /** `<device>:<inode>` of the data directory. */
   readonly directory: string;
   readonly segment: string;
   readonly offset: number;
-  /** As `od -An -tx1` prints them. */
+  /** Hex bytes in `od -An -tx1` format. */
   readonly bytes: string;
-  /** SHA-1 of what stands before the mark in its segment (wal-sum.ts); undefined: an agent of an earlier version has made the mark. */
+  /** SHA-1 of the segment up to the mark (wal-checksum.ts). Older agents omit this field. */
   readonly sum?: string;
-  /** The process that was writing the log then; undefined: an agent of an earlier version has made the mark. */
+  /** The process that was writing the WAL when the mark was taken. Older agents omit this field. */
   readonly pid?: number;
 }
 
 type WalLocation = Pick<EtcdUnit, 'dataDir' | 'walDir'>;
 
-/** As many as `od` prints in one line. They end with the last one that is not zero. */
+/** One line of `od` output. The mark ends at the segment's last non-zero byte. */
 const markBytesMax = 16;
-/** Read at a time. The written part of a segment is taken to end where as many zeros begin; then the mark is an older one. */
+/** Read size. An all-zero page is treated as the end of the written data, which at worst yields an earlier mark. */
 const pageBytes = 64 * 1024;
 
 export function walMarkLine({ member, directory, segment, offset, bytes }: WalMark): string {
   return `${member} ${directory} ${segment} ${offset} ${bytes}`;
 }
 
-/** undefined: the line holds none. */
+/** Returns undefined if the line is not a valid mark. */
 export function parseWalMark(line: string): WalMark | undefined {
   const match = /^(\S+) (\d+:\d+) (\S+\.wal) (\d+) ([0-9a-f]{2}(?: [0-9a-f]{2})*)$/.exec(line);
   if (match === null) return undefined;
@@ -53,8 +54,8 @@ export function parseWalMark(line: string): WalMark | undefined {
 }
 
 /**
- * The mark of the log as it is now; undefined where there is none. `known`, an earlier one of the same log, saves reading, and so does
- * `sum`, which has read what is before that.
+ * Returns a mark for the current end of the WAL, or undefined if the WAL is empty. To avoid rereading data, pass an
+ * earlier mark of the same WAL as `known` and its running checksum as `sum`.
  */
 export async function readWalMark(
   files: Files,
@@ -68,7 +69,7 @@ export async function readWalMark(
   for (const segment of segments.slice(-2).reverse()) {
     const path = join(walDir, segment);
     const end = await writtenEnd(files, path, known?.segment === segment ? known.offset : 0);
-    // The newest may have been cut a moment ago.
+    // The newest segment may have just been created and still be empty.
     if (end === 0) continue;
     const offset = Math.max(0, end - markBytesMax);
     const bytes = hex(await files.readRange(path, offset, end - offset));
@@ -78,7 +79,7 @@ export async function readWalMark(
   return undefined;
 }
 
-/** Whether the log has the mark. etcd removes its oldest segments: where the mark's was one of them, the log has gone far beyond it. */
+/** True if the WAL contains the mark, or has advanced so far that etcd has purged the marked segment. */
 export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark): Promise<boolean> {
   const walDir = walDirectory(place);
   const segments = await walSegments(files, walDir);
@@ -89,8 +90,8 @@ export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark
 }
 
 /**
- * Whether what stands before the mark in its segment is as it was. etcd reads a damaged segment to the damage, and up to 3.6 it may take
- * that for the end of its log. It does so in the newest one only, so that older ones are left to it.
+ * True if the marked segment is unchanged up to the mark. etcd 3.6 and earlier can mistake corruption in the newest
+ * segment for the end of the log. etcd detects corruption in older segments itself, so they are not checked.
  */
 export async function isUndamaged(
   files: Files,
@@ -99,12 +100,12 @@ export async function isUndamaged(
   sum: WalChecksum = new WalChecksum(),
 ): Promise<boolean> {
   const walDir = walDirectory(place);
-  // One that etcd has removed since had its time.
+  // A segment that etcd has purged no longer matters.
   if (mark.sum === undefined || !(await walSegments(files, walDir)).includes(mark.segment)) return true;
   return (await sum.upTo(files, join(walDir, mark.segment), mark.offset)) === mark.sum;
 }
 
-/** Whether it is the very directory in which the mark was made, and its log has the mark. */
+/** True if the data directory has the device and inode recorded in the mark, and its WAL contains the mark. */
 export async function isMarked(files: Files, place: WalLocation, mark: WalMark): Promise<boolean> {
   return (
     (await identityOf(files, place.dataDir)) === mark.directory && (await hasWalMark(files, place, mark))
@@ -120,7 +121,7 @@ async function identityOf(files: Files, dataDir: string): Promise<string> {
   return 'ino' in status ? `${status.dev}:${status.ino}` : status.kind;
 }
 
-/** Where the written part of a segment ends, which is followed by zeros. `from` is within it. */
+/** Finds the end of the written data in a zero-padded segment. `from` must be within the written data. */
 async function writtenEnd(files: Files, path: string, from: number): Promise<number> {
   const status = await files.stat(path);
   const pages = 'size' in status ? Math.ceil(status.size / pageBytes) : 0;
@@ -130,7 +131,8 @@ async function writtenEnd(files: Files, path: string, from: number): Promise<num
   };
   let written = Math.floor(from / pageBytes);
   let end = (await endIn(written)) ?? 0;
-  // In steps that double, then halving what is left: a handful of reads for a whole segment, and two where little was added.
+  // Exponential search, then binary search. This takes a handful of reads for a whole segment, and two if little was
+  // appended.
   let unwritten = pages;
   for (let step = 1; written + step < unwritten; step *= 2) {
     const found = await endIn(written + step);
@@ -148,7 +150,7 @@ async function writtenEnd(files: Files, path: string, from: number): Promise<num
 
 const zeros = Buffer.alloc(pageBytes);
 
-/** Found by halving, since a native comparison of a page takes a thousandth of the time of a loop over it. */
+/** Uses binary search, because a native buffer comparison is about 1,000 times faster than looping over the page. */
 function lastWritten(bytes: Uint8Array): number | undefined {
   const isEmpty = (from: number, to: number) => zeros.compare(bytes, from, to, 0, to - from) === 0;
   let [from, to] = [0, bytes.length];

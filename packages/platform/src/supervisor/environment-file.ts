@@ -1,16 +1,16 @@
 /**
- * Reads an environment file the way systemd's EnvironmentFile= does, for the manager that starts etcd itself: the same
- * etcd.conf must mean the same under both. Writing such files does not belong here.
+ * Parses an environment file like systemd's EnvironmentFile=, so that etcd.conf has the same meaning under the built-in
+ * supervisor. This module does not write such files.
  */
 
 export type EnvironmentReading =
   | { readonly kind: 'values'; readonly values: Readonly<Record<string, string>> }
-  /** A quote that is never closed would swallow the lines after it; `line` counts from 1. */
+  /** An unterminated quote would swallow the following lines. `line` is 1-based. */
   | { readonly kind: 'unterminated'; readonly line: number };
 
 /**
- * `KEY=value`, `KEY="value"`, `KEY='value'`; comments start with `#` or `;`. Lines that are no assignment are passed
- * over, as systemd does. The last assignment of a key wins.
+ * Accepts `KEY=value`, `KEY="value"` and `KEY='value'`. Like systemd, ignores comments (`#` or `;`) and other lines
+ * without an assignment. The last assignment to a key wins.
  */
 export function readEnvironment(text: string): EnvironmentReading {
   const values: Record<string, string> = {};
@@ -29,7 +29,7 @@ export function readEnvironment(text: string): EnvironmentReading {
   return { kind: 'values', values };
 }
 
-/** Undefined when a quote stays open or the line continues on the next, which our files never do. */
+/** Returns undefined for an unterminated quote or a line continuation. Our generated files contain neither. */
 function unquote(text: string): string | undefined {
   const quote = text[0];
   let value = '';

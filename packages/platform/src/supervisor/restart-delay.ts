@@ -1,18 +1,18 @@
-/** How long a supervised etcd that ended waits for its next start. */
+/** Restart backoff for a supervised etcd. */
 
 const firstMs = 100;
 const secondMs = 1_000;
 const delayMsMax = 60_000;
 
-/** An etcd that ran this long is taken to have been well; its end starts the delays from the first again. */
+/** The backoff resets once etcd has run for this long. */
 export const stableAfterMs = 60_000;
 
-/** Etcds that lost the same switch or disk must not come back in step for ever. */
+/** Keeps members that failed together, for example on a shared switch or disk, from restarting in lockstep. */
 const jitterMax = 0.2;
 
 /**
- * Delay before restart number `failures` (from 1) in a row: 100 ms, then 1, 2, 4 … 60 s and up to a fifth more, as
- * `chance` (0 to 1) says.
+ * Delay after `failures` consecutive exits (starting at 1): 100 ms, then 1, 2, 4 … 60 s plus up to 20% jitter. `chance`
+ * (0 to 1) scales the jitter.
  */
 export function restartDelayMs(failures: number, chance: number): number {
   return failures <= 1

@@ -1,7 +1,4 @@
-/**
- * The process manager with real processes. A shell script stands in for the etcd binary: what is tested is who starts,
- * finds and ends a process, not what etcd does.
- */
+/** Tests how the process manager starts, finds and stops real processes. A shell script stands in for the etcd binary. */
 import { spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,8 +16,8 @@ afterAll(removeTranspiledSources);
 const isRoot = process.getuid?.() === 0;
 
 /**
- * Notes its pid, then behaves as ETCD_BEHAVIOUR says. `polite` notes a SIGTERM at once. `stubborn` has
- * children, and does not listen to SIGTERM. Both note when they are ready for it.
+ * Records its PID, then acts according to ETCD_BEHAVIOUR. `polite` records SIGTERM immediately. `stubborn` spawns
+ * children and ignores SIGTERM. Both report when they are ready for the signal.
  */
 const standIn = `#!/bin/sh
 echo $$ >> "$ETCD_STARTS"
@@ -55,13 +52,13 @@ function world(behaviour = 'run', given: 'permit' | 'wal' | 'nothing' = 'permit'
     writeFileSync(at('data/member/wal/0000000000000000-0000000000000000.wal'), '');
   }
   const stateFile = at('state/etcd-process.json');
-  // The shell makes the file before it writes the pid.
+  // The shell creates the file before it writes the PID.
   const starts = () =>
     existsSync(at('starts'))
       ? readFileSync(at('starts'), 'utf8').split('\n').filter(Boolean).map(Number)
       : [];
   onTestFinished(async () => {
-    // The latest one may not have noted its pid yet; the record knows it.
+    // The newest process may not have written its PID yet, so also check the supervision record.
     const recorded = existsSync(stateFile)
       ? JSON.parse(readFileSync(stateFile, 'utf8')).child?.identity?.pid
       : undefined;
@@ -83,7 +80,7 @@ function world(behaviour = 'run', given: 'permit' | 'wal' | 'nothing' = 'permit'
   return { directory, at, unit, stateFile, starts, open, running };
 }
 
-/** Kills what this test started, and waits for its end. Only a stand-in leads a session of its own. */
+/** Kills a process that this test started and waits for it to exit. Only the stand-ins are session leaders. */
 async function end(pid: number): Promise<void> {
   await eventually(async () => {
     if ((await processStat(pid))?.sessionId !== pid) {
@@ -92,7 +89,7 @@ async function end(pid: number): Promise<void> {
     try {
       process.kill(pid, 'SIGKILL');
     } catch {
-      // It ended between the look and the signal.
+      // The process exited between the check and the signal.
     }
     return false;
   });
@@ -196,7 +193,7 @@ test('an etcd that ends at once is retried ever more slowly, and says how it end
 test('delays between restarts are 0.1, 1, 2, 4 … and never more than 60 seconds', () => {
   const delays = [1, 2, 3, 4, 5, 6, 7, 8, 9, 2000].map((failures) => restartDelayMs(failures, 0));
   expect(delays).toEqual([100, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000, 60_000]);
-  // From the second on up to a fifth more, so that three hosts do not come back in step.
+  // From the second restart on, up to 20% jitter keeps hosts from restarting in lockstep.
   expect([1, 2, 3, 2000].map((failures) => restartDelayMs(failures, 0.5))).toEqual([
     100, 1_100, 2_200, 66_000,
   ]);
@@ -228,7 +225,7 @@ test('an etcd that does not listen to SIGTERM is killed at the deadline', async 
   await manager.install(unit);
   await manager.start();
   await eventually(async () => existsSync(at('starts.ready')));
-  // Told of it, it cannot be missed: it lasts no longer than the stop.
+  // Subscribe instead of polling, because this state lasts only as long as the stop.
   const heard: ServiceState[] = [];
   manager.onChange(() => {
     void manager.observe().then((state) => heard.push(state));
@@ -288,7 +285,7 @@ test('a listener hears of every change: started, ended, started again, stopping,
   const deaf = manager.onChange(() => {
     throw new Error('a listener that fails is not etcd’s business');
   });
-  // The state is settled when the listener is called: observe tells the new one.
+  // Listeners run after the state has changed, so observe returns the new state.
   const unsubscribe = manager.onChange(() => {
     void manager.observe().then((state) => heard.push(state.kind));
   });
@@ -459,7 +456,7 @@ test('without the clearance of this very boot nothing is started, restarts inclu
   const refused = { kind: 'conditionFailed', why: expect.stringContaining(diskVerifiedFile) };
   await manager.start();
   expect(await manager.observe()).toMatchObject(refused);
-  // What is left of the boot before, on a disk that keeps it.
+  // Simulate a file left on a persistent disk by the previous boot.
   writeFileSync(diskVerifiedFile, '00000000-0000-4000-8000-000000000000\n');
   await manager.start();
   expect(await manager.observe()).toMatchObject(refused);

@@ -1,12 +1,12 @@
 /**
- * etcd without systemd: this process starts it, notices its end and starts it again, for containers and laptops. etcd
- * outlives this process; the next one adopts it by pid and start time, or, when a crash fell between the spawn and the
- * record of it, by the marker in its environment, so that a second etcd is never started beside a first.
+ * Supervises etcd without systemd, for containers and laptops. etcd outlives this process, and the next agent adopts it
+ * by PID and start time. If the agent crashed between spawning etcd and recording it, the next agent finds etcd by a
+ * marker in its environment, so a duplicate is never started.
  *
- * What ends while it is watched is started again here. What ended while nobody watched is not: that is an unclean end, and
- * before such a start the agent has to compare the disk with what the peers remember.
+ * etcd is restarted automatically only if it exits while supervised. After an unsupervised exit, the agent must first
+ * check the disk against the raft position that the peers recorded.
  *
- * One manager per state file at a time: whoever opens it holds the exclusive lock of the directory around it.
+ * Only one manager may use a state file at a time. The caller must hold the exclusive lock on its directory.
  */
 import { randomUUID } from 'node:crypto';
 import { dirname, join } from 'node:path';
@@ -44,23 +44,26 @@ import {
 } from './supervision-record.js';
 
 export interface ProcessServicesOptions {
-  /** Where the manager remembers its etcd, e.g. `/var/lib/etcd-agent/etcd-process.json`. */
+  /** Path of the supervision record, such as `/var/lib/etcd-agent/etcd-process.json`. */
   readonly stateFile: string;
   readonly files?: Files;
   readonly clock?: Clock;
   readonly logger?: Logger;
-  /** How often an adopted etcd is looked at, milliseconds; the end of our own child is noticed at once. Default 500. */
+  /** Polling interval for an adopted etcd. Defaults to 500 ms. The exit of a direct child is detected immediately. */
   readonly pollMs?: number;
-  /** At least 0, less than 1: the jitter of restarts. Default Math.random. */
+  /** Random source in [0, 1) for restart jitter. Defaults to Math.random. */
   readonly chance?: () => number;
 }
 
-/** A spawn cut in half by our predecessor's death shows its marker only after exec; by then it has. */
+/**
+ * If the previous agent died while spawning etcd, the marker is not visible until the child calls exec. This allows
+ * time for that.
+ */
 const execGraceMs = 250;
-/** Of etcd's log: three ends in a row, each with the stacks of a thousand goroutines. */
+/** Enough of the etcd log to cover three consecutive crashes with 1,000 goroutine stacks each. */
 const searchedBytesMax = 4 * 1024 * 1024;
 
-/** One etcd process from its start to its end. */
+/** One etcd process, from start to exit. */
 interface Run {
   readonly kind: 'running';
   readonly process: SupervisedProcess;
@@ -83,9 +86,9 @@ type Phase =
   | { readonly kind: 'refused'; readonly why: string };
 
 /**
- * Opens the manager: adopts the etcd of the state file when it runs, and starts nothing when it does not. One that should
- * run and does not is `inactive`, `ended while nobody watched`, `enabled: 'yes'` until somebody starts or stops it. Throws
- * a ServiceError when the state file cannot be used.
+ * Opens the manager and adopts the recorded etcd process if it is running. Never starts etcd. If etcd should be running
+ * but is not, it is reported as `inactive` with `enabled: 'yes'` until the next start or stop. Throws a ServiceError if
+ * the state file is unusable.
  */
 export async function openProcessServices(options: ProcessServicesOptions): Promise<ServiceManager> {
   const files = options.files ?? linuxFiles;
@@ -100,10 +103,10 @@ class Supervisor implements ServiceManager {
   private readonly logger: Logger;
   private readonly closing = new AbortController();
   private readonly listeners = new Set<() => void>();
-  /** Changed by `become` alone. */
+  /** Change this only through `setPhase`. */
   private phase: Phase = { kind: 'stopped', result: 'not running' };
   private failures = 0;
-  /** Operations take turns; this is the end of the line. */
+  /** Tail of the promise chain that serializes operations. */
   private queue: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -120,7 +123,7 @@ class Supervisor implements ServiceManager {
     return { manager: 'process', name: stateFile, logCommand: `tail -n 100 ${this.logFile()}` };
   }
 
-  /** Costs nothing here. */
+  /** The state is in memory, so no cache is needed. */
   observeCached(): Promise<ServiceState> {
     return this.observe();
   }
@@ -184,7 +187,7 @@ class Supervisor implements ServiceManager {
 
   stop(deadlineMs: number): Promise<void> {
     return this.enqueue(async () => {
-      // First on disk: an agent killed in the middle of a stop must not start etcd again.
+      // Persist the stop first, so that an agent killed partway through does not restart etcd.
       await this.save({ wanted: false });
       const { phase } = this;
       if (phase.kind === 'running') {
@@ -203,7 +206,7 @@ class Supervisor implements ServiceManager {
     return this.enqueue(async () => {
       const { phase } = this;
       if (phase.kind !== 'running') return;
-      // What it did before says nothing of the next start.
+      // Reset the backoff, because earlier failures do not apply to a deliberate restart.
       this.failures = 0;
       await stopSupervised(phase.process, 0, this.clock);
     });
@@ -227,7 +230,7 @@ class Supervisor implements ServiceManager {
   }
 
   onChange(listener: () => void): () => void {
-    // A function of its own per call, so that the same listener may be given twice.
+    // Wrap the listener so that the same function can be registered twice.
     const own = () => listener();
     this.listeners.add(own);
     return () => this.listeners.delete(own);
@@ -237,11 +240,11 @@ class Supervisor implements ServiceManager {
     this.closing.abort();
     this.cancelRestart();
     await this.queue.catch(() => undefined);
-    // An operation that was in the line may have started a new wait.
+    // A queued operation may have scheduled another restart.
     this.cancelRestart();
   }
 
-  /** Called once, before anybody else can: settles what the predecessor left. */
+  /** Recovers the state left by the previous agent. Call once, before any other method. */
   async adoptRunning(): Promise<void> {
     const { child } = this.record;
     const found = await this.runningChild(child);
@@ -257,7 +260,7 @@ class Supervisor implements ServiceManager {
         'adopted etcd',
       );
     } else {
-      // Wanted without a child: a start that was refused, or an end that another predecessor found.
+      // `wanted` without a child means that a start was refused or that an earlier agent already detected the exit.
       const ended = this.record.wanted || child.kind !== 'none';
       await this.setStopped(ended ? 'ended while nobody watched' : 'not running');
     }
@@ -281,8 +284,8 @@ class Supervisor implements ServiceManager {
   }
 
   /**
-   * Starts etcd if rule one allows it. What goes wrong becomes the phase, and another attempt later. `marker`: the one that is on record
-   * already.
+   * Starts etcd if the start conditions are met. A failure is recorded in the phase and retried later. Pass `marker` if
+   * one has already been saved.
    */
   private async launch(marker = randomUUID()): Promise<void> {
     const { unit } = this.record;
@@ -293,7 +296,7 @@ class Supervisor implements ServiceManager {
     try {
       const condition = await startCondition(this.files, unit);
       if (condition.kind === 'unmet') {
-        this.logger.warn({ why: condition.why }, 'etcd is not started');
+        this.logger.warn({ why: condition.why }, 'not starting etcd: start conditions not met');
         this.setPhase({ kind: 'refused', why: condition.why });
         return;
       }
@@ -312,8 +315,8 @@ class Supervisor implements ServiceManager {
       });
     } catch (error) {
       if (this.phase.kind === 'running') {
-        // It runs and only its record is old: the marker is on disk, so a successor finds it all the same.
-        this.logger.error({ err: error }, 'the supervision record could not be brought up to date');
+        // etcd is running and only the record is stale. The next agent can still find etcd by the saved marker.
+        this.logger.error({ err: error }, 'failed to update the supervision record');
       } else {
         this.scheduleRestart({
           kind: 'notStarted',
@@ -334,10 +337,10 @@ class Supervisor implements ServiceManager {
     this.setPhase(run);
     supervised.ended
       .then((cause) => this.enqueue(() => this.onExit(run, cause)))
-      .catch((error: unknown) => this.logger.error({ err: error }, 'supervision of etcd failed'));
+      .catch((error: unknown) => this.logger.error({ err: error }, 'etcd supervision failed'));
   }
 
-  /** The end of a run that nobody asked for; a stop has already changed the phase. */
+  /** Handles an unexpected exit. After a requested stop, the phase has already changed. */
   private async onExit(run: Run, cause: ExitCause): Promise<void> {
     if (this.phase !== run || this.closing.signal.aborted) {
       return;
@@ -356,7 +359,7 @@ class Supervisor implements ServiceManager {
     this.failures += 1;
     const delayMs = Math.round(restartDelayMs(this.failures, (this.options.chance ?? Math.random)()));
     const cancel = new AbortController();
-    this.logger.warn({ lastExit, delayMs, failures: this.failures }, 'etcd ended; it is started again');
+    this.logger.warn({ lastExit, delayMs, failures: this.failures }, 'etcd exited; restarting');
     const againAt = new Date(this.clock.now().getTime() + delayMs);
     this.setPhase({ kind: 'waiting', lastExit, againAt, cancel });
     this.clock
@@ -365,7 +368,7 @@ class Supervisor implements ServiceManager {
         () => this.enqueue(async () => (cancel.signal.aborted ? undefined : this.launch())),
         () => undefined,
       )
-      .catch((error: unknown) => this.logger.error({ err: error }, 'restart of etcd failed'));
+      .catch((error: unknown) => this.logger.error({ err: error }, 'failed to restart etcd'));
   }
 
   private async setStopped(result: StopReason): Promise<void> {
@@ -386,7 +389,7 @@ class Supervisor implements ServiceManager {
       try {
         listener();
       } catch (error) {
-        this.logger.error({ err: error }, 'whoever was told of a change of etcd failed');
+        this.logger.error({ err: error }, 'etcd state change listener failed');
       }
     }
   }

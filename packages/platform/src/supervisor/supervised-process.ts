@@ -1,6 +1,6 @@
 /**
- * One etcd process: how it is spawned so that it outlives us, how it is ended, how its end is noticed, and how it is found again by the
- * marker in its environment. Whether it should run is decided in services-process.ts.
+ * Spawns, stops and watches a detached etcd process, and finds it again by the marker in its environment.
+ * services-process.ts decides whether etcd should be running.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { type FileHandle, open, readdir, readFile, rename, stat } from 'node:fs/promises';
@@ -19,15 +19,15 @@ import { type EtcdUnit, type ExitCause, ServiceError } from '../services/service
 import { recordStart } from '../services/started-with.js';
 import { readEnvironment } from './environment-file.js';
 
-/** Not ETCD_…: etcd warns of every variable with that prefix that it does not know. */
+/** Avoids the ETCD_ prefix, because etcd warns about unrecognized variables that use it. */
 const markerVariable = 'SUPERVISED_ETCD_INSTANCE';
-/** At a start, a log larger than this becomes `.1`, replacing the one before: twice this is what logs can take. */
+/** At each start, a log above this size is rotated to `.1`. Only one rotated log is kept. */
 const logBytesMax = 16 * 1024 * 1024;
 
-/** How long the kernel may take to end a process after SIGKILL before we call it stuck. */
+/** A process that has not exited this long after SIGKILL is considered stuck. */
 const killGraceMs = 10_000;
 
-/** A process that runs (or ran a moment ago) and the promise of its end, which never rejects. */
+/** A running or recently exited process. `ended` resolves on exit and never rejects. */
 export interface SupervisedProcess {
   readonly identity: ProcessIdentity;
   readonly ended: Promise<ExitCause>;
@@ -38,8 +38,8 @@ export type SpawnOutcome =
   | { readonly kind: 'ended'; readonly cause: ExitCause };
 
 /**
- * Starts etcd in a session of its own, its output appended to the log file, its environment the environment file's
- * values and nothing of ours. Throws a ServiceError when the start cannot even be tried.
+ * Starts etcd in a new session and appends its output to the log file. Its variables come from the environment file;
+ * none are inherited from the agent. Throws a ServiceError if the start cannot be attempted.
  */
 export async function spawnSupervised(
   files: Files,
@@ -72,7 +72,7 @@ export async function spawnSupervised(
   }
 }
 
-/** Watches a process that another of our processes spawned; how it ended cannot be known. Ends early when aborted. */
+/** Polls a process spawned by a previous agent until it exits or `signal` is aborted. The exit status is not available. */
 export function watchAdopted(
   identity: ProcessIdentity,
   clock: Clock,
@@ -85,12 +85,12 @@ export function watchAdopted(
     }
     return { kind: 'unknown' };
   };
-  // Aborted means that nobody is interested any more; the promise then never resolves.
+  // After an abort, the result is no longer needed and the promise stays pending.
   const ended = watch().catch(() => new Promise<ExitCause>(() => undefined));
   return { identity, ended };
 }
 
-/** Ends it as `ServiceManager.stop` says; throws a ServiceError when it is still there after SIGKILL. */
+/** Stops the process as described in `ServiceManager.stop`. Throws a ServiceError if it survives SIGKILL. */
 export async function stopSupervised(
   supervised: SupervisedProcess,
   deadlineMs: number,
@@ -104,7 +104,7 @@ export async function stopSupervised(
       return;
     }
   }
-  const detail = `process ${identity.pid} did not end within ${killGraceMs} ms of SIGKILL`;
+  const detail = `process ${identity.pid} did not exit within ${killGraceMs} ms of SIGKILL`;
   throw new ServiceError('stop', detail, true);
 }
 
@@ -118,13 +118,13 @@ async function exitsWithin(supervised: SupervisedProcess, waitMs: number, clock:
   return Promise.race([ended, late]).finally(() => waiting.abort());
 }
 
-/** The session leader that carries this marker, if one runs. Sees the processes that this user may look at. */
+/** Finds the running session leader with this marker, among the processes that the current user can inspect. */
 export async function findByMarker(marker: string): Promise<ProcessIdentity | undefined> {
   const wanted = Buffer.from(`${markerVariable}=${marker}\0`);
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
   for (const pid of pids) {
     const environment = await readFile(`/proc/${pid}/environ`).catch(() => undefined);
-    // What etcd itself might start would inherit the marker; only the process we made leads a session.
+    // Children of etcd would inherit the marker, but only the process that we spawned is a session leader.
     if (environment?.includes(wanted) && (await processStat(pid))?.sessionId === pid) {
       const found = await processIdentity(pid);
       if (found.kind === 'running') {
@@ -156,14 +156,14 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
     const where = `${unit.environmentFile} line ${reading.line}`;
     throw new ServiceError(
       'start',
-      `${where} has a quote that is not closed, or continues on the next line`,
+      `${where} has an unterminated quote or a line continuation`,
       false,
     );
   }
   return reading.values;
 }
 
-/** Only root can be somebody else; for everybody else etcd runs as they do. */
+/** Only root can switch users. Otherwise etcd runs as the current user. */
 async function ownerOf(unit: EtcdUnit): Promise<Owner | undefined> {
   if (process.getuid?.() !== 0 || (unit.user === undefined && unit.group === undefined)) {
     return undefined;
@@ -171,17 +171,17 @@ async function ownerOf(unit: EtcdUnit): Promise<Owner | undefined> {
   const user =
     unit.user === undefined ? ({ kind: 'account', uid: 0, gid: 0 } as const) : await lookupAccount(unit.user);
   if (user.kind === 'missing') {
-    throw new ServiceError('start', `there is no user ${unit.user}`, false);
+    throw new ServiceError('start', `user ${unit.user} does not exist`, false);
   }
   const group =
     unit.group === undefined ? ({ kind: 'group', gid: user.gid } as const) : await lookupGroup(unit.group);
   if (group.kind === 'missing') {
-    throw new ServiceError('start', `there is no group ${unit.group}`, false);
+    throw new ServiceError('start', `group ${unit.group} does not exist`, false);
   }
   return { uid: user.uid, gid: group.gid };
 }
 
-/** Undefined where it cannot be opened, on a full disk say: an etcd without a log is better than none. */
+/** Returns undefined if the log cannot be opened, for example on a full disk. etcd should start even without a log. */
 async function openLog(path: string): Promise<FileHandle | undefined> {
   try {
     const size = await stat(path).then(

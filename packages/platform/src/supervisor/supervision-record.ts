@@ -1,6 +1,6 @@
 /**
- * What the process manager remembers on disk, so that another agent process can take over a running etcd. Written
- * before and after every step that a crash could cut in half.
+ * The process manager's persistent state, which lets a new agent process adopt a running etcd. It is written before and
+ * after every step that a crash could interrupt.
  */
 import { dirname } from 'node:path';
 import { FileError } from '../files/file-error.js';
@@ -10,7 +10,7 @@ import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
 
 export type SupervisedChild =
   | { readonly kind: 'none' }
-  /** About to be spawned, or spawned and not yet recorded: only the marker in its environment tells. */
+  /** etcd may or may not have been spawned. The only way to find out is to search for the environment marker. */
   | { readonly kind: 'starting'; readonly marker: string }
   | {
       readonly kind: 'running';
@@ -23,14 +23,14 @@ export type SupervisedChild =
 export interface SupervisionRecord {
   readonly schema: 1;
   readonly unit?: EtcdUnit;
-  /** Started and not stopped: etcd is to run, now and after every restart of the agent. */
+  /** True from a start until the next stop: etcd should be running, including after an agent restart. */
   readonly wanted: boolean;
   readonly child: SupervisedChild;
 }
 
 const recordBytesMax = 64 * 1024;
 
-/** Reads the record; a missing file is the empty record. Throws a ServiceError for anything that is not one of ours. */
+/** Reads the record, or returns an empty one if the file is missing. Throws a ServiceError if the file is invalid. */
 export async function loadRecord(files: Files, stateFile: string): Promise<SupervisionRecord> {
   let text: string;
   try {
@@ -47,13 +47,13 @@ export async function loadRecord(files: Files, stateFile: string): Promise<Super
       return value;
     }
   } catch {
-    // Falls through: not JSON and not a record get the same answer.
+    // Invalid JSON and an invalid record produce the same error below.
   }
-  const detail = `${stateFile} is not a supervision record; make sure that no etcd runs, then remove it`;
+  const detail = `${stateFile} is not a supervision record; make sure that etcd is not running, then remove the file`;
   throw new ServiceError('supervise', detail, false);
 }
 
-/** The etcd of the record, where exactly that process still runs. Looks only: it may belong to a manager at work. */
+/** Returns the recorded etcd process if it is still running. Read-only, because an active manager may own the record. */
 export async function supervisedProcess(
   files: Files,
   stateFile: string,
@@ -62,7 +62,7 @@ export async function supervisedProcess(
   return child.kind === 'running' && (await isSameProcess(child.identity)) ? child.identity : undefined;
 }
 
-/** Writes the record durably; makes its directory when there is none. */
+/** Writes the record durably, creating its directory if necessary. */
 export async function saveRecord(files: Files, stateFile: string, record: SupervisionRecord): Promise<void> {
   try {
     if (!(await files.exists(dirname(stateFile)))) {

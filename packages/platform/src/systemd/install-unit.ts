@@ -1,4 +1,4 @@
-/** The files that make etcd a unit of systemd: a unit where the distribution has none, and drop-ins that win over it. */
+/** Installs the systemd files for etcd: the drop-ins, and a base unit if the distribution does not provide one. */
 import { join } from 'node:path';
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
@@ -9,14 +9,14 @@ import { renderBaseUnit, renderDropIn, unitFileHead } from './unit-file.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
 export interface UnitPlace {
-  /** With its suffix. */
+  /** The unit name, including its suffix. */
   readonly name: string;
   readonly unitDirectory: string;
   readonly files: Files;
   readonly systemctl: Systemctl;
 }
 
-/** Throws ServiceError: of a masked unit too, with the command that allows it. */
+/** Throws a ServiceError on failure. If the unit is masked, the error includes the command to unmask it. */
 export async function installUnit(
   unit: EtcdUnit,
   { name, unitDirectory, files, systemctl }: UnitPlace,
@@ -26,14 +26,14 @@ export async function installUnit(
     throw new ServiceError('install', shown, true);
   }
   if (shown.get('LoadState') === 'masked') {
-    const next = `${name} is masked; allow it first: systemctl unmask ${name}`;
+    const next = `${name} is masked; unmask it first: systemctl unmask ${name}`;
     throw new ServiceError('install', next, false);
   }
   const unitPath = join(unitDirectory, name);
   const dropInDirectory = `${unitPath}.d`;
   const oursAlready = (await currentText(files, unitPath)).startsWith(unitFileHead);
   const base = shown.get('LoadState') === 'not-found' || oursAlready;
-  // Render all before writing one: a refused path must leave nothing half done.
+  // Render all files before writing any, so that an invalid path cannot leave a partial installation.
   const dropInText = renderDropIn(unit);
   const sandboxText = renderSandbox(unit);
   const unitText = renderBaseUnit(unit);

@@ -1,20 +1,20 @@
 /**
- * A unit's log as `journalctl -o json` prints it, read into the lines of one run after another. Pure.
+ * Parses `journalctl -o json` output and groups a unit's entries by run (systemd invocation).
  *
- * journald keeps what comes to it in the order of arrival, and a service's lines come by several ways: systemd's own about
- * it, its output, and what it sends to journald itself (etcd 3.4 does both of the latter). Within a run that is a matter of
- * milliseconds, and it is enough for the last words to stand behind "Main process exited", or among the lines of a start
- * those of an earlier moment.
+ * journald stores entries in arrival order, and they come from three sources: systemd's messages about the service, the
+ * service's output, and messages that it sends directly to journald (etcd 3.4 uses the last two). The sources can be a
+ * few milliseconds apart. That is enough for etcd's last line to appear after "Main process exited" or among the lines
+ * of the next start.
  */
 
 export interface JournalEntry {
   readonly text: string;
-  /** The run it belongs to; undefined before systemd 232. */
+  /** The invocation ID. Undefined before systemd 232. */
   readonly run: string | undefined;
   readonly way: 'systemd' | 'sent' | 'output';
 }
 
-/** The entries, in the order of arrival. */
+/** Returns the entries in arrival order. */
 export function readJournal(journal: string): readonly JournalEntry[] {
   return journal
     .split('\n')
@@ -22,7 +22,10 @@ export function readJournal(journal: string): readonly JournalEntry[] {
     .map(readEntry);
 }
 
-/** The same, run by run: that it starts, what it sent, what it printed, what systemd says of its end. */
+/**
+ * Groups entries by run. Each run lists systemd's start message, direct journal messages, process output, and then
+ * systemd's remaining messages.
+ */
 export function byRun(entries: readonly JournalEntry[]): readonly JournalEntry[] {
   if (entries.some(({ run }) => run === undefined)) return entries;
   const runs = new Map<string | undefined, JournalEntry[]>();
@@ -34,7 +37,7 @@ export function byRun(entries: readonly JournalEntry[]): readonly JournalEntry[]
   return [...runs.values()].flatMap((run) => {
     const of = (way: JournalEntry['way']) => run.filter((entry) => entry.way === way);
     const said = of('systemd');
-    // Of a run whose beginning is not in the text any more systemd has said only what comes after it.
+    // If the beginning of the run is missing from the input, there is no start message to put first.
     const starts = run[0]?.way === 'systemd' ? said.slice(0, 1) : [];
     return [...starts, ...of('sent'), ...of('output'), ...said.slice(starts.length)];
   });
@@ -43,7 +46,7 @@ export function byRun(entries: readonly JournalEntry[]): readonly JournalEntry[]
 function readEntry(line: string): JournalEntry {
   const fields = parse(line);
   const own = fields._SYSTEMD_INVOCATION_ID;
-  // Of its own lines about a unit systemd names the unit's run beside that of process 1, which it has none of.
+  // systemd's own messages identify the unit's run in INVOCATION_ID, because PID 1 has no invocation ID itself.
   const about = fields.INVOCATION_ID;
   const run = typeof about === 'string' ? about : typeof own === 'string' ? own : undefined;
   const sent = fields._TRANSPORT === 'journal' ? 'sent' : 'output';
@@ -59,7 +62,7 @@ function parse(line: string): Readonly<Record<string, unknown>> {
   }
 }
 
-/** What is not UTF-8 is printed as an array of bytes. */
+/** journalctl prints a non-UTF-8 message as an array of bytes. */
 function textOf(message: unknown): string {
   if (typeof message === 'string') return message;
   return Array.isArray(message) ? Buffer.from(message as number[]).toString('utf8') : '';

@@ -22,7 +22,7 @@ test.each([
     { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '90000000', WATCHDOG_PID: '7' },
     { socket, watchdogMs: 90_000 },
   ],
-  // The watchdog of whoever started this process is not for it.
+  // Ignore a watchdog that was configured for the parent process.
   [
     { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '90000000', WATCHDOG_PID: '6' },
     { socket, watchdogMs: undefined },

@@ -1,28 +1,31 @@
 /**
- * What a service tells the systemd that started it (sd_notify(3)): that it is ready, lives, ends, and how it is. Node.js
- * has no Unix datagrams, so `systemd-notify` says it. When to say what is the caller's to decide.
+ * Sends readiness, watchdog, stopping and status notifications to systemd (sd_notify(3)). Uses `systemd-notify`,
+ * because Node.js does not support Unix datagram sockets. The caller decides when to send each one.
  */
 import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../host/run-program.js';
 
-/** systemd-notify waits up to five seconds until systemd has taken the message. */
+/** systemd-notify waits up to five seconds for systemd to process the message. */
 const notifyTimeoutMs = 10_000;
-/** What `systemctl status` shows in a line or two. */
+/** Fits in one or two lines of `systemctl status`. */
 const valueCharactersMax = 300;
 
 export interface NotifySettings {
-  /** Where systemd listens; a path, or `@` and an abstract name. */
+  /** The notification socket: a path, or `@` followed by an abstract socket name. */
   readonly socket: string;
-  /** Without a ping for this long systemd kills the service; undefined: it does not watch. */
+  /** systemd kills the service after this long without a ping. Undefined if the watchdog is disabled. */
   readonly watchdogMs: number | undefined;
 }
 
-/** Assignments of one message, e.g. `{ READY: '1', STATUS: 'all is well' }`. */
+/** The fields of one notification, such as `{ READY: '1', STATUS: 'healthy' }`. */
 export type NotifyMessage = Readonly<Partial<Record<'READY' | 'WATCHDOG' | 'STOPPING' | 'STATUS', string>>>;
 
-/** Sends one message. Rejects with an Error that says why systemd was not told. */
+/** Sends one notification. Rejects with the reason if delivery fails. */
 export type Notify = (message: NotifyMessage) => Promise<void>;
 
-/** What systemd asks of this process by its environment; undefined where nobody wants to be told: a checkout, a container. */
+/**
+ * Reads the notification settings from the environment. Returns undefined outside systemd, for example in development
+ * or in a container.
+ */
 export function notifySettings(
   environment: Readonly<Record<string, string | undefined>>,
   pid: number,
@@ -35,8 +38,8 @@ export function notifySettings(
 }
 
 /**
- * The arguments of systemd-notify. No `--no-block`: systemd 239 has no such option. A line feed in a value would begin an
- * assignment of its own.
+ * Builds the systemd-notify arguments. Omits `--no-block`, which systemd 239 does not support. Strips newlines from
+ * values, because a newline would start a new assignment.
  */
 export function notifyArguments(message: NotifyMessage): readonly string[] {
   return Object.entries(message).map(([name, value]) => {
@@ -50,7 +53,7 @@ export function notifyArguments(message: NotifyMessage): readonly string[] {
   });
 }
 
-/** Tells the systemd of these settings. */
+/** Creates a notifier for the socket in these settings. */
 export function systemdNotify(
   { socket }: NotifySettings,
   run: (args: readonly string[], env: Readonly<Record<string, string>>) => Promise<ProgramResult> = runNotify,

@@ -1,4 +1,4 @@
-/** The systemd adapter against a scripted systemctl and real unit files in a directory of the test's own. */
+/** Tests the systemd adapter with a scripted systemctl and real unit files in a temporary directory. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, lstatSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -44,7 +44,7 @@ function scripted(shown: () => string, answers: Record<string, ProgramResult> = 
   return { services, calls, unitDirectory, at: (name: string) => join(unitDirectory, name) };
 }
 
-/** A clock on which sleeping takes no time. */
+/** A fake clock whose `sleep` returns immediately. */
 function skippingClock(): Clock {
   let nowMs = 0;
   return {
@@ -302,7 +302,6 @@ test.each([
   async (_what, left, complaint) => {
     let active = 'deactivating';
     const services = systemdServices({
-      // Waiting costs no time here.
       clock: skippingClock(),
       async systemctl(args) {
         if (args[0] === 'kill') {
@@ -345,7 +344,7 @@ test('a unit is read with what a distribution passes to etcd', async () => {
 test.each([
   ['enabled', []],
   ['disabled', ['enable --no-ask-password etcd.service']],
-  // By a link on /run: gone at the next boot.
+  // Enabled by a symlink in /run, which does not survive a reboot.
   ['enabled-runtime', ['enable --no-ask-password etcd.service']],
 ])('of a unit that is %s, enabling asks systemd for what is missing and no more', async (state, expected) => {
   const { services, calls } = scripted(() => `UnitFileState=${state}\n`);
@@ -365,7 +364,7 @@ test.each([
   for (const each of [...wants, ...others]) symlinkSync('/lib/systemd/system/gone.service', at(each));
   await services.disable();
   expect(calls).toEqual(['disable --no-ask-password etcd.service']);
-  // What is not masked systemctl deals with.
+  // systemctl removes the symlinks itself unless the unit is masked.
   const there = (name: string) => lstatSync(at(name), { throwIfNoEntry: false }) !== undefined;
   expect(wants.map(there)).toEqual([bySystemctl, bySystemctl]);
   expect(others.map(there)).toEqual([true, true]);

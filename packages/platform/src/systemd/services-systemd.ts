@@ -1,4 +1,4 @@
-/** etcd under systemd: started, stopped and observed. The calls are made in systemctl.ts, the unit's files in install-unit.ts. */
+/** Starts, stops and observes etcd under systemd. See systemctl.ts for the calls and install-unit.ts for the unit files. */
 import { join } from 'node:path';
 import type { Files } from '../files/files.js';
 import { linuxFiles } from '../files/linux-files.js';
@@ -26,31 +26,31 @@ import { UnitJournal } from './unit-journal.js';
 import { readUnit, type UnitReading } from './unit-reading.js';
 
 const pollMs = 100;
-/** How long the kernel may take to end a process after SIGKILL before we call it stuck (a dead disk, usually). */
+/** A process that has not exited this long after SIGKILL is considered stuck, usually on a failed disk. */
 const killGraceMs = 10_000;
 
 export interface SystemdOptions {
-  /** Unit name with suffix, default `etcd.service`. */
+  /** The unit name, including its suffix. Defaults to `etcd.service`. */
   readonly name?: string;
-  /** Where unit files of the administrator live, default `/etc/systemd/system`. */
+  /** The directory for local unit files. Defaults to `/etc/systemd/system`. */
   readonly unitDirectory?: string;
   readonly files?: Files;
   readonly clock?: Clock;
   /** Runs systemctl with these arguments; replaced in tests. */
   readonly systemctl?: CallProgram;
-  /** Runs journalctl likewise. */
+  /** Runs journalctl; replaced in tests. */
   readonly journalctl?: CallProgram;
 }
 
 export interface SystemdServiceManager extends ServiceManager {
   readonly kind: 'systemd';
   readUnit(): Promise<UnitReading>;
-  /** Forbids every start, also by a package that is being installed. Fails where the administrator has a unit file of that name. */
+  /** Prevents any start, including by a package installation. Fails if a local unit file with this name exists. */
   mask(): Promise<void>;
   unmask(): Promise<void>;
 }
 
-/** The systemd implementation of the ServiceManager port. Acting needs root. */
+/** The systemd implementation of the ServiceManager port. Changes require root. */
 export function systemdServices(options: SystemdOptions = {}): SystemdServiceManager {
   const name = options.name ?? 'etcd.service';
   const unitDirectory = options.unitDirectory ?? '/etc/systemd/system';
@@ -64,7 +64,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     | { readonly state: ServiceState; readonly atMs: number; readonly process: ProcessIdentity }
     | undefined;
 
-  /** How often something was done here. */
+  /** Counts actions, so that an observation that overlaps with one is not cached. */
   let acts = 0;
 
   function forgetObservation(): void {
@@ -81,14 +81,14 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     if (typeof shown === 'string') {
       return { kind: 'unknown', why: shown };
     }
-    // hrtime reads CLOCK_MONOTONIC, the clock of systemd's own timestamps; the Clock port's zero is elsewhere.
+    // hrtime reads CLOCK_MONOTONIC, which systemd uses for its timestamps. The Clock port has a different origin.
     const state = stateFromProperties(shown, clock.now(), Number(process.hrtime.bigint() / 1_000_000n));
     const looked = state.kind === 'active' ? await processIdentity(state.pid) : undefined;
     if (looked?.kind === 'running' && acts === before) observed = { state, atMs, process: looked.identity };
     return state;
   }
 
-  /** A call of systemctl costs as much CPU, here and in systemd, as all else that an idle agent does in a second. */
+  /** One systemctl call, including systemd's share, uses as much CPU as an idle agent otherwise uses in a second. */
   async function observeCached(): Promise<ServiceState> {
     const atMs = clock.monotonicMs();
     if (
@@ -102,8 +102,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function enable(): Promise<void> {
-    // It makes systemd load every unit again, which takes seconds on a busy host: a decision that is carried out meanwhile
-    // grows too old, and so would its next try.
+    // Skip this if possible. Enabling makes systemd reload all units, which takes seconds on a busy host. The decision
+    // being executed would become stale in that time, and so would every retry.
     const shown = await systemctl.show(['UnitFileState']);
     if (typeof shown !== 'string' && shown.get('UnitFileState') === 'enabled') return;
     await act('enable', ['enable', '--no-ask-password', name], reloadTimeoutMs);
@@ -111,20 +111,20 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
 
   async function disable(): Promise<void> {
     await act('disable', ['disable', '--no-ask-password', name], reloadTimeoutMs);
-    // systemctl passes a masked unit over, and what wants it would start it once it is masked no more.
+    // systemctl skips masked units, and the leftover symlinks would start the unit once it is unmasked.
     const shown = await systemctl.show(['LoadState']);
     if (typeof shown === 'string') throw new ServiceError('disable', shown, true);
     if (shown.get('LoadState') === 'masked') await removeWants();
   }
 
-  /** The links by which other units want this one, as `systemctl enable` makes them. */
+  /** Removes the .wants and .requires symlinks that `systemctl enable` creates. */
   async function removeWants(): Promise<void> {
     const directories = (await files.list(unitDirectory)).filter((each) => /\.(wants|requires)$/.test(each));
     for (const each of directories) await files.remove(join(unitDirectory, each, name));
   }
 
   async function start(): Promise<void> {
-    // Also empties the start-limit counter. Fails for a unit that never ran, which is no reason not to start it.
+    // This also resets the start limit counter. It fails for a unit that has never run, so the result is ignored.
     await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
     await act('start', ['start', '--no-block', '--no-ask-password', name]);
   }
@@ -148,15 +148,15 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     if (pid === undefined) return;
     const looked = await processIdentity(pid);
     if (looked.kind === 'gone') return;
-    // Empties the start-limit counter: what it did before says nothing of the next start.
+    // Reset the start limit counter, because earlier failures do not apply to a deliberate restart.
     await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
     await kill(() => endsWithin(looked.identity, killGraceMs)).finally(forgetObservation);
   }
 
-  /** By SIGKILL. `gone` says whether it worked. */
+  /** Sends SIGKILL and uses `gone` to confirm the exit. */
   async function kill(gone: () => Promise<boolean>): Promise<void> {
-    // Whether it worked is observed by what is left: `systemctl kill` fails ("not loaded", "no main process") for a unit that
-    // ended by itself a moment before.
+    // Do not rely on the exit code: `systemctl kill` fails ("not loaded", "no main process") if the unit has just
+    // exited.
     const args = ['kill', '--no-ask-password', '--signal=SIGKILL', name];
     const killed = await systemctl.call(args, callTimeoutMs);
     if (await gone()) {
@@ -166,7 +166,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
       killed.kind === 'exited' && killed.code === 0
         ? ''
         : `; ${describeResult(`systemctl ${args.join(' ')}`, killed)}`;
-    throw new ServiceError('stop', `it did not end within ${killGraceMs} ms of SIGKILL${complaint}`, true);
+    throw new ServiceError('stop', `the process did not exit within ${killGraceMs} ms of SIGKILL${complaint}`, true);
   }
 
   async function endsWithin(process: ProcessIdentity, limitMs: number): Promise<boolean> {

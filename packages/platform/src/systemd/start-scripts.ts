@@ -1,11 +1,12 @@
 /**
- * What start-condition.ts checks, as shell commands for systemd: from 254 on it does not ask the conditions of a unit again at an
- * automatic restart, and none of its versions can compare a log. They need a POSIX shell and coreutils. Pure; unit-file.ts says when they run.
+ * The checks in start-condition.ts as shell scripts for systemd. Unit conditions are not enough: they cannot verify a
+ * WAL, and systemd 254 and later skip them on automatic restarts. The scripts need a POSIX shell and coreutils.
+ * unit-file.ts defines when they run.
  *
- * Paths stand in double quotes: whoever calls has refused what means something there.
+ * Paths are double-quoted, so the caller must reject characters that are special inside double quotes.
  */
 
-/** Succeeds where there is a write-ahead log or a permit. */
+/** The script succeeds if a write-ahead log or a first-start permit exists. */
 export function dataOrFirstStartPermit({
   walDir,
   firstStartPermitFile,
@@ -23,7 +24,10 @@ interface RecordedStart {
   readonly trustFiles: readonly string[];
 }
 
-/** Writes what started-with.ts reads; nothing is left where that fails, since an older record would be wrong. */
+/**
+ * The script writes the record that started-with.ts reads. On failure, it removes the previous record, which would be
+ * stale.
+ */
 export function recordOfStart({
   startedWithFile,
   binary,
@@ -47,8 +51,8 @@ interface VerifiedDisk {
 }
 
 /**
- * Succeeds where there is a clearance, and the directory and its log have the mark (wal-mark.ts) in its second line, if any, and before
- * the mark what the checksum in the third is of. That takes a tenth of a second for a full segment, which etcd reads next anyway.
+ * The script succeeds if the disk verification file exists and the data matches its optional WAL mark (line 2; see
+ * wal-mark.ts) and checksum (line 3). Hashing a full segment takes about 0.1 s, and etcd is about to read it anyway.
  */
 export function isDiskVerified({ diskVerifiedFile, dataDir, walDir }: VerifiedDisk): string {
   return [

@@ -1,10 +1,8 @@
-/**
- * What `systemctl show` prints, read into values. Pure; the calls are in systemctl.ts.
- */
+/** Parses `systemctl show` output. The calls are made in systemctl.ts. */
 import { constants } from 'node:os';
 import type { ExitCause, ServiceState } from '../services/service-manager.js';
 
-/** Property → value; a property printed several times keeps all its lines, joined by line feeds. */
+/** Maps property names to values. The values of a repeated property are joined with newlines. */
 export type ShownProperties = ReadonlyMap<string, string>;
 
 /** The properties that `stateFromProperties` reads. */
@@ -40,7 +38,10 @@ export function parseShow(text: string): ShownProperties {
   return properties;
 }
 
-/** Reads a state. `monotonicMsAtNow` is the kernel's CLOCK_MONOTONIC at `now`, for turning systemd's timestamps into dates. */
+/**
+ * Derives the service state. `monotonicMsAtNow` is CLOCK_MONOTONIC at `now`, used to convert systemd timestamps to
+ * dates.
+ */
 export function stateFromProperties(
   shown: ShownProperties,
   now: Date,
@@ -74,11 +75,11 @@ export function stateFromProperties(
             pid,
             ...started,
           }
-        : { kind: 'unknown', why: 'systemd calls it active but names no process' };
+        : { kind: 'unknown', why: 'systemd reports the unit as active, but it has no main PID' };
     case 'activating':
       return value('SubState').startsWith('auto-restart')
         ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow: exitsInARow }
-        : // Without a process the time is that of the one before.
+        : // Without a PID, the timestamp refers to the previous process.
           { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}) };
     case 'deactivating':
       return { kind: 'deactivating', ...withPid };
@@ -91,14 +92,14 @@ export function stateFromProperties(
         enabled: enabled(value('UnitFileState')),
       };
     case 'inactive': {
-      // ConditionResult says "no" also before the first attempt; the timestamp tells the two apart.
+      // ConditionResult is also "no" before the first start attempt. The timestamp distinguishes the two cases.
       const refused =
         (value('ConditionResult') === 'no' && Number(value('ConditionTimestampMonotonic')) > 0) ||
         value('Result') === 'exec-condition';
       return refused
         ? {
             kind: 'conditionFailed',
-            why: 'the conditions of the unit were not met (no clearance for this boot, another log than the agent has seen, or no write-ahead log and no permit)',
+            why: "the unit's start conditions were not met (the disk has not been verified for this boot, the write-ahead log changed after verification, or there is no write-ahead log and no permit)",
           }
         : {
             kind: 'inactive',
@@ -112,7 +113,7 @@ export function stateFromProperties(
   }
 }
 
-/** `static`, `generated` and the like say nothing about the boot. */
+/** States such as `static` and `generated` do not indicate whether the unit starts at boot. */
 function enabled(unitFileState: string): 'yes' | 'no' | 'unknown' {
   switch (unitFileState) {
     case 'enabled':

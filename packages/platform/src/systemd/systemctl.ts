@@ -1,6 +1,6 @@
 /**
- * One unit by way of systemctl. Every call of systemctl and journalctl on this host is made here: fixed argument lists, no shell,
- * a deadline on each, never a question to a terminal.
+ * Controls a unit through systemctl. All systemctl and journalctl calls go through this module. They use fixed argument
+ * lists and a timeout, and never use a shell or prompt for input.
  */
 import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../host/run-program.js';
 import { ServiceError } from '../services/service-manager.js';
@@ -8,7 +8,7 @@ import { parseShow, type ShownProperties } from './systemctl-show.js';
 import { journalBytesMax } from './unit-journal.js';
 
 export const callTimeoutMs = 10_000;
-/** daemon-reload runs every generator of the host; slow hosts need their time. */
+/** daemon-reload runs every generator, which can take a long time on slow hosts. */
 export const reloadTimeoutMs = 60_000;
 
 export type CallProgram = (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
@@ -19,7 +19,7 @@ export class Systemctl {
     readonly call: CallProgram,
   ) {}
 
-  /** Throws ServiceError where systemctl reports a failure. `operation` is the word for what was attempted. */
+  /** Throws a ServiceError if systemctl fails. `operation` is the verb used in the error message. */
   async act(operation: string, args: readonly string[], timeoutMs = callTimeoutMs): Promise<void> {
     const result = await this.call(args, timeoutMs);
     if (result.kind === 'exited' && result.code === 0) return;
@@ -27,7 +27,7 @@ export class Systemctl {
     throw new ServiceError(operation, detail, result.kind === 'timedOut');
   }
 
-  /** The unit's properties, or why systemd does not tell them. */
+  /** Returns the unit's properties, or an error message if they cannot be read. */
   async show(properties: readonly string[]): Promise<ShownProperties | string> {
     const args = ['show', '--no-pager', '-p', properties.join(','), this.unit];
     const result = await this.call(args, callTimeoutMs);
@@ -37,12 +37,11 @@ export class Systemctl {
   }
 }
 
-/** Runs systemctl with these arguments. */
 export function callSystemctl(args: readonly string[], timeoutMs: number): Promise<ProgramResult> {
   return runProgram('systemctl', args, { timeoutMs, maxBytes: 256 * 1024, env: plainEnvironment });
 }
 
-/** Asks systemd to boot this host anew; returns before that begins. */
+/** Asks systemd to reboot the host. Returns before the reboot starts. */
 export async function rebootHost(): Promise<void> {
   const result = await callSystemctl(['reboot'], callTimeoutMs);
   if (result.kind !== 'exited' || result.code !== 0)

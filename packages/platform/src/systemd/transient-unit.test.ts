@@ -8,7 +8,7 @@ import { startArguments, type TransientUnit, transientUnits } from './transient-
 const ok = (stdout = ''): ProgramResult => ({ kind: 'exited', code: 0, stdout, stderr: '' });
 const bad = (stderr: string): ProgramResult => ({ kind: 'exited', code: 1, stdout: '', stderr });
 
-/** A systemd whose unit is in these states, one look after the other; the last one stays. */
+/** A fake systemd that returns these states in order and then repeats the last one. */
 function systemd(states: string[], started: ProgramResult = ok()) {
   const calls: string[] = [];
   const unit: TransientUnit = {

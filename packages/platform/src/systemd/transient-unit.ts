@@ -1,7 +1,6 @@
 /**
- * Programs that must not run inside the agent's own unit, because that is shut in: systemd runs them as a transient unit,
- * with none of the agent's restrictions. One has a fixed name and a fixed command line, so that a second one of the same
- * kind is refused by systemd itself, and one that outlives its agent is found again by the next.
+ * Runs programs as transient systemd units, outside the agent's sandbox. Each has a fixed name and command line, so
+ * systemd rejects a duplicate and a restarted agent can find a program that is still running.
  */
 import { readFile, rm } from 'node:fs/promises';
 import { type Clock, systemClock } from '../host/clock.js';
@@ -11,31 +10,31 @@ import { parseShow } from './systemctl-show.js';
 
 const callTimeoutMs = 15_000;
 const pollMs = 250;
-/** systemd ends the program at its deadline; after this longer wait it is systemd that does not answer. */
+/** systemd enforces the program's timeout. After this additional time, systemd itself is considered unresponsive. */
 const graceMs = 120_000;
 const tailCharsMax = 1_500;
 
 export interface TransientUnit {
   /** `etcd-agent-…`, without a suffix. */
   readonly name: string;
-  /** An absolute path and its arguments. Nothing that came over the network belongs here. */
+  /** An absolute program path and its arguments. Must not include input from the network. */
   readonly argv: readonly [string, ...string[]];
   readonly environment?: Readonly<Record<string, string>>;
-  /** Then systemd ends it. */
+  /** systemd terminates the program after this long. */
   readonly timeoutMs: number;
-  /** Where its output goes; replaced by each run. */
+  /** Receives stdout and stderr. Each run overwrites it. */
   readonly outputFile: string;
 }
 
 export type TransientResult =
   | { readonly kind: 'succeeded' }
-  /** `tail`: the end of what it printed. `mayRun`: it is not known to have ended. */
+  /** `tail` is the last part of the output. `mayRun` is true if the program may still be running. */
   | { readonly kind: 'failed'; readonly why: string; readonly tail: string; readonly mayRun: boolean };
 
 export interface TransientUnits {
-  /** Runs it to its end, or waits for the end of the one that runs already. Never rejects. */
+  /** Runs the unit to completion, or waits for it if it is already running. Never rejects. */
   run(unit: TransientUnit): Promise<TransientResult>;
-  /** Waits until none of this name runs, as long as systemd lets it. Begins none. Never rejects. */
+  /** Waits for the named unit to finish or time out, without starting it. Never rejects. */
   waitForEnd(name: string): Promise<void>;
 }
 
@@ -45,7 +44,7 @@ export interface TransientOptions {
   readonly systemdRun?: (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
 }
 
-/** The implementation by systemd-run. Needs root and the system's message bus. */
+/** Implements TransientUnits with systemd-run. Requires root and the system D-Bus. */
 export function transientUnits({
   clock = systemClock,
   systemctl = callSystemctl,
@@ -56,9 +55,9 @@ export function transientUnits({
   async function run(unit: TransientUnit): Promise<TransientResult> {
     const service = `${unit.name}.service`;
     const before = await look(service);
-    // It may be running: what is not known to have ended is not stopped.
+    // The state is unknown and the unit may still be running, so do not stop it.
     if (before === undefined)
-      return { kind: 'failed', why: `systemd does not say whether ${service} runs`, tail: '', mayRun: true };
+      return { kind: 'failed', why: `cannot determine whether ${service} is running`, tail: '', mayRun: true };
     if (!isUnderWay(before)) {
       await forget(service);
       await rm(unit.outputFile, { force: true });
@@ -74,7 +73,7 @@ export function transientUnits({
   }
 
   async function settle(name: string): Promise<void> {
-    // Its own deadline is systemd's business, so it ends.
+    // This loop needs no deadline, because systemd enforces the unit's timeout.
     for (;;) {
       const shown = await look(`${name}.service`);
       if (shown !== undefined && !isUnderWay(shown)) break;
@@ -98,29 +97,32 @@ export function transientUnits({
           return failed(whyFailed(program, shown!));
         case 'inactive':
           if (isUnderWay(shown!)) break;
-          // Gone before its end was seen: somebody stopped it, or systemd was executed anew.
+          // The unit disappeared without a result: it was stopped externally, or systemd was re-executed.
           return failed(`${program} was stopped`);
       }
-      if (clock.monotonicMs() > untilMs) return failed(`${program} does not end`, true);
+      if (clock.monotonicMs() > untilMs) return failed(`${program} is still running after its timeout`, true);
       await clock.sleep(pollMs);
     }
   }
 
-  /** Undefined where systemd does not answer this time. */
+  /** Returns undefined if systemd does not respond. */
   async function look(service: string): Promise<ReadonlyMap<string, string> | undefined> {
     const properties = 'ActiveState,Job,Result,ExecMainCode,ExecMainStatus';
     const result = await systemctl(['show', '--no-pager', '-p', properties, service], callTimeoutMs);
     return result.kind === 'exited' && result.code === 0 ? parseShow(result.stdout) : undefined;
   }
 
-  /** One that has ended stays until then, with its result. Both fail where it is gone already. */
+  /**
+   * Unloads a finished unit, which systemd otherwise keeps along with its result. Both calls fail harmlessly if it is
+   * already gone.
+   */
   async function forget(service: string): Promise<void> {
     await systemctl(['stop', '--no-ask-password', service], callTimeoutMs);
     await systemctl(['reset-failed', '--no-ask-password', service], callTimeoutMs);
   }
 }
 
-/** What systemd is asked for: told apart so that a test sees that nothing else is on the command line. */
+/** Builds the systemd-run arguments. Exported so that a test can verify the exact command line. */
 export function startArguments({ name, argv, environment, timeoutMs, outputFile }: TransientUnit): string[] {
   return [
     `--unit=${name}`,
@@ -140,7 +142,7 @@ export function startArguments({ name, argv, environment, timeoutMs, outputFile 
   ];
 }
 
-/** Its program runs, or systemd has taken the order and not come to it yet. */
+/** True if the program is running or its start job is queued. */
 function isUnderWay(shown: ReadonlyMap<string, string>): boolean {
   const isQueued = Number(shown.get('Job') ?? 0) > 0;
   return shown.get('ActiveState') === 'activating' || (shown.get('ActiveState') === 'inactive' && isQueued);
@@ -148,7 +150,7 @@ function isUnderWay(shown: ReadonlyMap<string, string>): boolean {
 
 function whyFailed(program: string, shown: ReadonlyMap<string, string>): string {
   const result = shown.get('Result');
-  if (result === 'timeout') return `${program} did not end in time`;
+  if (result === 'timeout') return `${program} did not finish in time`;
   return result === 'exit-code'
     ? `${program} exited with ${shown.get('ExecMainStatus')}`
     : `${program} failed (${result})`;

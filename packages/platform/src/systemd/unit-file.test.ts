@@ -42,7 +42,7 @@ test('the drop-in owns how etcd is called, and lets it start only on data or wit
     expect.stringMatching(/^UnsetEnvironment=.*\bhttps_proxy\b.*\bHTTPS_PROXY\b/),
     expect.stringMatching(/^UnsetEnvironment=.*\bETCD_CONFIG_FILE\b.*\bETCD_WAL_DIR\b/),
     'DynamicUser=no',
-    // What the scripts find is in start-condition.test.ts.
+    // The scripts themselves are tested in start-condition.test.ts.
     expect.stringMatching(/^# /),
     expect.stringMatching(/^ExecCondition=\+\/bin\/sh -c '.*permit.*'$/),
     expect.stringMatching(/^# /),
@@ -159,7 +159,7 @@ test.runIf(analyze.kind === 'exited')(
       code: 0,
       stderr: expect.not.stringContaining('etcd.service'),
     });
-    // The same check must see a mistake in the drop-in, or it shows nothing.
+    // Negative control: the same check must detect an error in the drop-in.
     const broken = renderDropIn(real).replace('TimeoutStartSec=0', 'TimeoutStartSec=soon');
     writeFileSync(join(directory, 'etcd.service.d', 'zz-etcd-agent.conf'), broken);
     expect((await verify('etcd.service')).stderr).toContain('TimeoutStartSec');

@@ -1,21 +1,21 @@
 /**
- * The text of the systemd files that make etcd.service ours: a drop-in over the distribution's unit, or a whole unit
- * where there is none. Pure. Where the files go and who reloads systemd is in install-unit.ts.
+ * Renders the systemd files for etcd.service: a drop-in that overrides the distribution's unit, and a base unit for
+ * hosts without one. install-unit.ts writes the files and reloads systemd.
  */
 import { conflictingVariables, proxyVariables } from '../services/excluded-variables.js';
 import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
 import { walDirectory } from '../services/wal-directory.js';
 import { dataOrFirstStartPermit, isDiskVerified, recordOfStart } from './start-scripts.js';
 
-/** First line of every file we write; a file with another first line is not ours to replace. */
+/** The first line of our generated unit files. A unit file without it must not be overwritten. */
 export const unitFileHead =
   '# Written by etcd-agent, which replaces it. Put your own settings into a drop-in that sorts before it.';
 
 export const openFilesMax = 65_536;
 const startLimitSeconds = 60;
-/** Starts by hand count too; the agent's own begin the count anew. */
+/** Manual starts count toward the limit. A start by the agent resets the counter. */
 const startLimitBurst = 3;
-/** Reset, so that neither a check of theirs nor another root, nor a variable that they take away, keeps our etcd from starting. */
+/** Cleared so that inherited hooks, root directories or unset variables cannot prevent etcd from starting. */
 const resetSettings = [
   ...['ExecCondition', 'ExecStartPre', 'ExecStartPost', 'ExecReload', 'ExecStop', 'ExecStopPost'],
   ...[
@@ -26,16 +26,16 @@ const resetSettings = [
     'RestartForceExitStatus',
   ],
 ] as const;
-/** Where both families of distributions have them. */
+/** These paths exist on both Debian and Red Hat systems. */
 const removeProgram = '/bin/rm';
 const shell = '/bin/sh';
-/** How systemd says that a service failed by itself, and did not end because it was told to (systemd.exec(5), SERVICE_RESULT). */
+/** SERVICE_RESULT values that indicate a failure rather than a requested stop (systemd.exec(5)). */
 const failures = 'signal|exit-code|core-dump|oom-kill|watchdog';
 
 /**
- * The drop-in. It resets what a distribution's unit passes to etcd (flags, conditions; variables: unit-sandbox.ts), because etcd
- * 3.4 and later refuse a setting given both as a flag and as a variable, and because a foreign triggering condition would
- * undo rule one. Throws a ServiceError for a path or name that cannot be written safely.
+ * Renders the drop-in. It clears the flags and conditions of the distribution's unit (unit-sandbox.ts clears the
+ * variables). etcd 3.4 and later reject a setting given as both a flag and a variable, and an inherited triggering
+ * condition could let etcd start on an empty data directory. Throws a ServiceError for an unsafe path or name.
  */
 export function renderDropIn(unit: EtcdUnit): string {
   return [
@@ -68,10 +68,11 @@ export function renderDropIn(unit: EtcdUnit): string {
     '# Wins over Environment=, which a drop-in of an operator may have (GOMAXPROCS, GODEBUG, more settings of etcd).',
     'EnvironmentFile=',
     `EnvironmentFile=${path('environmentFile', unit.environmentFile)}`,
-    // A unit may name one that nobody has made, and then systemd starts nothing. etcd writes nothing there.
+    // The base unit may specify a missing directory, which would fail the start. etcd does not write to its working
+    // directory.
     `WorkingDirectory=${path('workingDirectory', unit.workingDirectory ?? '/')}`,
     ...optional('User', unit.user, account),
-    // Empty: the account's own group, whatever its name, and not the one of a distribution's unit.
+    // An empty value selects the user's primary group instead of the group in the distribution's unit.
     ...(unit.user !== undefined && unit.group === undefined
       ? ['Group=']
       : optional('Group', unit.group, account)),
@@ -88,8 +89,9 @@ export function renderDropIn(unit: EtcdUnit): string {
 }
 
 /**
- * systemd asks the conditions above again at an automatic restart up to 253, and these from 243 on. Whoever fails one is "inactive",
- * result "exec-condition", and is not started again by itself. The clearance is the last: it goes where the agent's package is removed.
+ * systemd rechecks unit conditions on automatic restarts only up to version 253, and supports ExecCondition from 243. A
+ * failed check leaves the unit "inactive" with result "exec-condition" and no automatic restart. The disk verification
+ * check comes last, because removing the agent package deletes it.
  */
 function startChecks(unit: EtcdUnit): string[] {
   const walDir = plainPath('walDir', walDirectory(unit));
@@ -128,12 +130,15 @@ function verifiedDiskOf(unit: EtcdUnit, diskVerifiedFile: string) {
   };
 }
 
-/** A command line of systemd, which reads `$` and `%` itself. The script has no single quotes. */
+/** Wraps a script in a systemd command line, escaping `$` and `%`. The script must not contain single quotes. */
 function run(script: string): string {
   return `${shell} -c '${script.replaceAll('$', '$$$$').replaceAll('%', '%%')}'`;
 }
 
-/** Must hold beside the triggering conditions (`|`), of which one is enough: systemd wants all of the former, any of the latter. */
+/**
+ * This is a regular condition, so it must always hold. In contrast, systemd requires only one of the triggering
+ * conditions (`|`).
+ */
 function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
   return diskVerifiedFile === undefined
     ? []
@@ -144,8 +149,9 @@ function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
 }
 
 /**
- * One that failed by itself is started again by systemd at once, on the disk that it ran on: that is looked at here too, for a systemd
- * without ExecCondition. One older than 232 does not say how etcd ended: the agent starts it again there.
+ * Invalidates the disk verification when etcd stops, unless etcd crashed and the disk is unchanged, in which case
+ * systemd restarts it immediately. The disk is checked here too for systemd versions without ExecCondition. Versions
+ * before 232 do not report how etcd exited, so the agent handles the restart.
  */
 function endVerificationAtStop(unit: EtcdUnit): string[] {
   if (unit.diskVerifiedFile === undefined) return [];
@@ -157,7 +163,7 @@ function endVerificationAtStop(unit: EtcdUnit): string[] {
   ];
 }
 
-/** The unit for a host that has none. Everything about how etcd runs is in the drop-in, which is always there too. */
+/** Renders a minimal unit for hosts without one. All runtime settings are in the drop-in, which is always installed. */
 export function renderBaseUnit(unit: EtcdUnit): string {
   return [
     unitFileHead,
@@ -186,8 +192,8 @@ function optional(
 }
 
 /**
- * A path as systemd reads it back: `%` starts a specifier and is doubled. Glob characters, quotes, `$`, backslashes,
- * control characters and relative parts are refused rather than escaped in five different ways.
+ * Escapes a path for a unit file by doubling `%`, which starts a specifier. Glob characters, quotes, `$`, backslashes,
+ * control characters and relative components are rejected, because escaping rules differ between settings.
  */
 export function path(name: string, value: string): string {
   return plainPath(name, value).replaceAll('%', '%%');
@@ -197,7 +203,7 @@ function plainPath(name: string, value: string): string {
   const tame = /^\/[A-Za-z0-9/._+@:=,~% -]*$/.test(value) && !value.endsWith(' ');
   if (!tame || value.split('/').some((part) => part === '..' || part === '.')) {
     throw new ServiceError(
-      'describe',
+      'configure',
       `${name} ${JSON.stringify(value)} is not a plain absolute path`,
       false,
     );
@@ -207,12 +213,12 @@ function plainPath(name: string, value: string): string {
 
 function account(name: string, value: string): string {
   if (!/^[a-z_][a-z0-9_-]{0,31}$/i.test(value)) {
-    throw new ServiceError('describe', `${name} ${JSON.stringify(value)} is not an account name`, false);
+    throw new ServiceError('configure', `${name} ${JSON.stringify(value)} is not an account name`, false);
   }
   return value;
 }
 
-/** A command word; only spaces need the quotes, since `path` refuses the rest. */
+/** Quotes a command argument that contains spaces. `path` rejects all other special characters. */
 export function quoted(word: string): string {
   return word.includes(' ') ? `"${word}"` : word;
 }

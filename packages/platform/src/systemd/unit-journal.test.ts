@@ -10,7 +10,7 @@ const etcd = (run: string, message: string) => ({
   MESSAGE: message,
 });
 
-/** What a start prints that dies of a fault in the runtime, with the stacks of so many goroutines. */
+/** Journal entries for a run that crashes with a Go runtime fault and dumps this many goroutines. */
 const faulty = (run: string, goroutines: number) => [
   systemd(run, 'Starting etcd.service - etcd...'),
   etcd(run, '{"level":"info","msg":"configuring peer listeners"}'),
@@ -24,7 +24,7 @@ const faulty = (run: string, goroutines: number) => [
   systemd(run, 'etcd.service: Main process exited, code=exited, status=2/INVALIDARGUMENT'),
 ];
 
-/** Answers as journalctl does: the last entries that match. */
+/** A fake journalctl that returns the last matching entries. */
 function journalOf(entries: readonly Readonly<Record<string, string>>[]) {
   const asked: string[] = [];
   const journalctl = async (args: readonly string[]): Promise<ProgramResult> => {

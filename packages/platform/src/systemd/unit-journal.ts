@@ -1,6 +1,6 @@
 /**
- * The last runs of a unit in systemd's journal. Each run is read by itself, so that the words on which it ended are found however
- * much it printed, and only once when it is over.
+ * Reads a unit's most recent runs from the journal. Each run is queried separately, so its last log lines are found
+ * regardless of how much was logged. Finished runs are cached.
  */
 
 import { describeResult, type ProgramResult } from '../host/run-program.js';
@@ -12,17 +12,17 @@ import { byRun, type JournalEntry, readJournal } from './journal-lines.js';
 export type Journalctl = (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
 
 const callTimeoutMs = 10_000;
-/** A repair is decided from three ends in a row. One more may have begun, and one may have been refused. */
+/** A repair decision needs three consecutive crashes. Also allow for one run in progress and one refused start. */
 const runsMax = 5;
-/** What systemd itself says of the unit: some eight lines for each run. */
+/** systemd logs about eight lines of its own per run. */
 const systemdLines = 80;
-/** Of one run: the stacks of a thousand goroutines, of some 15 lines each. */
+/** Per-run limit: enough for 1,000 goroutine stacks of about 15 lines each. */
 const runLines = 20_000;
-/** These lines, half a kilobyte each; journald cuts a line at 48 KiB, and few are that long. */
+/** Enough for `runLines` entries of about 500 bytes each. journald allows 48 KiB per line, but such lines are rare. */
 export const journalBytesMax = 32 * 1024 * 1024;
 
 export class UnitJournal {
-  /** What runs have printed that are over, by their ids. */
+  /** Cached entries of finished runs, keyed by invocation ID. */
   private over = new Map<string, readonly JournalEntry[]>();
 
   constructor(
@@ -31,8 +31,8 @@ export class UnitJournal {
   ) {}
 
   /**
-   * The messages of the last runs, oldest first, without Go's stacks: of each run the end, so that one that served for days
-   * leaves room for the others. Throws an Error where the journal cannot be read.
+   * Returns the messages of the most recent runs, oldest first, without Go stack traces. Keeps only the tail of each
+   * run, so that a long run cannot crowd out the others. Throws if the journal cannot be read.
    */
   async lastRuns(bytesMax: number): Promise<string> {
     const own = await this.read(['_PID=1'], systemdLines);
@@ -41,7 +41,7 @@ export class UnitJournal {
     const printed = new Map<string, readonly JournalEntry[]>();
     for (const run of runs)
       printed.set(run, this.over.get(run) ?? (await this.read([`_SYSTEMD_INVOCATION_ID=${run}`], runLines)));
-    // The last lines of a run may arrive after systemd has said that it ended, so the newest is read again.
+    // Do not cache the newest run, because its last lines may arrive after systemd has logged the exit.
     this.over = new Map([...printed].slice(0, -1));
     const shareBytes = Math.floor(bytesMax / runs.length);
     return runs
@@ -64,7 +64,7 @@ function textOf(entries: readonly JournalEntry[], bytesMax: number): string {
   return textTail(Buffer.from(text), bytesMax);
 }
 
-/** With --all, because what is long would be left out. */
+/** Without --all, journalctl omits long fields. */
 const format = [
   ...['-o', 'json', '--all', '--no-pager', '--quiet'],
   '--output-fields=MESSAGE,INVOCATION_ID,_SYSTEMD_INVOCATION_ID,_TRANSPORT,_PID',

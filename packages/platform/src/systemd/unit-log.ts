@@ -1,8 +1,8 @@
-/** The log of any unit, for a bug report. */
+/** Reads the log of any systemd unit for a bug report. */
 import { callJournalctl } from './systemctl.js';
 import { UnitJournal } from './unit-journal.js';
 
-/** Of its last runs. Throws an Error where the journal cannot be read. */
+/** Returns the log of the unit's most recent runs. Throws if the journal cannot be read. */
 export function unitLog(unit: string, bytesMax: number): Promise<string> {
   return new UnitJournal(unit, callJournalctl).lastRuns(bytesMax);
 }

@@ -1,7 +1,7 @@
-/** What systemd knows of a unit, for the checks before a bootstrap. */
+/** Reads a unit's configuration from systemd for the preflight checks. */
 import type { Systemctl } from './systemctl.js';
 
-/** The unit as systemd has it now, for preflight: what a distribution's unit would pass to etcd. Texts as `systemctl show` prints them. */
+/** The loaded unit, which shows what the distribution would pass to etcd. Values are in `systemctl show` format. */
 export type UnitReading =
   | { readonly kind: 'missing' }
   | { readonly kind: 'masked' }
@@ -36,7 +36,7 @@ const readingProperties = [
   'UnitFileState',
 ] as const;
 
-/** Never throws for what systemd says. */
+/** Reports systemd errors as `unknown` instead of throwing. */
 export async function readUnit(systemctl: Systemctl): Promise<UnitReading> {
   const shown = await systemctl.show(readingProperties);
   if (typeof shown === 'string') {

@@ -1,6 +1,6 @@
 /**
- * The sandbox of etcd.service, as a drop-in of its own: these are defaults, so it sorts before the drop-ins of operators,
- * while the start conditions (unit-file.ts) sort after them. Pure.
+ * Renders the sandbox for etcd.service as a separate drop-in. These settings are defaults, so the file sorts before
+ * operator drop-ins, whereas the start conditions (unit-file.ts) sort after them.
  */
 import { isWithin } from '../host/mounts.js';
 import type { EtcdUnit } from '../services/service-manager.js';
@@ -14,7 +14,7 @@ const head = [
   'Environment=',
 ];
 
-/** What holds wherever the data lies. */
+/** Settings that apply regardless of where the data directory is. */
 const always = [
   'NoNewPrivileges=yes',
   'CapabilityBoundingSet=',
@@ -43,7 +43,7 @@ const always = [
   'SystemCallFilter=~@clock @cpu-emulation @debug @module @mount @obsolete @privileged @raw-io @reboot @resources @swap',
 ];
 
-/** Settings that close places, each left out where etcd's data lies in one of them. */
+/** Settings that restrict access to directories. Each is omitted if etcd's data is under one of its directories. */
 const closing = [
   { setting: 'ProtectSystem=full', places: ['/usr', '/boot', '/efi', '/etc'] },
   { setting: 'ProtectHome=yes', places: ['/home', '/root', '/run/user'] },
@@ -51,8 +51,8 @@ const closing = [
 ] as const;
 
 /**
- * The drop-in. The rest of the file system stays as it is: the data dir is a directory, a mount point or a link to either,
- * comes and goes, and belongs to an account that can write little else. ProtectSystem=strict would have to name it.
+ * Renders the drop-in. ProtectSystem=strict is not used, because it would need an exception for the data directory,
+ * which may be a mount point or a symlink and does not always exist. The etcd user can write to little else anyway.
  */
 export function renderSandbox({ dataDir, walDir }: Pick<EtcdUnit, 'dataDir' | 'walDir'>): string {
   const data = walDir === undefined ? [dataDir] : [dataDir, walDir];

@@ -1,6 +1,6 @@
 /**
- * Lets a test run this package's sources in a process of its own, which can then be killed at any point: the sources
- * are transpiled as they are now, so that no earlier build is tested by mistake. For tests only.
+ * Test helper that runs this package's code in a child process, which the test can kill at any point. It transpiles the
+ * current sources so that a stale build is never tested.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,13 +15,13 @@ import { onTestFinished } from 'vitest';
 export interface ChildProgram {
   readonly child: ChildProcess;
   readonly pid: number;
-  /** The next line it prints; rejects when it ends first. */
+  /** Returns the next output line. Rejects if the process exits first. */
   line(): Promise<string>;
-  /** SIGKILL, and wait for the end. */
+  /** Sends SIGKILL and waits for the process to exit. */
   kill(): Promise<void>;
 }
 
-/** Runs `body` as an ES module beside the transpiled sources: `import { … } from './files/file-lock.js'` works in it. */
+/** Runs `body` as an ES module next to the transpiled sources, so relative imports such as `./files/file-lock.js` work. */
 export function runChildProgram(body: string, args: readonly string[] = []): ChildProgram {
   const directory = transpiledSources();
   const program = join(directory, `program-${Math.random().toString(36).slice(2)}.js`);
@@ -52,8 +52,8 @@ export function runChildProgram(body: string, args: readonly string[] = []): Chi
 let sources: string | undefined;
 
 /**
- * For the `afterAll` of every file that runs child programs. It cannot be registered here: what test files import is loaded
- * once for all files of a process.
+ * Call from `afterAll` in every test file that runs child programs. The hook cannot be registered here, because this
+ * module is loaded only once per test process.
  */
 export function removeTranspiledSources(): void {
   if (sources === undefined) return;

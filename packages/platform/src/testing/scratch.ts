@@ -1,18 +1,18 @@
-/** A place of its own for one test, and patience with a deadline. For tests only. */
+/** Test helpers for temporary directories and for polling with a timeout. */
 import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
 
-/** A fresh directory that goes when the test ends. */
+/** Creates a directory that is removed when the test finishes. */
 export function temporaryDirectory(): string {
   const path = mkdtempSync(join(realpathSync(tmpdir()), 'platform-test-'));
   onTestFinished(() => rmSync(path, { recursive: true, force: true, maxRetries: 5 }));
   return path;
 }
 
-/** Waits until `check` gives something else than undefined or false. */
+/** Polls until `check` returns a value other than undefined or false. */
 export async function eventually<T>(
   check: () => Promise<T | undefined | false>,
   limitMs = 60_000,

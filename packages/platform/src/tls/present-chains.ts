@@ -24,7 +24,7 @@ export async function presentChains(
           socket.destroy();
           resolve(true);
         });
-        // A timeout or a reset is no verdict.
+        // A timeout or a connection reset is inconclusive.
         server.on('tlsClientError', ({ message }) => /alert/i.test(message) && resolve(false));
       }),
   );

@@ -1,6 +1,6 @@
 /**
- * The one-time join token that an operator carries from the coordinator to one host. It is a secret: it is
- * shown once, kept 0600, and never logged.
+ * The one-time join token that an operator copies from the coordinator to a host. It is a secret: it is shown once,
+ * stored with mode 0600 and never logged.
  */
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
@@ -9,11 +9,11 @@ import { nameSchema } from './identity.js';
 const prefix = 'etcd-agent-join-v1.';
 
 export const joinTokenSchema = z.strictObject({
-  /** Names the token in records and logs without telling the secret. */
+  /** Identifies the token in records and logs without revealing the secret. */
   id: z.uuid(),
   cluster: nameSchema,
   node: nameSchema,
-  /** SHA-256 of the agent CA certificate's DER, lower-case hex: what the joining agent pins. */
+  /** SHA-256 of the agent CA certificate (DER) in lowercase hex. The joining agent pins this value. */
   agentCaSha256: z.string().regex(/^[0-9a-f]{64}$/),
   /** 128 random bits, base64url. */
   secret: z.string().regex(/^[A-Za-z0-9_-]{22}$/),
@@ -22,7 +22,7 @@ export const joinTokenSchema = z.strictObject({
 });
 export type JoinToken = z.infer<typeof joinTokenSchema>;
 
-/** One line of text, as the operator sees it: the fields and a check against slips of the hand. */
+/** Encodes the token as one line of text, with a checksum to catch copying errors. */
 export function encodeToken(token: JoinToken): string {
   const body = Buffer.from(JSON.stringify(joinTokenSchema.parse(token))).toString('base64url');
   return `${prefix}${body}.${checkOf(body)}`;
@@ -32,19 +32,22 @@ export type TokenReading =
   | { readonly kind: 'ok'; readonly token: JoinToken }
   | { readonly kind: 'malformed'; readonly why: string };
 
-/** Reads what `encodeToken` wrote, white space around it ignored. The reason never quotes the text: it may be a secret. */
+/**
+ * Parses the output of `encodeToken`, ignoring surrounding whitespace. Errors never quote the input, which may be
+ * secret.
+ */
 export function decodeToken(text: string): TokenReading {
   const line = text.trim();
   if (line === '') return { kind: 'malformed', why: 'the file is empty' };
   if (!line.startsWith(prefix)) return { kind: 'malformed', why: `it does not begin with ${prefix}` };
   if (/\s/.test(line))
-    return { kind: 'malformed', why: 'it has white space inside: was it broken over two lines?' };
+    return { kind: 'malformed', why: 'it contains whitespace and may have been split across two lines' };
   const [body, check, ...rest] = line.slice(prefix.length).split('.');
   if (body === undefined || check !== checkOf(body) || rest.length > 0) {
-    return { kind: 'malformed', why: 'it is cut short or altered' };
+    return { kind: 'malformed', why: 'it is truncated or altered' };
   }
   const parsed = joinTokenSchema.safeParse(jsonIn(body));
-  if (!parsed.success) return { kind: 'malformed', why: 'a field is missing or of another version' };
+  if (!parsed.success) return { kind: 'malformed', why: 'a field is missing, or the token is from a different version' };
   return { kind: 'ok', token: parsed.data };
 }
 
@@ -56,7 +59,7 @@ function jsonIn(body: string): unknown {
   }
 }
 
-// Not a proof of anything: without it one wrong letter would look like a foreign CA or a wrong secret at the enrolment.
+// This checksum is not a security measure. Without it, a typo would show up during enrolment as a wrong CA or secret.
 function checkOf(body: string): string {
   return createHash('sha256').update(body).digest('hex').slice(0, 8);
 }

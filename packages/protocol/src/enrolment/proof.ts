@@ -1,11 +1,11 @@
 /**
- * The mutual proof of an enrolment. Both sides know the token's secret; neither sends it. The key is bound to
- * the TLS connection through its exporter (RFC 5705, RFC 8446 section 7.5), so a proof taken from one connection is
- * worth nothing on another, and each direction has its own label, so an echo proves nothing either.
+ * Mutual authentication for enrolment. Both sides prove that they know the token's secret without sending it. The key
+ * is bound to the TLS connection through its exporter (RFC 5705, RFC 8446 section 7.5), so a proof cannot be replayed
+ * on another connection. Each direction has its own label, which prevents reflection attacks.
  */
 import { createHmac, hkdfSync, timingSafeEqual } from 'node:crypto';
 
-/** The exporter label; both ends ask their own TLS socket for it. */
+/** The label that each side uses to export keying material from its TLS socket. */
 export const exporterLabel = 'EXPORTER-etcd-agent-enrolment-v1';
 /** Bytes of exported keying material. */
 export const exporterBytes = 32;
@@ -18,8 +18,8 @@ export interface ProofContext {
 }
 
 /**
- * K = HKDF-SHA256(secret, salt = exporter of this very connection). `secret` as in the token; throws a RangeError
- * where one of the two has not its full length.
+ * K = HKDF-SHA256(secret, salt = this connection's exported keying material). `secret` is base64url, as in the token.
+ * Throws a RangeError if either input has the wrong length.
  */
 export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
   const secretBytes = Buffer.from(secret, 'base64url');
@@ -28,12 +28,15 @@ export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', secretBytes, exporter, info, 32));
 }
 
-/** What the coordinator shows first: it knows the secret and means this cluster, this node and this agent CA. */
+/** Sent first. Proves that the coordinator knows the secret, and binds the cluster, the node and the agent CA. */
 export function coordinatorProof(key: Uint8Array, context: ProofContext, agentCaSha256: string): string {
   return hmac(key, ['coordinator', context.cluster, context.node, agentCaSha256]);
 }
 
-/** What the agent shows then: it knows the secret and the request carries its own public key (SHA-256 of the SPKI, hex). */
+/**
+ * Sent in response. Proves that the agent knows the secret, and binds the public key in its CSR (hex SHA-256 of the
+ * SPKI).
+ */
 export function agentProof(key: Uint8Array, context: ProofContext, publicKeySha256: string): string {
   return hmac(key, ['agent', context.cluster, context.node, publicKeySha256]);
 }
@@ -45,7 +48,7 @@ export function proofsEqual(left: string, right: string): boolean {
   return a.length === 32 && b.length === 32 && timingSafeEqual(a, b);
 }
 
-// Each part is preceded by its length, so that no two lists of parts give the same bytes.
+// Length-prefix each part so that the encoding is unambiguous.
 function hmac(key: Uint8Array, parts: readonly string[]): string {
   const mac = createHmac('sha256', key);
   for (const part of parts) {

@@ -1,13 +1,13 @@
 /**
- * The port to whatever carries frames. The real one is a WebSocket over mutual TLS; tests and the simulated world
- * bring their own.
+ * The frame transport port. Production uses a WebSocket over mutual TLS; tests and the simulator provide their own
+ * implementations.
  */
 export interface Channel {
-  /** Queues one frame. Throws nothing: a channel that cannot send closes itself. */
+  /** Queues one frame. Never throws; the channel closes if it cannot send. */
   send(text: string): void;
-  /** One listener; frames that came before it was set are delivered then. */
+  /** Sets the only frame listener and delivers any frames received so far. */
   onFrame(listener: (text: string) => void): void;
-  /** Any number of listeners; one that is set after the end is told at once. */
+  /** Adds a close listener. It is called immediately if the channel is already closed. */
   onClose(listener: (code: number, reason: string) => void): void;
   close(code: number, reason: string): void;
 }

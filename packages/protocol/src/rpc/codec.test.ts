@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { decodeMessage, encodeMessage, type Message } from './codec.js';
 import { limits } from './limits.js';
 
-// Values as JSON gives them back: -0, for one, is written as 0.
+// Normalize values through JSON, which turns -0 into 0, for example.
 const json = fc.jsonValue().map((value) => JSON.parse(JSON.stringify(value)) as unknown);
 const id = fc.nat();
 const text = fc.string({ maxLength: 200 });

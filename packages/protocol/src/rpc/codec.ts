@@ -1,6 +1,4 @@
-/**
- * JSON-RPC 2.0 messages as text and back. Only what this protocol uses: no batches, no notifications, integer ids.
- */
+/** Encodes and decodes the subset of JSON-RPC 2.0 that this protocol uses: integer IDs, no batches and no notifications. */
 import * as z from 'zod';
 import { limits } from './limits.js';
 
@@ -22,7 +20,7 @@ const failure = z.strictObject({
   }),
 });
 
-// Strict, so that a message is of one kind at most.
+// The schemas are strict, so a message matches at most one of them.
 const messageSchema = z.union([
   request.transform(({ jsonrpc: _, ...rest }) => ({ kind: 'request' as const, ...rest })),
   result.transform(({ jsonrpc: _, ...rest }) => ({ kind: 'result' as const, ...rest })),
@@ -30,15 +28,15 @@ const messageSchema = z.union([
 ]);
 export type Message = z.infer<typeof messageSchema>;
 
-/** Text of one frame. Throws a RangeError when it would be larger than a frame may be. */
+/** Encodes a message as one frame. Throws a RangeError if it exceeds the frame size limit. */
 export function encodeMessage({ kind: _, ...body }: Message): string {
   const text = JSON.stringify({ jsonrpc: '2.0', ...body });
   if (Buffer.byteLength(text) > limits.frameBytesMax)
-    throw new RangeError('message is larger than a frame may be');
+    throw new RangeError('message exceeds the maximum frame size');
   return text;
 }
 
-/** The message in a frame, or undefined where the frame holds none. Never throws. */
+/** Decodes a frame, or returns undefined if it is not a valid message. Never throws. */
 export function decodeMessage(text: string): Message | undefined {
   if (Buffer.byteLength(text) > limits.frameBytesMax) return undefined;
   let body: unknown;

@@ -1,6 +1,6 @@
 /**
- * Errors that cross the wire. A fault knows its kind, whether trying again can help, and what the operator
- * might do; stacks and causes stay on the host where they arose.
+ * Errors sent over the wire. A fault carries a kind, which determines whether it is retryable, and a hint for the
+ * operator. Stack traces and causes stay on the originating host.
  */
 import { limits } from './limits.js';
 
@@ -13,13 +13,13 @@ export const faultCodes = {
   internal: -32603,
   /** The caller's role may not call this method. */
   unauthorised: 4001,
-  /** A safety gate said no; nothing was changed. */
+  /** A safety check rejected the request; nothing was changed. */
   refused: 4002,
-  /** The command is older than what the agent already knows. */
+  /** The request's generation is older than the agent's. */
   staleGeneration: 4003,
-  /** Too much at once; try again. */
+  /** Too many concurrent requests; retry later. */
   busy: 4004,
-  /** The host could not do it (disk, permission, missing program). */
+  /** The operation failed on the host, for example because of a disk error, permissions or a missing program. */
   failed: 4005,
 } as const;
 export type FaultKind = keyof typeof faultCodes;
@@ -40,7 +40,7 @@ export class Fault extends Error {
     hint?: string,
     options?: ErrorOptions,
   ) {
-    // Cut here, so that no fault is too long for the wire.
+    // Truncate here so that every fault fits the wire limit.
     super(message.slice(0, limits.messageCharsMax), options);
     this.hint = hint?.slice(0, limits.messageCharsMax);
   }
@@ -53,13 +53,13 @@ export class Fault extends Error {
     return faultCodes[this.kind];
   }
 
-  /** What the other side said; a code this version does not know counts as `internal`. */
+  /** Builds a fault from an error response. Unknown codes map to `internal`. */
   static fromWire(code: number, message: string, hint: string | undefined): Fault {
     return new Fault(kindsByCode.get(code) ?? 'internal', message, hint);
   }
 }
 
-/** The connection ended, or the answer did not come in time: the outcome of the call is unknown. */
+/** The connection closed or the call timed out, so the outcome of the call is unknown. */
 export class LinkError extends Error {
   override readonly name = 'LinkError';
   constructor(

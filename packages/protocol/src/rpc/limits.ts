@@ -1,31 +1,32 @@
-/**
- * Every bound of the link in one place. A number that can grow has a unit in its name and a reason beside it.
- */
+/** All link limits. Each one has its unit in its name and its rationale in a comment. */
 export const limits = {
   /** One WebSocket message. A full spec of seven nodes with PEM chains is under 64 KiB; this leaves room for event pages. */
   frameBytesMax: 4 * 1024 * 1024,
   /** A TLS handshake and HTTP upgrade on a busy 1-core host take well under a second. */
   handshakeMsMax: 10_000,
-  /** An enrolment connection exists for one attempt and nothing else. */
+  /** Lifetime of an enrolment connection, which serves a single attempt. */
   enrolmentMsMax: 30_000,
-  /** How long a refused enrolment is held before it is answered, so that guessing is slow. */
+  /** Delay before rejecting an enrolment, to slow down brute-force attempts. */
   enrolmentRefusalDelayMs: 1_000,
-  /** Coordinators and peers of one cluster, with room for a few stuck sockets; each costs the agent about 100 KiB. */
+  /**
+   * Enough for one cluster's coordinators and peers, plus a few stuck sockets. Each connection costs the agent about
+   * 100 KiB.
+   */
   connectionsMax: 64,
-  /** Requests of one connection that may be running at once. */
+  /** Concurrent requests per connection. */
   requestsInFlightMax: 32,
   /**
-   * Bytes queued on a socket before the connection is given up: the other side does not read. Two of the largest
-   * frames, since one alone must never end a link.
+   * The connection is dropped if its send queue exceeds this size, because the peer is not reading. Twice the frame
+   * limit, so that a single frame never closes a link.
    */
   bufferedBytesMax: 8 * 1024 * 1024,
-  /** Ping period; two missed answers end the connection. */
+  /** Ping interval. The connection is closed after two missed pongs. */
   pingMs: 15_000,
-  /** A request without its own deadline. Probing and fsync measurement stay below it. */
+  /** Default request timeout. Long enough for network probes and the fsync measurement. */
   requestMsDefault: 20_000,
-  /** A certificate request that anybody would sign is about 2 KiB (RSA 4096). */
+  /** A typical CSR is about 2 KiB with RSA 4096. */
   requestPemBytesMax: 16 * 1024,
-  /** Longest text that an error message carries over the wire. */
+  /** Maximum length of an error message on the wire. */
   messageCharsMax: 4_000,
 } as const;
 
@@ -35,13 +36,13 @@ export const closeCodes = {
   goingAway: 1001,
   /** Not JSON, or not a JSON-RPC 2.0 message. */
   malformed: 4400,
-  /** The certificate does not give a role on this link. */
+  /** The certificate does not grant a role on this link. */
   unauthenticated: 4401,
-  /** An enrolment that was refused; the reason is one fixed word, never a detail. */
+  /** Enrolment was rejected. The close reason is a fixed word that reveals no details. */
   enrolmentRefused: 4403,
-  /** Nothing came in time. */
+  /** No message arrived before the deadline. */
   timeout: 4408,
-  /** Too many connections or too much queued. */
+  /** Too many connections, or the send queue is full. */
   overloaded: 4429,
 } as const;
 
@@ -51,8 +52,7 @@ export const subprotocols = {
   enrolment: 'etcd-agent.enrolment.v1',
 } as const;
 
-/** Paths of the two doors of an agent's listener. */
+/** URL paths of the agent listener's two endpoints. */
 export const linkPaths = { link: '/link', enrolment: '/enrolment' } as const;
 
-/** The port an agent listens on unless it is told otherwise. */
 export const agentPortDefault = 2400;

@@ -1,6 +1,4 @@
-/**
- * The shape of a method table and the types that follow from it.
- */
+/** The structure of an RPC method table and the types derived from it. */
 import * as z from 'zod';
 import type { CallerRole } from '../enrolment/identity.js';
 import { limits } from './limits.js';
@@ -25,5 +23,5 @@ export type Handlers<T extends MethodTable, Context> = {
   readonly [M in keyof T]: (params: Params<T, M>, context: Context) => Promise<ResultOf<T, M>>;
 };
 
-/** PEM text, bounded before anybody parses it. */
+/** PEM text, with a size limit that is enforced before parsing. */
 export const pemSchema = z.string().min(1).max(limits.requestPemBytesMax).startsWith('-----BEGIN ');

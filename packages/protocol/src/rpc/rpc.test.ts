@@ -1,4 +1,4 @@
-/** Both ends of a link over two joined channels in memory, with a clock that the test turns. */
+/** Tests the RPC client and server over an in-memory channel pair with manual timers. */
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import * as z from 'zod';
@@ -21,7 +21,7 @@ const table = defineMethods({
 });
 type Table = typeof table;
 
-/** Deadlines that pass when the test says so. */
+/** Timers that the test fires manually. */
 class HandTimers implements PeerTimers {
   private readonly waiting = new Set<{ ms: number; fire: () => void }>();
   start(ms: number, fire: () => void) {
@@ -56,7 +56,7 @@ function link({ role = 'coordinator', handlers = {}, events = {} }: Setup = {}) 
   return { near, far, timers, stop, caller };
 }
 
-/** Lets every microtask that is under way end. */
+/** Waits for all pending microtasks. */
 const settled = () => new Promise<void>((resolve) => setImmediate(resolve));
 const never = () => new Promise<never>(() => {});
 
@@ -369,7 +369,7 @@ describe('a serving end', () => {
         serveRpc(far, agentMethods, role, handlers, undefined, { onError });
         near.send(frame);
         await settled();
-        // Answered exactly once, or closed.
+        // Each frame either gets exactly one response or closes the link.
         expect(far.sent.length + (far.closed?.code === 4400 ? 1 : 0)).toBe(1);
         if (run.mock.calls.length > 0) expect(allowed(role)).toContain(JSON.parse(frame).method);
       }),

@@ -1,6 +1,6 @@
 /**
- * One end of a link: calls methods of one table and answers those of another, over any Channel. It validates
- * both what it sends and what it receives, bounds what is in flight, and gives every call a deadline.
+ * The RPC client and server for a method table, over any Channel. Both validate outgoing and incoming messages and
+ * limit the requests in flight. Every call has a timeout.
  */
 
 import type { CallerRole } from '../enrolment/identity.js';
@@ -13,8 +13,8 @@ import type { Handlers, MethodTable, Params, ResultOf } from './method-table.js'
 /** Calls methods of table `T`. */
 export interface RpcClient<T extends MethodTable> {
   /**
-   * Rejects with a Fault that the other side sent (or `internal` for an answer that does not fit), with a LinkError
-   * where there is no answer, and with a ZodError or RangeError where `params` may not be sent at all.
+   * Rejects with the server's Fault (or an `internal` Fault if the response is invalid), with a LinkError if there is
+   * no response, or with a ZodError or RangeError if `params` is invalid or too large.
    */
   call<M extends keyof T & string>(
     method: M,
@@ -23,7 +23,7 @@ export interface RpcClient<T extends MethodTable> {
   ): Promise<ResultOf<T, M>>;
 }
 
-/** What a serving end tells its owner; errors that are nobody's fault on the wire come here, once. */
+/** Server callbacks for rejected requests and unexpected errors. Each error is reported once. */
 export interface ServeEvents {
   onRefused?(
     method: string,
@@ -32,7 +32,7 @@ export interface ServeEvents {
   onError?(method: string, error: unknown): void;
 }
 
-/** Timers come in, so that simulated time can drive a deadline. */
+/** Timers are injected so that simulated time can drive timeouts. */
 export interface PeerTimers {
   start(ms: number, fire: () => void): { cancel(): void };
 }
@@ -48,7 +48,7 @@ const systemTimers: PeerTimers = {
 type Request = Extract<Message, { kind: 'request' }>;
 type Answer = Exclude<Message, Request>;
 
-/** The calling end. Once the channel closes, every open and later call rejects with a LinkError. */
+/** Creates a client. Once the channel closes, all pending and future calls reject with a LinkError. */
 export function rpcClient<T extends MethodTable>(
   channel: Channel,
   table: T,
@@ -62,11 +62,11 @@ export function rpcClient<T extends MethodTable>(
     if (closed !== undefined) return;
     const message = decodeMessage(text);
     if (message === undefined || message.kind === 'request') {
-      end(closeCodes.malformed, 'the other side sent what is no answer');
-      channel.close(closeCodes.malformed, 'not an answer');
+      end(closeCodes.malformed, 'the peer sent an invalid response');
+      channel.close(closeCodes.malformed, 'not a JSON-RPC 2.0 response');
       return;
     }
-    // An answer nobody waits for came after its deadline: dropped.
+    // A response that arrives after its timeout has no pending call and is dropped.
     open.get(message.id)?.settle(message);
   });
   channel.onClose(end);
@@ -104,7 +104,7 @@ export function rpcClient<T extends MethodTable>(
       }
       const result = definition.result.safeParse(answer.result);
       if (!result.success) {
-        const why = `the answer to ${method} does not fit: ${problems(result.error)}`;
+        const why = `invalid response to ${method}: ${problems(result.error)}`;
         throw new Fault('internal', why, versionHint);
       }
       return result.data as never;
@@ -112,7 +112,7 @@ export function rpcClient<T extends MethodTable>(
   };
 }
 
-/** The serving end, for a caller whose role is already known. */
+/** Serves requests from a caller that has already been authenticated as `role`. */
 export function serveRpc<T extends MethodTable, Context>(
   channel: Channel,
   table: T,
@@ -122,7 +122,7 @@ export function serveRpc<T extends MethodTable, Context>(
   events: ServeEvents = {},
 ): void {
   let inFlight = 0;
-  // Frames may still arrive after a close was asked for: they are nobody's any more.
+  // Ignore frames that arrive after a close was requested.
   let ended = false;
   channel.onClose(() => {
     ended = true;
@@ -144,7 +144,8 @@ export function serveRpc<T extends MethodTable, Context>(
     void serve(message);
   });
 
-  // Everything that can throw is inside, the encoding of too large a result too: a request never ends the process.
+  // The try block covers everything that can throw, including encoding an oversized result, so a request cannot crash
+  // the process.
   async function serve({ id, method, params }: Request): Promise<void> {
     inFlight += 1;
     try {
@@ -161,7 +162,7 @@ export function serveRpc<T extends MethodTable, Context>(
     const definition = Object.hasOwn(table, method) ? table[method] : undefined;
     if (definition === undefined) {
       events.onRefused?.(method, 'unknownMethod');
-      throw new Fault('unknownMethod', `there is no method ${method}`, versionHint);
+      throw new Fault('unknownMethod', `unknown method ${method}`, versionHint);
     }
     if (!definition.roles.includes(role)) {
       events.onRefused?.(method, 'unauthorised');
@@ -170,7 +171,7 @@ export function serveRpc<T extends MethodTable, Context>(
     const checked = definition.params.safeParse(params);
     if (!checked.success) {
       events.onRefused?.(method, 'invalidParams');
-      throw new Fault('invalidParams', `parameters of ${method}: ${problems(checked.error)}`);
+      throw new Fault('invalidParams', `invalid parameters for ${method}: ${problems(checked.error)}`);
     }
     const result = await handlers[method as keyof T](checked.data as never, context);
     return definition.result.parse(result);
@@ -178,7 +179,7 @@ export function serveRpc<T extends MethodTable, Context>(
 
   function asFault(method: string, error: unknown): Fault {
     if (error instanceof Fault) return error;
-    // What was not thrown on purpose is logged here and told without detail: it may hold what the caller must not see.
+    // Log unexpected errors locally and return a generic fault, because the details may be sensitive.
     events.onError?.(method, error);
     return new Fault('internal', `${method} failed inside the agent`, "See the agent's log.");
   }
@@ -190,13 +191,13 @@ export function serveRpc<T extends MethodTable, Context>(
   }
 }
 
-const versionHint = 'Are both sides of the same version?';
+const versionHint = 'Check that both sides run the same version.';
 
 function timeout(method: string, ms: number): LinkError {
-  return new LinkError('timeout', `${method} was not answered within ${ms} ms`);
+  return new LinkError('timeout', `${method} timed out after ${ms} ms`);
 }
 
-// Paths and reasons of a schema's complaints, not the values: they may be secret.
+// Report only the path and message of each validation issue. The values may be secret.
 function problems(error: { issues: readonly { path: readonly PropertyKey[]; message: string }[] }): string {
   return error.issues
     .slice(0, 8)

@@ -1,6 +1,6 @@
 /**
- * What the disk of one node holds, for a person who must choose between the nodes when no quorum is left. Each part says where it
- * was read: an etcd that runs is asked, the files of one that does not are read.
+ * A report on one node's data, which helps an operator choose a node to recover from after quorum loss. Each part
+ * identifies its source: the etcd API if etcd is running, otherwise the files on disk.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -8,7 +8,7 @@ import { positionSchema } from './healing.js';
 import { hexIdSchema, instantSchema, uint64Schema } from './ids.js';
 import { serviceStateSchema, specViewSchema } from './node-observation.js';
 
-/** Learners and members that never started included; no cluster is larger. */
+/** Upper bound on cluster size, including learners and unstarted members. */
 const membersMax = 32;
 const quarantinesMax = 50;
 
@@ -20,7 +20,7 @@ export const reportedMemberSchema = z.strictObject({
 });
 export type ReportedMember = z.infer<typeof reportedMemberSchema>;
 
-/** As this node's etcd tells by itself; only `healthy` takes a quorum. */
+/** The status reported by the local etcd. Only `healthy` requires quorum. */
 const runningEtcd = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('notRunning') }),
   z.strictObject({ kind: z.literal('silent'), why: z.string().max(1_000) }),
@@ -29,7 +29,7 @@ const runningEtcd = z.discriminatedUnion('kind', [
     version: z.string().max(100),
     clusterId: hexIdSchema,
     memberId: hexIdSchema,
-    /** A linearizable read went through it. */
+    /** A linearizable read through this member succeeded. */
     healthy: z.boolean(),
     isLearner: z.boolean(),
     revision: uint64Schema,
@@ -42,14 +42,14 @@ const runningEtcd = z.discriminatedUnion('kind', [
 const walEnd = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('read'),
-    /** The last write never finished; what follows is the position before it. */
+    /** The last write was incomplete. The fields below describe the position before it. */
     torn: z.boolean(),
-    /** What the member has promised last, and what it knew to be committed when it wrote that down. */
+    /** The term and commit index from the member's last persisted raft hard state. */
     term: uint64Schema,
     commit: uint64Schema,
     lastTerm: uint64Schema,
     lastIndex: uint64Schema,
-    /** When the newest segment was last changed: the last entry, vote or commit mark, or etcd's making room for more. */
+    /** When the newest segment last changed, whether from an entry, a vote, a commit index update or preallocation. */
     changedAt: instantSchema,
   }),
   z.strictObject({ kind: z.literal('unreadable'), why: z.string().max(1_000) }),
@@ -64,15 +64,15 @@ const database = z.discriminatedUnion('kind', [
     consistentIndex: uint64Schema,
     members: z.array(reportedMemberSchema).max(membersMax),
     /**
-     * `log`: members and roles are those that its raft will start with. Absent: they are the database's own rows, which may show a voter
-     * as a learner, and members of before.
+     * If `log`, these are the members and roles that raft will start with. If absent, they come from the database,
+     * which may list a voter as a learner or include removed members.
      */
     membersFrom: z.literal('log').optional(),
   }),
 ]);
 
 const data = z.discriminatedUnion('kind', [
-  /** No WAL: empty, missing, or something else. */
+  /** There is no WAL: the data directory is empty, is missing or contains unrelated files. */
   z.strictObject({ kind: z.literal('none'), why: z.string().max(1_000) }),
   z.strictObject({ kind: z.literal('unknown'), why: z.string().max(1_000) }),
   z.strictObject({
@@ -92,7 +92,7 @@ export const diskReportSchema = z.strictObject({
   dataDir: z.string().nullable(),
   etcd: runningEtcd,
   data,
-  /** Data that was moved aside here, the oldest first. */
+  /** Quarantined data on this node, oldest first. */
   quarantines: z
     .array(
       z.strictObject({
@@ -104,11 +104,11 @@ export const diskReportSchema = z.strictObject({
       }),
     )
     .max(quarantinesMax),
-  /** The highest place that this agent has seen each member at, once that was ten seconds ago. */
+  /** The highest raft position that this agent observed for each member at least 10 seconds ago. */
   remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
   /**
-   * Everything acknowledged before `at`, by this node's clock, is among the entries up to `index` of this member: a linearizable
-   * read through it began then. Null where that was never seen.
+   * This member's log up to `index` contains every write acknowledged before `at`, the start of a successful
+   * linearizable read by this node's clock. Null if no such read was observed.
    */
   served: z.strictObject({ memberId: hexIdSchema, at: instantSchema, index: uint64Schema }).nullable(),
   paused: z.boolean(),

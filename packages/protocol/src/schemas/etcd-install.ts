@@ -1,15 +1,15 @@
 /**
- * Putting an etcd on a host: what an agent says of the etcd that is there, and how a file is handed to it in pieces.
- * What is installed where is decided by the coordinator; whether it may be, by the agent.
+ * Schemas for installing etcd on a host: the current installation and the chunked upload. The coordinator decides what
+ * to install on each host, and the agent decides whether that is allowed.
  */
 import * as z from 'zod';
 import { sha256Schema } from './ids.js';
 import { etcdProgramSchema } from './preflight.js';
 
-/** An upstream archive of etcd is 20 MB, a bare binary 30 MB. */
+/** An upstream etcd archive is about 20 MB, and an uncompressed binary about 30 MB. */
 export const etcdFileBytesMax = 512 * 1024 * 1024;
 
-/** Nothing on the wire says what to run: an agent knows one command for each package manager. */
+/** Commands are never sent over the wire. The agent has a fixed command for each package manager. */
 const packageChoiceSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('available'),
@@ -20,22 +20,22 @@ const packageChoiceSchema = z.discriminatedUnion('kind', [
 ]);
 export type PackageChoice = z.infer<typeof packageChoiceSchema>;
 
-/** The file that the etcd in use was installed from by an agent. */
+/** The file from which the agent installed the active etcd. */
 export const installedFileSchema = z.strictObject({ version: z.string(), sha256: sha256Schema });
 export type InstalledFile = z.infer<typeof installedFileSchema>;
 
 const installationSchema = z.strictObject({
   etcd: etcdProgramSchema,
-  /** Of the etcd above, where an agent has installed it from a file. */
+  /** Null unless the agent installed this etcd from a file. */
   installed: installedFileSchema.nullable(),
-  /** Where versions from files go; null where agent.yaml names one etcd, which nobody replaces. */
+  /** The install directory for uploaded versions. Null if agent.yaml pins an etcd binary, which is never replaced. */
   directory: z.string().nullable(),
-  /** As the ELF header of a program names it, such as `x64`. */
+  /** The CPU architecture that a binary's ELF header must match, such as `x64`. */
   architecture: z.string(),
   installPackage: packageChoiceSchema,
-  /** Why no other etcd may be installed here now: one runs, or there is data of a member. */
+  /** The reason installation is currently blocked: etcd is running or member data exists. */
   held: z.string().nullable(),
-  /** An installation by the package manager that is under way, or was cut short. */
+  /** A package installation is in progress or was interrupted. */
   unfinished: z.boolean(),
 });
 
@@ -47,7 +47,7 @@ export const etcdInstallationSchema = z.preprocess((sent) => {
 }, installationSchema);
 export type EtcdInstallation = z.infer<typeof etcdInstallationSchema>;
 
-/** What an installation came to. `changed`: it was not there before. */
+/** The result of an installation. `changed` is false if this etcd was already installed. */
 export const installResultSchema = z.strictObject({
   version: z.string(),
   path: z.string(),

@@ -1,6 +1,6 @@
 /**
- * What healing may do and when (the policy, which comes with the member spec), and what agents tell each other and the
- * coordinator about it. Durations in milliseconds; what is decided from them is the agent's own code.
+ * The healing policy, which is part of the member spec, and the healing status that agents report to each other and to
+ * the coordinator. Durations are in milliseconds. The decision logic is in the agent.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -9,35 +9,44 @@ import { hexIdSchema, instantSchema, uint64Schema } from './ids.js';
 const ms = (least: number, most: number) => z.int().min(least).max(most);
 const day = 24 * 60 * 60 * 1000;
 
-/** Every default has its reason beside it; an operator changes them under `healing:` in the topology. */
+/** Operators can override these defaults under `healing:` in the topology file. */
 export const healingPolicySchema = z.strictObject({
-  /** `watch`: everything is seen, decided and explained, and nothing is done. */
+  /** In `watch` mode, the agent observes, plans and explains, but takes no action. */
   mode: z.enum(['heal', 'watch']).default('heal'),
-  /** An agent that has just started knows nothing of what went before: it watches this long before it begins a repair. */
+  /** A newly started agent has no history, so it observes for this long before starting a repair. */
   watchMs: ms(0, day).default(5_000),
-  /** How long evidence for a repair must stand. A look takes milliseconds; a file system that is being mounted takes longer. */
+  /**
+   * How long a fault must persist before a repair. A single observation could catch a file system that is still being
+   * mounted.
+   */
   evidenceMs: ms(0, day).default(1_000),
-  /** Silence of an etcd that runs. Ten elections of the runbook's cluster would be 25 s; a slow fsync is 1 s. */
+  /**
+   * How long a running etcd may be unresponsive. For comparison, a slow fsync takes 1 s, and ten elections with the
+   * runbook's settings take 25 s.
+   */
   hangMs: ms(1_000, day).default(10_000),
   /** An etcd that started less than this ago may still be replaying its log or catching up. */
   hangUptimeMs: ms(0, day).default(60_000),
-  /** Whoever stops an etcd by hand usually starts it again; after this long the agent does. */
+  /** Delay before the agent starts a manually stopped etcd. The operator usually restarts it first. */
   stoppedMs: ms(0, day).default(60_000),
-  /** Whoever removes a member by hand may be about to add it again. */
+  /** Delay before a manually removed member rejoins, because the operator may be about to add it back. */
   removedMs: ms(0, day).default(60_000),
-  /** An entry that never started, of an unreachable node: a host that is being installed may take some minutes. */
+  /** How long to keep an unstarted member whose node is unreachable. Provisioning a host can take several minutes. */
   orphanMs: ms(1_000, 7 * day).default(15 * 60_000),
-  /** How long a member that a reinstalled host replaces must have been seen inactive by everybody. */
+  /** How long all peers must see a member as inactive before a reinstalled host can replace it. */
   replaceMs: ms(1_000, day).default(10_000),
-  /** A repair that did not hold this long counts as one of a series. */
+  /** A repair counts as flapping if the member fails again within this time. */
   holdMs: ms(0, day).default(10 * 60_000),
-  /** More repairs of one node in a day mean a cause that repairing does not remove. */
+  /** Per-node limit. Needing more repairs in a day indicates a problem that repairs cannot fix. */
   repairsPerDayMax: z.int().min(1).max(100).default(3),
-  /** A joining member that receives nothing for this long is taken back and added again. */
+  /** A joining member that receives no data for this long is removed and added again. */
   joinStallMs: ms(1_000, day).default(5 * 60_000),
-  /** Data moved aside is kept this long at least in one copy; the newest is never removed. */
+  /** Retention period for quarantined data. The newest quarantine is never removed. */
   quarantineMs: ms(0, 365 * day).default(7 * day),
-  /** Bytes of all quarantines of a node but the newest: two databases of etcd's suggested maximum. */
+  /**
+   * Total size limit for a node's quarantines, excluding the newest. Defaults to twice etcd's recommended maximum
+   * database size.
+   */
   quarantineBytesMax: z
     .int()
     .min(0)
@@ -45,66 +54,72 @@ export const healingPolicySchema = z.strictObject({
 });
 export type HealingPolicy = z.infer<typeof healingPolicySchema>;
 
-/** What one node sees of another. `forMs`: how long it has been so, on the seeing node's own clock. */
+/** One node's view of another. The `…ForMs` fields give the time spent in that state, by the observer's clock. */
 const reachabilitySchema = z.strictObject({
   node: nameSchema,
   agent: z.enum(['up', 'silent', 'unknown']),
   agentForMs: z.int().min(0),
-  /** `unhealthy`: it answers, and no linearizable read goes through it. */
+  /** `unhealthy` means that etcd responds but linearizable reads fail. */
   etcd: z.enum(['healthy', 'unhealthy', 'silent', 'unknown']),
   etcdForMs: z.int().min(0),
 });
 export type Reachability = z.infer<typeof reachabilitySchema>;
 
-/** A place in raft's log. */
+/** A position in the raft log. */
 export const positionSchema = z.strictObject({ term: uint64Schema, index: uint64Schema });
 export type Position = z.infer<typeof positionSchema>;
 
-/** The answer of `peer.view`: what an agent knows of itself and sees of the others. */
+/** The result of `peer.view`: an agent's view of itself and its peers. */
 export const peerViewSchema = z.strictObject({
   node: nameSchema,
-  /** 0 and nulls: no spec yet. */
+  /** Until a spec is applied, the generation is 0 and the IDs are null. */
   generation: z.int().min(0),
   bootstrapId: z.uuid().nullable(),
   clusterId: hexIdSchema.nullable(),
-  /** Nodes that this generation does not want in the cluster. */
+  /** Nodes excluded from the cluster in this generation. */
   unwanted: z.array(nameSchema).max(9),
   memberId: hexIdSchema.nullable(),
-  /** How it finds its own etcd. */
+  /** The state of the agent's local etcd. */
   etcd: z.enum(['healthy', 'unhealthy', 'starting', 'down', 'unknown']),
   etcdForMs: z.int().min(0),
-  /** `rejoin`: it has evidence for a repair and waits for something; `repairing`: one is under way. */
+  /** `rejoin` means that a repair is needed but is waiting. `repairing` means that a repair is in progress. */
   intent: z.enum(['none', 'rejoin', 'repairing']),
   paused: z.boolean(),
-  /** How old the newest verified snapshot is that it took by itself; null: it has none. Left out by who does not know yet. */
+  /** Age of the agent's newest verified scheduled snapshot. Null if there is none, and omitted if not yet known. */
   snapshotAgeMs: z.int().min(0).nullable().optional(),
   sights: z.array(reachabilitySchema).max(9),
-  /** The highest place in the log that it has seen each member at, once that was ten seconds ago. */
+  /** The highest raft position that this agent observed for each member at least 10 seconds ago. */
   remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
 });
 export type PeerView = z.infer<typeof peerViewSchema>;
 
-/** Agents compare members' keys by themselves up to this size: hashing holds up a member's writes, about a second for this much. */
+/**
+ * Maximum database size for automatic hash comparison between members. Hashing blocks a member's writes for about a
+ * second at this size.
+ */
 export const comparedBytesMax = 1024 ** 3;
 
 /** etcd indexes its whole database before it serves. This allows for a disk that reads 10 MB/s. */
 export const loadMsPerByte = 1 / 10_000;
 
-/** Numbers and names that a decision was made from. */
+/** The values on which a decision was based. */
 const evidenceSchema = z.record(z.string().max(40), z.union([z.string().max(500), z.number(), z.boolean()]));
 export type Evidence = z.infer<typeof evidenceSchema>;
 
-/** Why a rule does nothing now, with its numbers. */
+/** The reason a rule is waiting, with supporting values. */
 export const waitingSchema = z.strictObject({
   rule: z.string(),
-  /** What it waits for, by a name of `waitCauses`; a newer agent may know more. Left out: what the rule's own name says. */
+  /** A name from `waitCauses`; newer agents may send others. Omitted if the rule name already identifies the cause. */
   cause: z.string().max(60).optional(),
   reason: z.string(),
   evidence: evidenceSchema.optional(),
 });
 export type Waiting = z.infer<typeof waitingSchema>;
 
-/** One line of what an agent has decided, done or refused. `seq` rises by one and survives restarts. */
+/**
+ * An event log entry for an agent's decision, action or refusal. `seq` increases by one per event and survives
+ * restarts.
+ */
 export const agentEventSchema = z.strictObject({
   seq: z.int().min(1),
   at: instantSchema,
@@ -115,7 +130,7 @@ export const agentEventSchema = z.strictObject({
 });
 export type AgentEvent = z.infer<typeof agentEventSchema>;
 
-/** Most events in one answer: the limit of a frame is far away. */
+/** Maximum events per response, which keeps a page well below the frame limit. */
 export const eventsPageMax = 500;
 
 export const pauseSchema = z.strictObject({
@@ -125,7 +140,7 @@ export const pauseSchema = z.strictObject({
 });
 export type Pause = z.infer<typeof pauseSchema>;
 
-/** A repair under way, as its journal has it. */
+/** A repair in progress, as recorded in its journal. */
 const repairViewSchema = z.strictObject({
   id: z.uuid(),
   rule: z.string(),
@@ -137,11 +152,11 @@ const repairViewSchema = z.strictObject({
 });
 export type RepairView = z.infer<typeof repairViewSchema>;
 
-/** One guard as it stands now. */
+/** The current result of one guard. */
 export const guardViewSchema = z.strictObject({ guard: z.string(), ok: z.boolean(), reason: z.string() });
 export type GuardView = z.infer<typeof guardViewSchema>;
 
-/** Everything `coordinator heal status` and `explain` say of one node. */
+/** The per-node data behind `coordinator heal status` and `explain`. */
 export const healStatusSchema = z.strictObject({
   node: nameSchema,
   policy: healingPolicySchema.nullable(),
@@ -159,12 +174,12 @@ export const healStatusSchema = z.strictObject({
       }),
     )
     .max(20),
-  /** What is seen, as sentences with their numbers. */
+  /** Human-readable observations, including measured values. */
   seen: z.array(z.strictObject({ what: z.string(), text: z.string() })).max(40),
-  /** The step that the last plan came to; null where nothing is to be done. */
+  /** The step chosen by the latest plan, or null if there is nothing to do. */
   next: z.strictObject({ rule: z.string(), step: z.string(), why: z.string() }).nullable(),
   waiting: z.array(waitingSchema).max(40),
-  /** Totals since the agent's state began, for an exporter: `repairs_total{rule="rejoinDataGone"}`. */
+  /** Metric totals since the agent's state was created, such as `repairs_total{rule="rejoinDataGone"}`. */
   counters: z.record(z.string(), z.number()),
   view: peerViewSchema,
 });

@@ -1,9 +1,9 @@
-/** Texts that stand for numbers and moments on the wire. */
+/** Wire formats for IDs, numbers and timestamps. */
 import * as z from 'zod';
 
-export const hexIdSchema = z.string().regex(/^[0-9a-f]{16}$/, 'an id is 16 lower-case hex digits');
-export const sha256Schema = z.string().regex(/^[0-9a-f]{64}$/, 'a SHA-256 is 64 lower-case hex digits');
+export const hexIdSchema = z.string().regex(/^[0-9a-f]{16}$/, 'must be an ID of 16 lower-case hex digits');
+export const sha256Schema = z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 hash of 64 lower-case hex digits');
 export const portSchema = z.int().min(1).max(65535);
 export const instantSchema = z.iso.datetime();
-/** A 64-bit number in decimal: JSON's own numbers lose digits. */
-export const uint64Schema = z.string().regex(/^\d{1,20}$/, 'a 64-bit number in decimal');
+/** A 64-bit integer as a decimal string, because JSON numbers lose precision. */
+export const uint64Schema = z.string().regex(/^\d{1,20}$/, 'must be a 64-bit number in decimal');

@@ -1,6 +1,6 @@
 /**
- * The member spec: what one agent was told to run. The coordinator writes it, the agent keeps the highest
- * generation and refuses older ones.
+ * The member spec is the desired configuration for one agent. The coordinator writes it. The agent stores the highest
+ * generation and rejects older ones.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -16,11 +16,11 @@ const httpsUrl = z
   .regex(/^https:\/\/(\[[0-9a-f:]+\]|[A-Za-z0-9.-]+):\d{1,5}$/, { error: 'https://host:port', abort: true })
   .refine(
     (url) => portSchema.safeParse(Number(url.slice(url.lastIndexOf(':') + 1))).success,
-    'a port is 1 to 65535',
+    'must have a port between 1 and 65535',
   );
 const urls = z.array(httpsUrl).min(1).max(8);
 
-/** More options of etcd, by their variables: `ETCD_MAX_TXN_OPS`. */
+/** Additional etcd options, keyed by environment variable, such as `ETCD_MAX_TXN_OPS`. */
 export const etcdOptionsSchema = z
   .record(
     z.string().regex(/^ETCD_[A-Z][A-Z0-9_]{1,80}$/),
@@ -29,14 +29,17 @@ export const etcdOptionsSchema = z
       .max(1_000)
       .regex(/^[ -~]*$/),
   )
-  .refine((options) => Object.keys(options).length <= 50, 'at most 50 options');
+  .refine((options) => Object.keys(options).length <= 50, 'must have at most 50 options');
 
-/** etcd's own settings, in etcd's own words. Times in milliseconds, sizes in bytes. */
+/** etcd settings, named as in etcd. Times are in milliseconds and sizes in bytes. */
 export const etcdSettingsSchema = z.strictObject({
-  /** The etcd version found on every node at preflight, such as `3.4.23`: the configuration is rendered for it. */
+  /**
+   * The etcd version that preflight found on every node, such as `3.4.23`. The configuration is rendered for this
+   * version.
+   */
   version: z
     .string()
-    .regex(/^\d{1,4}\.\d{1,4}\.\d{1,4}([-+][A-Za-z0-9.+~-]{1,40})?$/, 'a version is such as 3.4.23'),
+    .regex(/^\d{1,4}\.\d{1,4}\.\d{1,4}([-+][A-Za-z0-9.+~-]{1,40})?$/, 'must be a version such as 3.4.23'),
   dataDir: pathSchema,
   listenPeerURLs: urls,
   listenClientURLs: urls,
@@ -49,7 +52,7 @@ export const etcdSettingsSchema = z.strictObject({
   /** Revisions, hours or a Go duration: `1000`, `1`, `1h30m`. */
   autoCompactionRetention: z
     .string()
-    .regex(/^\d[0-9a-z.]{0,31}$/, 'a retention is such as 1000 or 1h30m')
+    .regex(/^\d[0-9a-z.]{0,31}$/, 'must be a retention value such as 1000 or 1h30m')
     .optional(),
   snapshotCount: z.int().min(1).optional(),
   maxRequestBytes: z.int().min(1).optional(),
@@ -57,28 +60,28 @@ export const etcdSettingsSchema = z.strictObject({
 });
 
 export const memberSpecSchema = z.strictObject({
-  /** Rises by one with every change the coordinator makes. */
+  /** Incremented with every change that the coordinator makes. */
   generation: z.int().min(1),
   node: nameSchema,
   cluster: z.strictObject({
     name: nameSchema,
-    /** One bootstrap, one id; `--reset` takes a new one. */
+    /** Unique to each bootstrap. `--reset` generates a new ID. */
     bootstrapId: z.uuid(),
     /** etcd's initialClusterToken: random for every bootstrap. */
     token: z.string().regex(/^[A-Za-z0-9._-]{8,128}$/),
-    /** The cluster id that follows from token and peer URLs. */
+    /** The cluster ID, derived from the token and the peer URLs. */
     clusterId: hexIdSchema,
-    /** What this cluster was before it was restored, the newest first. Data of these is moved aside, and of no other. */
+    /** This cluster's identities before each restore, newest first. Only data from these clusters may be quarantined. */
     previous: z.array(formerClusterSchema).min(1).max(formerClustersMax).optional(),
   }),
-  /** The member id that follows likewise for this node. */
+  /** This node's member ID, also derived from the token and the peer URLs. */
   memberId: hexIdSchema,
   etcd: etcdSettingsSchema,
   initialCluster: z
     .array(z.strictObject({ name: nameSchema, memberId: hexIdSchema, peerURLs: urls }))
     .min(1)
     .max(9),
-  /** Where the other agents are and which certificate each was enrolled with last; older certificates are refused. */
+  /** Each agent's address and most recently enrolled certificate. Older certificates are rejected. */
   agents: z
     .array(
       z.strictObject({
@@ -86,23 +89,23 @@ export const memberSpecSchema = z.strictObject({
         address: z.string().min(1).max(255),
         port: portSchema,
         certificateSha256: sha256Schema,
-        /** Of its key: certificates that renew that one are current too. Left out until the first of them is made. */
+        /** Hash of the public key, so that renewed certificates are accepted too. Omitted until the first renewal. */
         publicKeySha256: sha256Schema.optional(),
-        /** Where its etcd serves clients. */
+        /** The client URLs of this agent's etcd member. */
         clientURLs: urls,
       }),
     )
     .min(1)
     .max(9),
-  /** What this node's agent may do by itself when its etcd fails. */
+  /** Controls how the agent responds automatically when its etcd fails. */
   healing: healingPolicySchema.prefault({}),
-  /** Snapshots that agents take by themselves; left out: none. */
+  /** The snapshot schedule. If omitted, scheduled snapshots are disabled. */
   snapshots: snapshotPolicySchema.optional(),
-  /** Nodes whose member an operator removed on purpose: nobody brings it back. */
+  /** Nodes that an operator deliberately removed. They never rejoin automatically. */
   unwanted: z.array(nameSchema).max(9).default([]),
-  /** Set for a reinstalled host: it takes the place of this member, whose data is gone with the former installation. */
+  /** For a reinstalled host, the ID of the member that it replaces, whose data was lost in the reinstallation. */
   replaces: hexIdSchema.optional(),
-  /** An operation is under way: until a newer generation is without it, only what it asks for is done. */
+  /** The operation in progress. The agent runs only this operation's steps until a newer generation clears the field. */
   hold: operationSchema.optional(),
 });
 export type MemberSpec = z.infer<typeof memberSpecSchema>;

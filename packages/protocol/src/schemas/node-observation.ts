@@ -1,12 +1,16 @@
 /**
- * What an agent sees of its own host: plain JSON, partial and dated. What could not be seen says so and why.
+ * An agent's timestamped observation of its host, as plain JSON. Any part that could not be observed includes the
+ * reason.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
 import { waitingSchema } from './healing.js';
 import { hexIdSchema, instantSchema, sha256Schema } from './ids.js';
 
-/** The service manager's word on etcd; `detail` is display text, except for `inactive`, where it is the value of systemd's `Result` property. */
+/**
+ * The etcd service state. `detail` is display text, except for `inactive`, where it is the value of systemd's `Result`
+ * property.
+ */
 export const serviceStateSchema = z.strictObject({
   kind: z.enum([
     'missing',
@@ -26,8 +30,8 @@ export const serviceStateSchema = z.strictObject({
 export type ServiceStateView = z.infer<typeof serviceStateSchema>;
 
 /**
- * The data dir, judged. `ours` means: the agent made it or took it over empty for a bootstrap of this product, or
- * its WAL carries the cluster id of the spec. Everything else that is not empty is `foreign`.
+ * Classifies the data directory. It is `ours` if the agent created it or claimed it while empty for a bootstrap, or if
+ * its WAL has the spec's cluster ID. Any other non-empty directory is `foreign`.
  */
 export const dataDirSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('missing') }),
@@ -78,16 +82,16 @@ export const specViewSchema = z.discriminatedUnion('kind', [
 const certificateViewSchema = z.strictObject({
   name: z.string(),
   sha256: sha256Schema,
-  /** SHA-256 of the CA certificate that follows it, if one does. */
+  /** SHA-256 of the next CA certificate in the chain, if any. */
   follower: sha256Schema.optional(),
-  /** Left out by an older agent. */
+  /** Older agents omit this field. */
   notBefore: instantSchema.optional(),
   notAfter: instantSchema,
 });
 
 /**
- * What etcd reads under /etc/etcd, against what the agent keeps. `damaged`: the agent writes these paths anew by itself.
- * `lost`: a key or certificate that it keeps is missing, or the two do not fit, and only a bootstrap issues others.
+ * Compares the files in /etc/etcd with the agent's copies. The agent rewrites `damaged` files automatically. `lost`
+ * means that the agent's own key or certificate is missing or mismatched, and only a bootstrap can reissue it.
  */
 const filesViewSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('intact') }),
@@ -98,14 +102,14 @@ const filesViewSchema = z.discriminatedUnion('kind', [
 export type FilesView = z.infer<typeof filesViewSchema>;
 
 /**
- * What etcd's next start takes and the running one does not have yet: settings by their variables, the CAs that it trusts, another
- * program. Left out where etcd does not run, and where nobody recorded its start.
+ * Changes that take effect at the next etcd restart: settings (by variable name), trusted CAs and the binary. Omitted
+ * if etcd is not running or has no start record.
  */
 const pendingRestartSchema = z.strictObject({
   settings: z.array(z.string().max(100)).max(200),
   trust: z.boolean(),
   program: z.boolean(),
-  /** The version of that program. */
+  /** The version of the pending binary. */
   etcd: z.string().max(100).optional(),
 });
 export type PendingRestart = z.infer<typeof pendingRestartSchema>;
@@ -128,7 +132,7 @@ export const nodeObservationSchema = z.strictObject({
   dataDir: dataDirSchema,
   certificates: z.array(certificateViewSchema),
   files: filesViewSchema,
-  /** How `etcd.conf` stands: `initialClusterState` as it is in the file now. */
+  /** The state of `etcd.conf`, including its current `initialClusterState`. */
   conf: z.discriminatedUnion('kind', [
     z.strictObject({ kind: z.literal('missing') }),
     z.strictObject({ kind: z.literal('present'), initialClusterState: z.string() }),
@@ -136,7 +140,7 @@ export const nodeObservationSchema = z.strictObject({
   ]),
   etcd: etcdViewSchema,
   pendingRestart: pendingRestartSchema.optional(),
-  /** What the agent's own plan is waiting for, rule by rule. */
+  /** The healing rules that are currently waiting, with their reasons. */
   waiting: z.array(waitingSchema),
 });
 export type NodeObservation = z.infer<typeof nodeObservationSchema>;

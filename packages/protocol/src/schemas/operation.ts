@@ -1,6 +1,6 @@
 /**
- * Putting a whole cluster's data in another's place: a restore, and taking one back. While it is under way every member
- * spec names it, and an agent does what the operation asks and nothing by itself.
+ * Operations that replace the whole cluster's data: a restore, or undoing a restore. While an operation is in progress,
+ * it appears in every member spec, and agents run its steps but take no automatic action.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -8,26 +8,26 @@ import { positionSchema } from './healing.js';
 import { hexIdSchema, sha256Schema } from './ids.js';
 import { dataDirSchema } from './node-observation.js';
 
-/** A cluster that this one was before: only its data may be moved aside for this one. */
+/** A previous incarnation of this cluster. An operation may quarantine only data from such a cluster. */
 export const formerClusterSchema = z.strictObject({ bootstrapId: z.uuid(), clusterId: hexIdSchema });
 export type FormerCluster = z.infer<typeof formerClusterSchema>;
-/** A node that was away for more restores than this is a foreign one. */
+/** If a node misses more restores than this, its data is treated as foreign. */
 export const formerClustersMax = 8;
 
-/** The largest database etcd is meant for is 8 GiB. */
+/** Well above etcd's recommended maximum database size of 8 GiB. */
 const snapshotBytesMax = 64 * 1024 ** 3;
-/** Revisions are 63 bits wide; a restore asks for a thousand million more than there ever were. */
+/** Revisions are 63-bit integers. A restore normally bumps the revision to one billion above the highest known value. */
 export const bumpRevisionMax = 1_000_000_000_000_000;
 
 const operationBase = {
   id: z.uuid(),
-  /** What goes on with it on the coordinator's host. */
+  /** The coordinator command that resumes the operation. */
   command: z.string().min(1).max(200),
-  /** The nodes that take part: of a restore, the members that the cluster begins with. */
+  /** The participating nodes. For a restore, these are the cluster's initial members. */
   nodes: z.array(nameSchema).min(1).max(9),
 };
 
-/** Everything that any step of it needs, so that agents and a coordinator that was killed need nothing else. */
+/** Contains the inputs for every step, so that agents and the coordinator can resume after a crash without other state. */
 export const operationSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('restore'),
@@ -35,35 +35,41 @@ export const operationSchema = z.discriminatedUnion('kind', [
     snapshot: z.strictObject({
       sha256: sha256Schema,
       bytes: z.int().min(1).max(snapshotBytesMax),
-      /** How far the revision is raised, with everything before it marked as compacted; 0: not at all. */
+      /** The amount to add to the revision. All earlier revisions are marked as compacted. 0 disables the bump. */
       bumpRevision: z.int().min(0).max(bumpRevisionMax),
     }),
   }),
   z.strictObject({
     kind: z.literal('undo'),
     ...operationBase,
-    /** The operation whose quarantines are put back. */
+    /** The operation whose quarantined data is restored. */
     of: z.uuid(),
   }),
 ]);
 export type ClusterOperation = z.infer<typeof operationSchema>;
 
-/** What an operation has left on a node, and what is in the place of the data now. */
+/** A node's current data directory and any data that an operation quarantined there. */
 export const operationViewSchema = z.strictObject({
   dataDir: dataDirSchema,
-  /** What that operation has moved aside; the ids are null where there was no WAL that can be read. */
+  /** The data that the operation quarantined. The IDs are null if it has no readable WAL. */
   quarantine: z
     .strictObject({
       path: z.string(),
       clusterId: hexIdSchema.nullable(),
       memberId: hexIdSchema.nullable(),
-      /** Where its log ends; left out where that cannot be read, and by agents that cannot make a snapshot of it. */
+      /**
+       * The last position in the quarantined WAL. Omitted if it is unreadable or the agent cannot snapshot quarantined
+       * data.
+       */
       log: positionSchema.optional(),
     })
     .nullable(),
-  /** The cluster, by its bootstrap, whose member a repair on this node was replacing that has not ended: its data may not vote. */
+  /**
+   * If this node has an unfinished repair, the bootstrap ID of the affected cluster. The data being replaced must not
+   * be used to vote.
+   */
   repairOf: z.uuid().nullable(),
-  /** The file system under the data dir, against the one that the data was on. */
+  /** Whether the data directory is still on the file system that last held the data. */
   fileSystem: z.enum(['same', 'other', 'neverSeen']),
   freeBytes: z.number(),
 });

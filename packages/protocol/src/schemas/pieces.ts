@@ -1,8 +1,11 @@
-/** A large file over a link, in either direction: in pieces, each of which is on the disk before the next one goes. */
+/** Chunked file transfer over a link, in either direction. Each chunk is written to disk before the next is sent. */
 import * as z from 'zod';
 import { sha256Schema } from './ids.js';
 
-/** Raw bytes of one piece: in base64 they stay far below one frame, and a slow disk has synced them within the call's deadline. */
+/**
+ * Chunk size before base64 encoding. Small enough to fit easily in a frame and for a slow disk to sync within the call
+ * timeout.
+ */
 export const pieceBytesMax = 1024 * 1024;
 
 const pieceBase64 = z
@@ -10,7 +13,7 @@ const pieceBase64 = z
   .max(Math.ceil(pieceBytesMax / 3) * 4)
   .regex(/^[A-Za-z0-9+/]*={0,2}$/, 'is not base64');
 
-/** The bytes that follow `offset` in the file with this hash. */
+/** A chunk starting at `offset` in the file with this hash. */
 export const pieceSchema = z.strictObject({
   sha256: sha256Schema,
   offset: z.int().min(0),
@@ -18,5 +21,5 @@ export const pieceSchema = z.strictObject({
 });
 export type Piece = z.infer<typeof pieceSchema>;
 
-/** How much of the file is there: where the next piece begins. */
+/** The number of bytes received so far, which is the offset of the next chunk. */
 export const receivedSchema = z.strictObject({ received: z.int().min(0) });

@@ -1,6 +1,4 @@
-/**
- * Facts that the coordinator judges before it lets a cluster begin. The agent reports; it does not judge.
- */
+/** Host facts collected before a bootstrap. The agent only reports them; the coordinator evaluates them. */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
 import { instantSchema, portSchema } from './ids.js';
@@ -10,7 +8,7 @@ import { pathSchema } from './path.js';
 const endpointSchema = z.strictObject({ host: z.string().min(1).max(255), port: portSchema });
 export type EndpointAddress = z.infer<typeof endpointSchema>;
 
-/** How a listening port stands on the host. `ownEtcd`: our own etcd has it, as on a resume. */
+/** The state of a listen port. `ownEtcd` means that our own etcd is using it, as when resuming a bootstrap. */
 const portStateSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('listening') }),
   z.strictObject({ kind: z.literal('ownEtcd') }),
@@ -20,7 +18,7 @@ const portStateSchema = z.discriminatedUnion('kind', [
 ]);
 export type PortState = z.infer<typeof portStateSchema>;
 
-/** The etcd that would be started. */
+/** The etcd binary that the agent would start. */
 export const etcdProgramSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('found'), path: z.string(), version: z.string() }),
   z.strictObject({ kind: z.literal('missing'), path: z.string() }),
@@ -34,18 +32,18 @@ export const preflightFactsSchema = z.strictObject({
   service: z.strictObject({
     manager: z.enum(['systemd', 'process']),
     state: serviceStateSchema,
-    /** What a unit of the distribution does that ours must reset or cannot live with. */
+    /** How the existing unit configures etcd, which our drop-in must override or may conflict with. */
     unit: z.strictObject({
       style: z.enum(['none', 'environment', 'flags', 'configFile', 'ours', 'unknown']),
       detail: z.string(),
     }),
   }),
-  /** What is set for etcd on this host and does not count. Older agents do not tell. */
+  /** Environment settings on this host that will have no effect on etcd. Older agents omit this field. */
   environment: z
     .strictObject({
-      /** Names of proxy variables: neither etcd nor its agent uses one. */
+      /** Names of the proxy variables that are set. Neither etcd nor the agent uses a proxy. */
       proxies: z.array(z.string()).max(64),
-      /** Settings in drop-ins of an operator that etcd.conf, or the agent's own drop-in, overrides. */
+      /** Settings in operator drop-ins that are overridden by etcd.conf or by the agent's drop-in. */
       overridden: z.array(z.strictObject({ name: z.string(), file: z.string() })).max(256),
     })
     .optional(),
@@ -61,11 +59,11 @@ export const preflightFactsSchema = z.strictObject({
     z.strictObject({
       kind: z.literal('failed'),
       why: z.string(),
-      /** What to do about it, where the agent knows. */
+      /** A suggested fix, if the agent has one. */
       next: z.string().optional(),
     }),
   ]),
-  /** Older agents do not tell. */
+  /** Older agents omit this field. */
   memory: z
     .strictObject({ totalBytes: z.number(), availableBytes: z.number(), swapUsedBytes: z.number() })
     .optional(),
@@ -75,14 +73,14 @@ export const preflightFactsSchema = z.strictObject({
       name: z.string(),
       uid: z.int(),
       gid: z.int(),
-      /** A directory above data, configuration or program that the account may not enter. */
+      /** A parent directory of the data, configuration or binary that this user cannot enter. */
       closed: z.string().optional(),
     }),
     z.strictObject({ kind: z.literal('missing'), name: z.string() }),
     z.strictObject({ kind: z.literal('notUsed') }),
   ]),
   ports: z.strictObject({ client: portStateSchema, peer: portStateSchema }),
-  /** Whether the agent could take snapshots by itself and try them; only where that was asked. */
+  /** Whether the agent can take and test-restore scheduled snapshots. Present only if requested. */
   snapshots: z
     .discriminatedUnion('kind', [
       z.strictObject({ kind: z.literal('ready'), dir: z.string() }),
@@ -92,15 +90,15 @@ export const preflightFactsSchema = z.strictObject({
 });
 export type PreflightFacts = z.infer<typeof preflightFactsSchema>;
 
-/** Answers of the temporary listeners carry it, so that a prober knows whom it reached. */
-export const probeNonce = z.string().regex(/^[0-9a-f]{32}$/, 'a nonce is 32 lower-case hex digits');
+/** Temporary listeners include this nonce in their responses, so that a probe can confirm it reached the right listener. */
+export const probeNonce = z.string().regex(/^[0-9a-f]{32}$/, 'must be a nonce of 32 lower-case hex digits');
 
 export const preflightBeginSchema = z.strictObject({
   dataDir: pathSchema,
   client: endpointSchema,
   peer: endpointSchema,
   nonce: probeNonce,
-  /** Where the topology has agents take snapshots. */
+  /** Set if the topology enables scheduled snapshots. */
   snapshots: z.strictObject({ dir: pathSchema.optional() }).optional(),
 });
 
@@ -112,9 +110,9 @@ export const probeTargetSchema = z.strictObject({
 export type ProbeTarget = z.infer<typeof probeTargetSchema>;
 
 const probeOutcomeSchema = z.discriminatedUnion('kind', [
-  /** The listener answered and says from which address it saw us come. */
+  /** The listener responded with the source address of our connection. */
   z.strictObject({ kind: z.literal('reached'), sourceAddress: z.string() }),
-  /** Something accepted the connection but did not answer as our listener: an etcd that already runs. */
+  /** The connection was accepted by something other than our listener, such as a running etcd. */
   z.strictObject({ kind: z.literal('connected') }),
   z.strictObject({ kind: z.literal('failed'), why: z.string() }),
 ]);

@@ -1,8 +1,8 @@
-/** Trying etcd settings on a host before its member gets them. */
+/** Schemas for testing etcd settings on a host before applying them to its member. */
 import * as z from 'zod';
 import { etcdSettingsSchema } from './member-spec.js';
 
-/** The agent renders them for the version of the binary that it runs. */
+/** Omits the version, because the agent renders the settings for the binary that it runs. */
 export const rehearsedSettingsSchema = etcdSettingsSchema.omit({ version: true });
 export type RehearsedSettings = z.infer<typeof rehearsedSettingsSchema>;
 

@@ -1,4 +1,4 @@
-/** Revoked certificates, by serial number: etcd compares nothing else. */
+/** Revoked certificates are identified by serial number, the only field that etcd compares. */
 import * as z from 'zod';
 
 /** Lower-case hex without leading zero bytes. RFC 5280 allows 20 bytes, which some CAs exceed. */
@@ -8,6 +8,6 @@ export const serialSchema = z.string().regex(/^(00|(?!00)([0-9a-f]{2}){1,64})$/)
 const serialsMax = 20_000;
 const serials = z.array(serialSchema).max(serialsMax);
 
-/** For the client port and for the peer port. */
+/** Separate revocation lists for the client port and the peer port. */
 export const revocationsSchema = z.strictObject({ etcd: serials, peer: serials });
 export type Revocations = z.infer<typeof revocationsSchema>;

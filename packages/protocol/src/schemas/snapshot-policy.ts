@@ -1,6 +1,6 @@
 /**
- * When agents take snapshots by themselves and how long they keep them: the policy, which comes with the member spec, and the
- * one rule by which old ones go. Durations in milliseconds.
+ * The schedule and retention policy for automatic snapshots, which is part of the member spec, and the pruning rule.
+ * Durations are in milliseconds.
  */
 import * as z from 'zod';
 import { pathSchema } from './path.js';
@@ -8,22 +8,22 @@ import { pathSchema } from './path.js';
 const day = 24 * 60 * 60 * 1000;
 
 export const snapshotPolicySchema = z.strictObject({
-  /** The cluster takes one this often; one agent of it does. */
+  /** Cluster-wide snapshot interval. Only one agent takes each snapshot. */
   everyMs: z
     .int()
     .min(10_000)
     .max(365 * day),
-  /** Verified ones that each node keeps of those it took. */
+  /** The number of verified scheduled snapshots that each node retains. */
   keep: z.int().min(1).max(100).default(8),
-  /** Older ones go, the newest verified one of a node excepted. */
+  /** Older snapshots are pruned, except for each node's newest verified snapshot. */
   maxAgeMs: z
     .int()
     .min(60_000)
     .max(3650 * day)
     .default(30 * day),
-  /** Left out: `snapshots` in the agent's state. */
+  /** Defaults to `snapshots` in the agent's state directory. */
   dir: pathSchema.optional(),
-  /** Stays free on that disk, beside the snapshot and its test restore. */
+  /** Disk space that must remain free after allowing for the snapshot and its test restore. */
   minFreeBytes: z
     .int()
     .min(0)
@@ -31,15 +31,15 @@ export const snapshotPolicySchema = z.strictObject({
 });
 export type SnapshotPolicy = z.infer<typeof snapshotPolicySchema>;
 
-/** As much of a snapshot as decides how long it is kept. */
+/** The snapshot fields that determine retention. */
 export interface Prunable {
   readonly at: string;
   readonly verified: object | null;
 }
 
 /**
- * Those that go, the oldest first. The newest verified one stays whatever its age, and what is newer than it stays too: nothing
- * goes before there is a newer one that a cluster is known to come back from.
+ * Returns the snapshots to delete, oldest first. The newest verified snapshot and any later ones are always kept, so a
+ * snapshot is deleted only if a newer one is known to be restorable.
  */
 export function snapshotsToPrune<T extends Prunable>(
   snapshots: readonly T[],

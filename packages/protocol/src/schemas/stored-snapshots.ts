@@ -1,58 +1,61 @@
-/** Snapshots of etcd's data that an agent keeps, and what a test restore of one came to. */
+/** The etcd snapshots stored by an agent, and the results of their test restores. */
 import * as z from 'zod';
 import { instantSchema, sha256Schema, uint64Schema } from './ids.js';
 import { snapshotPolicySchema } from './snapshot-policy.js';
 
-/** etcd's own advice is a database of 8 GiB at most. */
+/** Well above etcd's recommended maximum database size of 8 GiB. */
 export const snapshotBytesMax = 64 * 1024 ** 3;
 
-/** What a throw-away etcd served from a snapshot. */
+/** A snapshot's contents, as read from a throwaway etcd during a test restore. */
 export const snapshotContentSchema = z.strictObject({
   revision: uint64Schema,
-  /** Keys that were there at that revision. */
+  /** The number of keys at that revision. */
   keys: z.int().min(0),
-  /** etcd's hash over all keys and revisions: that of any member of this minor, at this revision and compact revision. */
+  /**
+   * etcd's hash of all keys and revisions. It matches any member with the same minor version, revision and compact
+   * revision.
+   */
   hash: z.int().min(0),
-  /** "-1" while nothing was ever compacted. */
+  /** "-1" if the data has never been compacted. */
   compactRevision: z.string().regex(/^-?\d{1,20}$/),
   dbSizeBytes: z.int().min(0),
-  /** Minor of the etcd that it was tried with. */
+  /** The etcd minor version used for the test restore. */
   etcdMinor: z.string().max(20),
   tookMs: z.int().min(0),
 });
 export type SnapshotContent = z.infer<typeof snapshotContentSchema>;
 
-/** How a snapshot is called on an agent: the name of its file, without directory. */
+/** A snapshot's file name on the agent, without the directory. */
 export const snapshotNameSchema = z
   .string()
   .max(200)
-  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]*\.snapshot\.db$/, 'is no name of a snapshot');
+  .regex(/^[A-Za-z0-9][A-Za-z0-9._-]*\.snapshot\.db$/, 'is not a valid snapshot name');
 
 export const storedSnapshotSchema = z.strictObject({
   name: snapshotNameSchema,
-  /** Of the whole file. */
+  /** Hash of the whole file. */
   sha256: sha256Schema,
   bytes: z.int().min(1),
-  /** When it was taken, or had arrived. */
+  /** When the snapshot was taken or received. */
   at: instantSchema,
-  /** `scheduled`: taken by this agent by itself; `received`: sent by a coordinator. */
+  /** A `scheduled` snapshot was taken by this agent. A `received` snapshot was uploaded by a coordinator. */
   origin: z.enum(['scheduled', 'received']),
-  /** `none`: a copy of a member's `db`, whose bytes nothing vouches for. */
+  /** The status of the embedded checksum. It is `none` for a copy of a member's `db` file, which has no checksum. */
   seal: z.enum(['right', 'none']),
-  /** Null where no trial restore of it has succeeded on this host. */
+  /** Null until a test restore has succeeded on this host. */
   verified: z.strictObject({ at: instantSchema, content: snapshotContentSchema }).nullable(),
 });
 export type StoredSnapshot = z.infer<typeof storedSnapshotSchema>;
 
-/** Most snapshots that one agent keeps, whatever it is told. */
+/** Hard limit on the snapshots that one agent stores, regardless of policy. */
 export const storedSnapshotsMax = 200;
 
-/** What the schedule of an agent is at: null where the topology has none. */
+/** The status of an agent's snapshot schedule. Reported as null if the topology has no schedule. */
 export const snapshotScheduleSchema = z.strictObject({
   policy: snapshotPolicySchema,
-  /** What it waits for, or does, in a sentence. */
+  /** One sentence that describes what the scheduler is doing or waiting for. */
   now: z.string().max(1_000),
-  /** The end of the last one that this agent took or tried to take; null since its start: none. */
+  /** The result of the agent's last snapshot attempt, or null if there has been none since the agent started. */
   last: z.strictObject({ at: instantSchema, ok: z.boolean(), text: z.string().max(1_000) }).nullable(),
 });
 export type SnapshotScheduleView = z.infer<typeof snapshotScheduleSchema>;

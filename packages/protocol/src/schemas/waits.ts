@@ -1,10 +1,9 @@
 /**
- * Every reason for which healing waits, by name: the rule that waits, and the cause where a rule has several. A reason is written
- * `startEtcd` or `startEtcd/masked`. The coordinator has a row of advice for each name here, or it does not compile: see
- * coordinator/src/base/advice/waits.ts.
+ * Names for every reason that healing can wait. A name is a rule (`startEtcd`), plus a cause if the rule has several
+ * (`startEtcd/masked`). The compiler requires advice for each name in coordinator/src/base/advice/waits.ts.
  */
 
-/** Rules that say why nothing is done, as `coordinator events` shows them. */
+/** The rules that can report a wait, as shown by `coordinator events`. */
 export const waitRules = [
   'fence',
   'operation',
@@ -40,9 +39,9 @@ export const waitRules = [
 ] as const;
 export type WaitRule = (typeof waitRules)[number];
 
-/** What a rule waits for, where a person does something else about it than about the rule's other reasons. */
+/** Causes that need a different operator response than the rule's other wait reasons. */
 export const waitCauses = [
-  // Guards of a repair, by their names.
+  // Repair guard names.
   'mode',
   'notPaused',
   'wanted',
@@ -60,11 +59,11 @@ export const waitCauses = [
   'forecast',
   'oldEntryGone',
   'turn',
-  // Any rule.
+  // Causes that apply to any rule.
   'coolDown',
   'otherDisk',
   'twoHosts',
-  // A start of etcd.
+  // Causes that block an etcd start.
   'masked',
   'noService',
   'stoppedByHand',
@@ -73,7 +72,7 @@ export const waitCauses = [
   'askingOthers',
   'versionSkipped',
   'startsFail',
-  // Crashes of etcd for which its data is not to blame.
+  // etcd crashes that are not caused by its data.
   'diskFails',
   'diskFull',
   'diskReadOnly',

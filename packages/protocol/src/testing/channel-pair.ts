@@ -1,13 +1,13 @@
 /**
- * Two channels in memory, joined: what one sends, the other gets in a later microtask, in order. For tests of the
- * peer; timing, loss and limits of a real link are not here.
+ * A connected pair of in-memory channels for RPC tests. Frames are delivered in order in a later microtask. Latency,
+ * loss and link limits are not simulated.
  */
 import type { Channel } from '../rpc/channel.js';
 
 export interface TestChannel extends Channel {
   /** Every frame this end has sent. */
   readonly sent: readonly string[];
-  /** How this end was closed, by whichever side. */
+  /** The close code and reason, regardless of which side closed the channel. */
   readonly closed: { readonly code: number; readonly reason: string } | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Valid values to start a test from. */
+/** Valid sample values for tests. */
 
 import type { JoinToken } from '../enrolment/join-token.js';
 import { healingPolicySchema } from '../schemas/healing.js';

@@ -1,8 +1,8 @@
-/** How agents and the coordinator write sizes and times in sentences and tables. */
+/** Formats sizes and durations for agent and coordinator output. */
 
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 
-/** Three digits: `992 B`, `20.1 KiB`, `1.00 GiB`. */
+/** Formats a size with three significant digits: `992 B`, `20.1 KiB`, `1.00 GiB`. */
 export function sizeText(bytes: number): string {
   let value = bytes;
   let unit = 0;
@@ -13,7 +13,7 @@ export function sizeText(bytes: number): string {
   return `${unit === 0 ? value : value.toPrecision(value >= 1000 ? 4 : 3)} ${units[unit]}`;
 }
 
-/** A time in the unit that tells most, with one decimal where there is one: `0.3 s`, `90 s`, `15 min`, `24 h`, `7 days`. */
+/** Formats a duration in the most readable unit, with at most one decimal: `0.3 s`, `90 s`, `15 min`, `24 h`, `7 days`. */
 export function timeText(ms: number): string {
   const [unit, unitMs] = times.find(([, each]) => ms >= 2 * each) ?? times.at(-1)!;
   return `${Math.round((ms / unitMs) * 10) / 10} ${unit}`;
