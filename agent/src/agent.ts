@@ -1,6 +1,4 @@
-/**
- * The agent as a whole: the reconciler of this host's etcd, and the listener for coordinators and peers.
- */
+/** Assembles the agent from the reconciler for the local etcd and the listener for coordinators and peers. */
 import { agentMethods, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { CertificateWatch } from './certificates/certificate-watch.js';
 import type { AgentHost } from './host/agent-host.js';
@@ -22,11 +20,11 @@ import { statusLine } from './watchdog/status-line.js';
 export interface Agent {
   readonly port: number;
   readonly listener: AgentListener;
-  /** How this node is, for people: one line. */
+  /** Returns a one-line, human-readable node status. */
   statusLine(): string;
-  /** When each loop last came round. */
+  /** Returns the latest heartbeat of each loop. */
   heartbeats(): readonly LoopHeartbeat[];
-  /** Ends the listener and the loops, and lets go of etcd. */
+  /** Stops the listener and the loops. etcd keeps running. */
   close(): Promise<void>;
 }
 
@@ -35,7 +33,7 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
   const startedAt = clock.now();
   let identity = await store.identity();
 
-  // Everything on disk is read before the port opens: what cannot be understood must not leave half an agent listening.
+  // Load all state before opening the port, so that a corrupt file cannot leave a half-initialized agent listening.
   const spec = await store.spec();
   await store.dataDirRecord();
   await host.heal.read();
@@ -95,7 +93,7 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
         identity = renewed;
         listener.showIdentity(renewed);
       },
-      // A coordinator hangs up when its bootstrap has ended, or was cut short.
+      // The coordinator disconnects when its bootstrap finishes or is interrupted.
       onFirstStart: () => caller.channel.onClose(reconciler.healer.rest()),
     };
     const callLog = log.child({

@@ -1,4 +1,4 @@
-/** The agent without its listener and without Linux, for whoever brings a world of their own. */
+/** Exports the agent without its listener and Linux adapters, for callers that supply their own ports. */
 
 export { healExecutors } from './heal/execute-heal.js';
 export { type HealParts, healParts } from './heal/healer.js';

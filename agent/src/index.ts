@@ -1,58 +1,53 @@
-/**
- * What other programs may use of the agent: running one on this machine as a process of its own. The playground does.
- */
+/** The agent's public API, which runs a local agent as a separate process. Used by the playground. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { ProcessIdentity } from '@etcd-agent/platform';
 
-/** The agent's own code over ports that the caller brings: the simulated world runs on it. Loaded when asked for. */
+/** Lazily loads the agent core, which runs on ports supplied by the caller. Used by the simulation. */
 export const agentCore = () => import('./core.js');
 export type * from './core.js';
 
-/** Where the package etcd-agent puts its program. */
+/** Path of the executable in the etcd-agent package. */
 const installedProgram = '/usr/bin/etcd-agent';
 
 /**
- * The command that starts an agent here: that of this checkout, else the one that the package etcd-agent has installed;
- * undefined where there is neither.
+ * Returns the command that starts an agent, preferring this checkout over the installed package. Returns undefined if
+ * neither exists.
  */
 export function agentProgram(): readonly [string, ...string[]] | undefined {
-  // From a bundle of the other program as well as from here.
+  // This relative path resolves both from this file and from the coordinator bundle.
   const own = fileURLToPath(new URL('../../agent/bin/etcd-agent.js', import.meta.url));
   if (existsSync(own)) return [process.execPath, own];
   return existsSync(installedProgram) ? [installedProgram] : undefined;
 }
 
-/** An agent of this machine, known by its configuration file. */
+/** A local agent, identified by its configuration file. */
 export interface LocalAgent {
   /** Starts `etcd-agent run` in its own session, logging to `logFile`. */
   start(logFile: string): ChildProcess;
-  /** Puts a join token in place, as `etcd-agent enrol` does. */
+  /** Installs a join token, like `etcd-agent enrol`. */
   enrol(token: string): Promise<void>;
-  /** The etcd that this agent runs; undefined where none runs. */
+  /** Returns this agent's etcd process, or undefined if etcd is not running. */
   etcd(): Promise<ProcessIdentity | undefined>;
-  /**
-   * Ends the etcd that this agent runs: politely, and after `deadlineMs` by SIGKILL. The agent itself must have ended
-   * before.
-   */
+  /** Stops this agent's etcd gracefully, and sends SIGKILL after `deadlineMs`. The agent must already have exited. */
   stopEtcd(deadlineMs: number): Promise<void>;
 }
 
-/** The agent of `configFile`, running or not. */
+/** Returns a handle for the agent configured in `configFile`, whether or not it is running. */
 export function localAgent(configFile: string): LocalAgent {
   return {
     start(logFile) {
       const program = agentProgram();
-      if (program === undefined) throw new Error(`there is no ${installedProgram}`);
+      if (program === undefined) throw new Error(`${installedProgram} does not exist`);
       const log = openSync(logFile, 'a', 0o600);
       try {
         const [command, ...words] = program;
         return spawn(command, [...words, 'run', '--config', configFile], {
           detached: true,
           stdio: ['ignore', log, log],
-          // The file says everything: settings of the caller's own environment are not meant for this agent.
-          // Nor is a systemd that runs the caller to be told of this agent.
+          // The agent must not inherit settings from the caller's environment, or send notifications to the caller's
+          // systemd unit.
           env: Object.fromEntries(
             Object.entries(process.env).filter(([name]) => !/^(ETCD_|NOTIFY_SOCKET$|WATCHDOG_)/.test(name)),
           ),

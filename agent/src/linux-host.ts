@@ -1,6 +1,6 @@
 /**
- * The agent's ports over this Linux host. The state directory is locked first: two agents on one state would each
- * start an etcd.
+ * Linux implementations of the agent's ports. The state directory is locked first, because two agents sharing it would
+ * each start etcd.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -34,7 +34,7 @@ export interface LinuxHost extends AgentHost {
   readonly lock: FileLock;
 }
 
-/** Throws LockedError where another agent runs on this state directory. */
+/** Throws LockedError if another agent is using this state directory. */
 export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   const paths = pathsOf(config);
   const store = new Store(linuxFiles, paths);
@@ -44,8 +44,8 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   );
   const log = await createLogger({ name: 'etcd-agent', level: config.logLevel });
   if (spent || !(await ensureReserve(linuxFiles, paths.reserve)))
-    log.warn({ path: paths.stateDir }, 'the disk with the state of this agent is full, or nearly: make room');
-  // A permit is for a start that this process saw begin. One left by a former agent must not start anything now.
+    log.warn({ path: paths.stateDir }, 'the disk containing the state directory is full or nearly full; free up disk space');
+  // A permit is valid only for a start initiated by this process, so discard any left by a previous agent.
   await linuxFiles.remove(paths.firstStartPermit);
   const services = await openServices(config, log);
   const places = { config, paths, services, files: linuxFiles };
@@ -62,7 +62,7 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   };
 }
 
-/** The ports that need nothing of this agent's own. */
+/** Returns the ports that do not depend on the agent's configuration or state. */
 export function linuxOutside(): Pick<
   AgentHost,
   'chance' | 'machine' | 'peers' | 'connectEtcd' | 'cancelDowngrade'
@@ -93,7 +93,7 @@ async function openServices(config: AgentConfig, log: Logger): Promise<ServiceMa
       });
 }
 
-// The test that sd_booted(3) documents.
+// Uses the check documented in sd_booted(3).
 function detect(): 'systemd' | 'process' {
   return existsSync('/run/systemd/system') ? 'systemd' : 'process';
 }

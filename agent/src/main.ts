@@ -1,17 +1,15 @@
-/**
- * The program `etcd-agent`: runs the command line of program.ts, and is the one place where errors are shown.
- */
+/** Entry point of `etcd-agent`. Runs the CLI defined in program.ts and prints all errors. */
 import { ConfigError } from './host/config.js';
 import { program } from './program.js';
 
-/** Exit codes, the same numbers as the coordinator's. */
+/** Exit codes match the coordinator's. */
 const exit = { ok: 0, failed: 1, usage: 2 } as const;
 
-// What nobody can read is no reason to end: a full disk, a closed pipe.
+// Do not crash if stderr is unwritable, for example because of a full disk or a closed pipe.
 process.stderr.on('error', () => {});
-// Until it has ended: a promise that nobody keeps any more must not pass for work that was done.
+// Assume failure until main() finishes, so that a promise that never settles does not look like success.
 process.exitCode = exit.failed;
-// No module of a bundle can wait for itself.
+// Top-level await is not available in the bundle.
 void main().then((code) => {
   process.exitCode = code;
 });
@@ -27,10 +25,10 @@ async function main(): Promise<number> {
 
 function show(error: unknown): number {
   const { code, exitCode, message } = error as { code?: string; exitCode?: number; message: string };
-  // Commander has already printed its own.
+  // Commander has already printed the message.
   if (code?.startsWith('commander.')) return exitCode === 0 ? exit.ok : exit.usage;
   if (error instanceof ConfigError) {
-    process.stderr.write('etcd-agent: the configuration has problems:\n');
+    process.stderr.write('etcd-agent: invalid configuration:\n');
     for (const { where, path, message: why } of error.problems) {
       process.stderr.write(`  ${[where, path, why].filter((part) => part !== '').join(': ')}\n`);
     }

@@ -1,6 +1,6 @@
 /**
- * The command line of `etcd-agent`: which commands and options there are. Manual page and shell completion are made from it
- * too, so nothing runs here; commands are loaded when they are asked for.
+ * Defines the commands and options of `etcd-agent`. The man page and shell completions are generated from this module,
+ * so it has no side effects and loads commands lazily.
  */
 import { Command, Option } from 'commander';
 import { type ConfigKey, configKeys, flagName } from './host/config.js';
@@ -8,37 +8,37 @@ import { version } from './version.js';
 
 const descriptions: Readonly<Record<ConfigKey, string>> = {
   listen: 'address and port for coordinators and peers',
-  stateDir: 'where identity, keys and spec are kept',
-  runDir: 'where the permit for a first start is kept',
+  stateDir: "directory for the agent's identity, keys and spec",
+  runDir: 'directory for runtime files, such as the first-start permit',
   serviceManager: 'auto, systemd or process',
-  etcdBinary: 'the etcd to run; auto: one installed by a coordinator, else /usr/bin/etcd',
-  etcdConfigDir: 'where etcd.conf and the PEM files go',
-  etcdUser: 'account that etcd runs as; empty: the own',
+  etcdBinary: 'etcd binary to run; auto prefers a binary installed by the coordinator over /usr/bin/etcd',
+  etcdConfigDir: 'directory for etcd.conf and the PEM files',
+  etcdUser: "user to run etcd as; leave empty for the agent's user",
   logLevel: 'trace, debug, info, warn or error',
 };
 
 export const program = new Command('etcd-agent')
-  .description('Manages the etcd of this host: configuration, certificates, data dir, service.')
+  .description('Manages etcd on this host: configuration, certificates, data directory and service.')
   .version(version, '-V, --version')
-  .option('--config <file>', 'configuration file (default: /etc/etcd-agent/agent.yaml if it is there)')
-  .showHelpAfterError('(etcd-agent --help shows what there is)')
+  .option('--config <file>', 'configuration file (default: /etc/etcd-agent/agent.yaml if it exists)')
+  .showHelpAfterError('(run etcd-agent --help for usage)')
   .exitOverride();
 for (const key of configKeys) program.addOption(new Option(`${flagName(key)} <value>`, descriptions[key]));
 
 program
   .command('run')
-  .description('run the agent in the foreground; etcd goes on when it ends')
+  .description('run the agent in the foreground; etcd keeps running when the agent exits')
   .action(async () => (await import('./commands/run.js')).runAgent(sources()));
 program
   .command('enrol')
-  .description('install a join token made by coordinator token NODE')
-  .requiredOption('--token-file <file>', 'the token; - reads standard input')
+  .description('install a join token created by coordinator token NODE')
+  .requiredOption('--token-file <file>', 'file containing the token, or - for standard input')
   .action(async (options: { tokenFile: string }) =>
     (await import('./commands/enrol.js')).enrol(sources(), options.tokenFile),
   );
 program
   .command('status')
-  .description('what this agent knows of itself and its etcd')
+  .description('show the local state of the agent and its etcd member')
   .option('-o, --output <format>', 'table or json', 'table')
   .action(async (options: { output: string }) =>
     (await import('./commands/status.js')).status(sources(), options.output),

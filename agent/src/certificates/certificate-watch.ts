@@ -1,4 +1,4 @@
-/** Writes down which of this node's certificates come close to their end: not everybody asks for the status of a cluster. */
+/** Records an event when a node certificate nears expiry, because operators may not check the cluster status regularly. */
 import { type Standing, standingOf } from '@etcd-agent/pki';
 import type { CertificateUse } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';
@@ -11,7 +11,7 @@ const everyMs = 3_600_000;
 export class CertificateWatch {
   private readonly closing = new AbortController();
   private running: Promise<void> = Promise.resolve();
-  /** As it was written down last, by name. */
+  /** Last known expiry status, by certificate name. */
   private readonly known = new Map<string, Standing>();
 
   constructor(
@@ -28,7 +28,7 @@ export class CertificateWatch {
     await this.running;
   }
 
-  /** One event for each whose standing has changed. */
+  /** Records an event for each expiring or expired certificate whose status has changed. */
   async look(): Promise<void> {
     const now = this.host.clock.now();
     for (const { name, notBefore, notAfter } of await certificateViews(this.host)) {
@@ -37,7 +37,7 @@ export class CertificateWatch {
       this.known.set(name, standing);
       if (standing === former || standing === 'good') continue;
       const ends = standing === 'expired' ? 'expired' : 'expires';
-      const what = `the certificate "${name}" of this node ${ends} at ${notAfter}: ${commands[certificateUse(name)]}`;
+      const what = `certificate "${name}" on this node ${ends} at ${notAfter}: ${commands[certificateUse(name)]}`;
       await this.events.record('waiting', 'certificateEnds', what);
     }
   }
@@ -45,7 +45,7 @@ export class CertificateWatch {
   private async loop(): Promise<void> {
     while (!this.closing.signal.aborted) {
       await this.look().catch((error: unknown) =>
-        this.host.log.error({ err: error }, 'the certificates were not looked at'),
+        this.host.log.error({ err: error }, 'cannot check certificate expiry'),
       );
       await this.host.clock.sleep(everyMs, this.closing.signal).catch(() => {});
     }

@@ -1,6 +1,6 @@
 /**
- * What this agent shows as a client of etcd: a certificate of its own, with the name of etcd's root user, so that healing works with access
- * control on. Before the coordinator has issued one, it is the server certificate of the node.
+ * The agent's etcd client certificate. It is issued for etcd's root user so that healing works with authentication
+ * enabled. Until the coordinator issues it, the agent uses the node's server certificate.
  */
 import { join } from 'node:path';
 import { createRequest, keyMatches, verifyChain } from '@etcd-agent/pki';
@@ -16,13 +16,13 @@ export interface ClientCredentials {
 
 const file = 'etcd-client.pem';
 
-/** Always P-256: only this agent uses the key. */
+/** The key is always P-256, because only this agent uses it. */
 export async function requestClient(host: AgentHost): Promise<string> {
   const key = await keyOf(host, 'etcd-client', { algo: 'ecdsa', size: 256 });
   return createRequest({ key, subject: { CN: 'root', names: [] } });
 }
 
-/** Throws a Fault where it is for another key, or of another CA. */
+/** Throws a Fault if the certificate does not match the key or the CA. */
 export async function installClient(
   host: AgentHost,
   { client, etcdCa }: { readonly client?: string | undefined; readonly etcdCa: string },
@@ -34,12 +34,12 @@ export async function installClient(
   if (!verdict.ok || key === undefined || !keyMatches(client, key))
     throw new Fault(
       'refused',
-      `the agent's client certificate is not usable: ${verdict.ok ? 'it is for another key' : verdict.message}`,
+      `the agent's client certificate is not usable: ${verdict.ok ? 'it does not match the private key' : verdict.message}`,
     );
   await host.files.writeAtomic(join(host.paths.certificatesDir, file), client, { mode: 0o600 });
 }
 
-/** Undefined before anything was installed. */
+/** Returns undefined if no certificates are installed yet. */
 export async function clientCredentials(host: AgentHost): Promise<ClientCredentials | undefined> {
   const [ca, cert, key] = await Promise.all([
     readCertificateFile(host, 'etcd-root-ca.pem'),

@@ -1,6 +1,6 @@
 /**
- * How an agent gets its identity: one attempt per connection, the coordinator proves itself first, and the key is on
- * disk before anybody sees the request for it. See docs/dev/protocol.md, Enrolment.
+ * The agent side of enrolment. Each connection gets one attempt, the coordinator authenticates first, and the key is
+ * persisted before its CSR is sent. See docs/dev/protocol.md, Enrolment.
  */
 import {
   certificatePem,
@@ -35,20 +35,20 @@ import type { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/store.js';
 import { objectionTo } from './renew-identity.js';
 
-/** Why an enrolment was refused: told in the log in full, on the wire as one sentence without detail. */
+/** A refused enrolment. The full reason is logged, but the caller receives only a generic message. */
 class Refusal extends Error {
   override readonly name = 'Refusal';
 }
 
 export interface EnrolmentEvents {
-  /** The identity is on disk; the listener should show it now. */
+  /** Called once the identity is persisted and the listener should start presenting it. */
   onEnrolled(identity: StoredIdentity): void;
   onRefused(remoteAddress: string, why: string): void;
 }
 
 /**
- * Serves one attempt on `channel`; the channel ends with it, however it goes. `mutex` runs one attempt's step at a time: two
- * at once could each make a key.
+ * Serves one enrolment attempt on `channel`, then closes the channel regardless of the outcome. `mutex` serializes the
+ * steps, because concurrent attempts could each generate a key.
  */
 export function serveEnrolment(
   host: AgentHost,
@@ -59,11 +59,10 @@ export function serveEnrolment(
   let stage: 'waiting' | 'proving' | 'proven' | 'over' = 'waiting';
   let token: JoinToken | undefined;
   let agentCa = '';
-  /** The caller has proven that it is the coordinator. */
   let coordinatorProven = false;
 
   const deadline = setTimeout(
-    () => channel.close(closeCodes.timeout, 'the enrolment took too long'),
+    () => channel.close(closeCodes.timeout, 'enrolment timed out'),
     limits.enrolmentMsMax,
   );
   deadline.unref();
@@ -87,7 +86,7 @@ export function serveEnrolment(
       attempt('proven', async () => {
         stage = 'over';
         const identity = await installIdentity(host, token!, agentCa, certificate);
-        // Before the answer: the coordinator dials the new identity as soon as it has it.
+        // Switch identity before responding, because the coordinator reconnects as soon as it gets the response.
         events.onEnrolled(identity);
         setTimeout(() => channel.close(closeCodes.normal, 'enrolled'), 20);
         return { certificateSha256: readCertificate(certificate).fingerprint256 };
@@ -99,17 +98,17 @@ export function serveEnrolment(
 
   async function attempt<T>(expected: typeof stage, act: () => Promise<T>): Promise<T> {
     try {
-      if (stage !== expected) throw new Refusal('a second attempt on one connection');
+      if (stage !== expected) throw new Refusal('only one attempt is allowed per connection');
       return await mutex.run(act);
     } catch (error) {
       stage = 'over';
-      // The coordinator is told what this host could not do, a full disk for one; it is no refusal.
+      // A host error such as a full disk is not a refusal, so report it to the authenticated coordinator.
       if (coordinatorProven && !(error instanceof Refusal)) {
         host.log.error({ err: error }, 'enrolment failed');
         setTimeout(() => channel.close(closeCodes.enrolmentRefused, 'enrolment failed'), 20);
         throw asFault(error, host);
       }
-      // Whatever anybody else sent to make this fail, they get the same answer, as late, and are counted.
+      // All other failures are counted and get the same response after the same delay, regardless of the input.
       const why = error instanceof Error ? error.message : String(error);
       if (!(error instanceof Refusal)) host.log.error({ err: error }, 'enrolment failed');
       events.onRefused(channel.remoteAddress, why);
@@ -117,8 +116,8 @@ export function serveEnrolment(
       setTimeout(() => channel.close(closeCodes.enrolmentRefused, 'enrolment refused'), 20);
       throw new Fault(
         'refused',
-        'the agent refused the enrolment; its log says why',
-        'Make a new token and install it there.',
+        'the agent refused the enrolment; see its log for the reason',
+        'Create a new token and install it on that host.',
       );
     }
   }
@@ -134,15 +133,16 @@ async function usableToken(
     throw new Refusal(`the join token expired at ${token.expiresAt}`);
   }
   if (params.cluster !== token.cluster)
-    throw new Refusal(`the caller means cluster ${params.cluster}, the token ${token.cluster}`);
+    throw new Refusal(`the caller requested cluster ${params.cluster}, but the token is for ${token.cluster}`);
   if (params.node !== token.node)
-    throw new Refusal(`the caller means node ${params.node}, the token ${token.node}`);
+    throw new Refusal(`the caller requested node ${params.node}, but the token is for ${token.node}`);
   if (params.tokenId !== token.id)
-    throw new Refusal('the caller means another token than the one on this host');
+    throw new Refusal("the caller's token does not match the token on this host");
   return token;
 }
 
-// The CA comes with the call and counts only because its hash is in the token; the leaf comes from TLS itself.
+// The caller supplies the CA, which is trusted only because the token pins its hash. The leaf certificate comes from
+// the TLS handshake.
 async function checkCoordinator(
   host: AgentHost,
   channel: LinkChannel,
@@ -150,9 +150,9 @@ async function checkCoordinator(
   params: Params<EnrolmentMethods, 'enrolment.prove'>,
 ): Promise<void> {
   if (readCertificate(params.agentCa).fingerprint256 !== token.agentCaSha256) {
-    throw new Refusal("the caller's agent CA is not the one the token pins");
+    throw new Refusal("the caller's agent CA does not match the CA pinned in the token");
   }
-  if (channel.peerCertificate === undefined) throw new Refusal('the caller showed no certificate');
+  if (channel.peerCertificate === undefined) throw new Refusal('the caller presented no certificate');
   const verdict = verifyChain({
     leaf: certificatePem(channel.peerCertificate),
     authority: params.agentCa,
@@ -163,26 +163,30 @@ async function checkCoordinator(
   const identity = identityOf(verdict.certificate.uris);
   if (identity?.role !== 'coordinator' || identity.cluster !== token.cluster) {
     throw new Refusal(
-      `the caller is ${verdict.certificate.uris.join(', ') || 'nobody'}, not the coordinator of ${token.cluster}`,
+      `the caller is ${verdict.certificate.uris.join(', ') || 'unidentified'}, not the coordinator of ${token.cluster}`,
     );
   }
   const key = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
   if (!proofsEqual(params.proof, coordinatorProof(key, token, token.agentCaSha256))) {
-    throw new Refusal('the caller does not know the secret of the token, or relays somebody who does');
+    throw new Refusal('the caller does not have the token secret, or is relaying the connection');
   }
 }
 
-/** The same key and request for every attempt with one token: the coordinator binds the token to the first it signs. */
+/**
+ * Returns the same key and CSR for every attempt with a given token, because the coordinator binds the token to the
+ * first key that it certifies.
+ */
 async function pendingRequest(host: AgentHost, token: JoinToken): Promise<{ key: string; request: string }> {
   const [pending, identity] = await Promise.all([host.store.pendingEnrolment(), host.store.identity()]);
   if (pending?.tokenId === token.id) return pending;
-  // The certificate came and the confirmation was lost: still the same key, or the coordinator would refuse it.
+  // The certificate arrived but the confirmation was lost. Reuse the key, because the coordinator would reject a new
+  // one.
   if (identity?.tokenId === token.id) {
     const request = await createRequest({ key: identity.key, subject: { CN: token.node, names: [] } });
     await host.store.savePendingEnrolment({ tokenId: token.id, key: identity.key, request });
     return { key: identity.key, request };
   }
-  // P-256 always: these certificates are for the link alone, whatever kind etcd's own keys are.
+  // Link keys are always P-256, regardless of the algorithm configured for etcd's keys.
   const key = await generateKey({ algo: 'ecdsa', size: 256 });
   const request = await createRequest({ key, subject: { CN: token.node, names: [] } });
   await host.store.savePendingEnrolment({ tokenId: token.id, key, request });
@@ -196,7 +200,7 @@ async function installIdentity(
   certificate: string,
 ): Promise<StoredIdentity> {
   const pending = await host.store.pendingEnrolment();
-  if (pending === undefined) throw new Refusal('there is no request to certify');
+  if (pending === undefined) throw new Refusal('there is no pending certificate request');
   const { cluster, node, id: tokenId } = token;
   const stored = { cluster, node, agentCa, certificate, key: pending.key, tokenId };
   const objection = objectionTo({ ...stored, now: host.clock.now() });

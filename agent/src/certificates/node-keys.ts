@@ -1,6 +1,6 @@
 /**
- * The node's own etcd and peer keys: made here, kept here, certified by the coordinator. A key that exists is kept, so
- * that asking again after a failure changes nothing.
+ * The node's etcd server and peer keys. They are generated and stored on this host, and the coordinator issues their
+ * certificates. Existing keys are reused, so retries are idempotent.
  */
 import { join } from 'node:path';
 import {
@@ -31,7 +31,7 @@ import { completePems, keyOf, readCertificateFile, readKey } from './stored-pems
 const purposes = ['etcd', 'peer'] as const;
 type Purpose = (typeof purposes)[number];
 
-/** Requests for both keys; missing keys, and keys of another kind than asked for, are made now, both at once. */
+/** Returns CSRs for the node's keys. Keys that are missing or of the wrong type are generated in parallel. */
 export async function requestCertificates(
   host: AgentHost,
   { key, names }: Params<AgentMethods, 'pki.request'>,
@@ -55,7 +55,7 @@ export interface IssuedCertificates {
   readonly etcd: string;
   readonly peerCa: string;
   readonly peer: string;
-  /** Left out: an older coordinator issues none. */
+  /** Older coordinators omit this field. */
   readonly client?: string | undefined;
 }
 
@@ -64,7 +64,7 @@ export async function checkCertificates(host: AgentHost, issued: IssuedCertifica
   const now = host.clock.now();
   for (const purpose of purposes) {
     const key = await readKey(host, purpose);
-    if (key === undefined) throw new Fault('refused', `there is no ${purpose} key on this node to certify`);
+    if (key === undefined) throw new Fault('refused', `this node has no ${purpose} key to match the certificate`);
     const authority = purpose === 'etcd' ? issued.etcdCa : issued.peerCa;
     for (const usage of ['server auth', 'client auth'] as const) {
       const verdict = verifyChain({ leaf: issued[purpose], authority, now, usage });
@@ -77,7 +77,7 @@ export async function checkCertificates(host: AgentHost, issued: IssuedCertifica
       }
     }
     if (!keyMatches(issued[purpose], key)) {
-      throw new Fault('refused', `the ${purpose} certificate is for another key than this node's`);
+      throw new Fault('refused', `the ${purpose} certificate does not match this node's key`);
     }
   }
 }
@@ -95,7 +95,7 @@ export async function installCertificates(host: AgentHost, issued: IssuedCertifi
   const { files } = host;
   await installClient(host, issued);
   await keepRunningAuthorities(host);
-  // Our copies say that we have been here: without them whatever is in place is not ours.
+  // If the agent has no copies yet, this is the first installation and any existing PEM files are not ours.
   if (!(await files.exists(join(host.paths.certificatesDir, 'etcd.pem')))) await keepForeignPems(host);
   await Promise.all(
     Object.entries(certificateFiles(issued)).map(([name, text]) =>
@@ -105,7 +105,10 @@ export async function installCertificates(host: AgentHost, issued: IssuedCertifi
   await installPems(host, await pemsOf(host, issued));
 }
 
-/** Names, fingerprints and expiry of what is installed; empty before the first installation. CAs that are trusted still, and sign no more, are `former` ones. */
+/**
+ * Returns the name, fingerprint and expiry of each installed certificate, or an empty list before the first
+ * installation. CAs that are still trusted but no longer sign have the prefix `former`.
+ */
 export async function certificateViews(host: AgentHost): Promise<NodeObservation['certificates']> {
   const [identity, running, etcd, peer, client, etcdCa, peerCa] = await Promise.all([
     host.store.identity(),

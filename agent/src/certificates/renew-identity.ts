@@ -1,10 +1,10 @@
-/** The certificate that an agent shows on links: whether one is its own, and another one for the same key. */
+/** Validates and renews the certificate that the agent presents on links. Renewal keeps the key. */
 import { keyMatches, readCertificate, verifyChain } from '@etcd-agent/pki';
 import { Fault, identityOf } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/store.js';
 
-/** Why this certificate cannot be the agent's; undefined: it can. */
+/** Returns the reason why the agent cannot use this certificate, or undefined if it is valid. */
 export function objectionTo({
   certificate,
   agentCa: authority,
@@ -18,12 +18,13 @@ export function objectionTo({
   const named = identityOf(verdict.certificate.uris);
   if (named?.role !== 'agent' || named.cluster !== cluster || named.name !== node)
     return 'the certificate is for another node';
-  return keyMatches(certificate, key) ? undefined : 'the certificate is for another key';
+  return keyMatches(certificate, key) ? undefined : 'the certificate does not match the private key';
 }
 
 /**
- * Keeps it. Throws a Fault where it is for another key or node, cannot be used now, or is of a CA that the present one does not vouch for:
- * that one was renewed, or has certified the other.
+ * Stores the renewed identity. Throws a Fault if the certificate is for a different key or node, is not currently
+ * valid, or comes from an untrusted CA. A new CA is trusted if it is a renewal of the current CA or is cross-signed by
+ * it.
  */
 export async function renewIdentity(
   host: AgentHost,
@@ -38,7 +39,7 @@ export async function renewIdentity(
     objectionTo({ ...renewed, agentCa: identity.agentCa, now }) === undefined;
   const objection = isKnown
     ? objectionTo({ ...renewed, now })
-    : 'the agent CA has another key than the one that this agent knows';
+    : 'the key of the new agent CA does not match the CA that this agent trusts';
   if (objection !== undefined) throw new Fault('refused', objection);
   await host.store.saveIdentity(renewed);
   return renewed;

@@ -1,6 +1,6 @@
 /**
- * The CAs that the running etcd was started with. It reads CAs only at its start. When a CA was renewed since and its former certificate
- * ends, this etcd refuses every new connection.
+ * Tracks the CAs that the running etcd has loaded. etcd reads CAs only at startup, so it rejects all new connections
+ * once a loaded CA certificate expires, even if the CA has since been renewed.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -11,13 +11,13 @@ import { optionalText } from '../host/optional-text.js';
 
 const kept = (host: AgentHost) => join(host.paths.certificatesDir, 'running-authorities.json');
 
-/** CAs that are trusted: those of clients and of members. PEM, the one that signs first. */
+/** PEM bundles of the trusted client and peer CAs, with the signing CA first. */
 export interface Trusted {
   readonly etcd: string;
   readonly peer: string;
 }
 
-/** Called before others are installed. */
+/** Must be called before installing new CAs. */
 export async function keepRunningAuthorities(host: AgentHost): Promise<void> {
   const [running, installed] = await Promise.all([trustOfRunning(host), installedAuthorities(host)]);
   if (running !== undefined && running === digestOf(installed))
@@ -25,11 +25,11 @@ export async function keepRunningAuthorities(host: AgentHost): Promise<void> {
 }
 
 export interface RunningAuthorities extends Trusted {
-  /** Its next start takes others. */
+  /** True if etcd will load different CAs at its next start. */
   readonly isFormer: boolean;
 }
 
-/** Undefined if no start was recorded, or if it was with CAs that the agent has not kept. */
+/** Returns undefined if no start was recorded or the agent has no copy of the loaded CAs. */
 export async function runningAuthorities(host: AgentHost): Promise<RunningAuthorities | undefined> {
   const running = await trustOfRunning(host);
   if (running === undefined) return undefined;
@@ -44,7 +44,7 @@ export async function runningAuthorities(host: AgentHost): Promise<RunningAuthor
   return former !== undefined && digestOf(former) === running ? { ...former, isFormer: true } : undefined;
 }
 
-/** As older agents keep them: one CA for each. */
+/** Parses the format written by older agents: one etcd CA followed by one peer CA. */
 function olderIn(text = ''): Trusted | undefined {
   const [etcd, peer] = text.split(/(?=-----BEGIN )/);
   return etcd === undefined || peer === undefined ? undefined : { etcd, peer };
@@ -59,7 +59,7 @@ function formerIn(text: string): Trusted | undefined {
   }
 }
 
-/** Whether it takes no new connection any more. */
+/** Whether a CA loaded by the running etcd has expired, which makes etcd reject new connections. */
 export async function trustHasEnded(host: AgentHost): Promise<boolean> {
   const now = host.clock.now();
   const running = await runningAuthorities(host);

@@ -1,4 +1,4 @@
-/** Certificates and keys as the agent keeps them. */
+/** Certificates and keys in the agent's state directory. */
 import { join } from 'node:path';
 import {
   createRequest,
@@ -14,18 +14,18 @@ import { memoizeByText } from '../host/memoize-by-text.js';
 import { optionalText } from '../host/optional-text.js';
 import type { NodePems } from '../member/etcd-files.js';
 
-/** etcd: for its clients. peer: between members. etcd-client: of the agent itself. */
+/** `etcd` is the server key, `peer` is used between members, and `etcd-client` is the agent's own client key. */
 export type KeyName = 'etcd' | 'peer' | 'etcd-client';
 
-/** Each of the six undefined where it is missing. */
+/** A field is undefined if its file is missing. */
 export type StoredPems = { readonly [K in keyof NodePems]: string | undefined };
 
-/** The certificates and keys that the agent keeps for its etcd; undefined where one of them is missing. */
+/** Returns the agent's copies of etcd's certificates and keys, or undefined if any is missing. */
 export async function completePems(host: AgentHost): Promise<NodePems | undefined> {
   return ifComplete(await storedPems(host));
 }
 
-/** All six, or undefined. */
+/** Returns undefined unless all six PEM files are present. */
 export function ifComplete({
   etcdCa,
   etcd,
@@ -38,7 +38,6 @@ export function ifComplete({
   return { etcdCa, etcd, etcdKey, peerCa, peer, peerKey };
 }
 
-/** What there is of them. */
 export async function storedPems(host: AgentHost): Promise<StoredPems> {
   const copy = (name: string) => readCertificateFile(host, name);
   const [etcdCa, etcd, etcdKey, peerCa, peer, peerKey] = await Promise.all([
@@ -52,7 +51,7 @@ export async function storedPems(host: AgentHost): Promise<StoredPems> {
   return { etcdCa, etcd, etcdKey, peerCa, peer, peerKey };
 }
 
-/** The key that there is, or, where there is none of this kind, a new one. */
+/** Returns the existing key if it has the requested algorithm and size. Otherwise, generates a new key. */
 export async function keyOf(host: AgentHost, name: KeyName, wanted: KeyRequest): Promise<string> {
   const existing = await readKey(host, name);
   if (existing !== undefined && (await isOfKind(existing, wanted))) return existing;
@@ -70,13 +69,13 @@ function keyPath(host: AgentHost, name: KeyName): string {
   return join(host.paths.keysDir, `${name}-key.pem`);
 }
 
-/** Undefined also where what is there is no key any more: the bootstrap makes another then, as for one that is missing. */
+/** Returns undefined if the key is missing or corrupt. In both cases, bootstrap generates a new key. */
 export async function readKey(host: AgentHost, name: KeyName): Promise<string | undefined> {
   const text = await optionalText(host.files, keyPath(host, name));
   return text !== undefined && isKey(text) ? text : undefined;
 }
 
-/** A certificate that the agent keeps; undefined also where what is there is none any more. */
+/** Returns undefined if the stored certificate is missing or corrupt. */
 export async function readCertificateFile(host: AgentHost, name: string): Promise<string | undefined> {
   const text = await optionalText(host.files, join(host.paths.certificatesDir, name));
   return text !== undefined && isCertificate(text) ? text : undefined;

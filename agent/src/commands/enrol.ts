@@ -1,4 +1,4 @@
-/** `etcd-agent enrol`: puts a join token where the agent finds it. The coordinator does the rest. */
+/** `etcd-agent enrol` installs a join token for the agent. The coordinator then completes the enrolment. */
 import { readFileSync } from 'node:fs';
 import { linuxFiles } from '@etcd-agent/platform';
 import { decodeToken } from '@etcd-agent/protocol';
@@ -12,8 +12,8 @@ export async function enrol(sources: ConfigSources, tokenFile: string): Promise<
   const reading = decodeToken(text);
   if (reading.kind === 'malformed') {
     throw withNext(
-      `${source} holds no join token: ${reading.why}`,
-      'coordinator token NODE, on the coordinator, makes one',
+      `${source} does not contain a valid join token: ${reading.why}`,
+      'run coordinator token NODE on the coordinator to create a token',
     );
   }
   const { token } = reading;
@@ -28,19 +28,19 @@ export async function enrol(sources: ConfigSources, tokenFile: string): Promise<
   const identity = await store.identity();
   if (identity !== undefined && identity.cluster !== token.cluster) {
     throw withNext(
-      `this host is enrolled as ${identity.node} of cluster ${identity.cluster}, the token is for ${token.node} of ${token.cluster}`,
-      `move ${config.stateDir} aside first if the host really changes its cluster`,
+      `this host is enrolled as ${identity.node} of cluster ${identity.cluster}, but the token is for ${token.node} of ${token.cluster}`,
+      `move ${config.stateDir} aside first if you intend to enrol this host in a different cluster`,
     );
   }
   if (identity !== undefined && identity.node !== token.node) {
     throw withNext(
-      `this host is enrolled as ${identity.node}, the token is for ${token.node}`,
-      `use the token of ${identity.node}, or move ${config.stateDir} aside`,
+      `this host is enrolled as ${identity.node}, but the token is for ${token.node}`,
+      `use the token for ${identity.node}, or move ${config.stateDir} aside`,
     );
   }
   await store.saveJoinToken(text);
   process.stderr.write(
-    `Token for ${token.node} of cluster ${token.cluster} installed, good until ${token.expiresAt}.\n` +
+    `Token for ${token.node} of cluster ${token.cluster} installed, valid until ${token.expiresAt}.\n` +
       '  next: coordinator bootstrap, on the coordinator (the agent must be running here)\n',
   );
 }

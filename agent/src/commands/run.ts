@@ -1,4 +1,4 @@
-/** `etcd-agent run`: the daemon, until SIGTERM or SIGINT. */
+/** `etcd-agent run` runs the daemon until it receives SIGTERM or SIGINT. */
 import {
   LockedError,
   type Logger,
@@ -13,14 +13,14 @@ import { openLinuxHost } from '../linux-host.js';
 import { version } from '../version.js';
 import { type SystemdNotifier, startNotifier } from '../watchdog/notify-systemd.js';
 
-/** Whoever restarts a unit ends all of its processes: an etcd that the agent runs itself would be one of them. */
+/** Restarting a systemd unit kills all its processes, which would include an etcd spawned by the agent. */
 function refuseProcessUnderUnit(serviceManager: string): void {
   if (serviceManager !== 'process' || process.env.NOTIFY_SOCKET === undefined) return;
   throw new ConfigError([
     {
       where: '',
       path: 'serviceManager',
-      message: 'process is not for an agent that systemd runs: a restart of the agent would end etcd',
+      message: 'process cannot be used when the agent runs under systemd: restarting the agent would kill etcd',
     },
   ]);
 }
@@ -31,7 +31,7 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
   const host = await openLinuxHost(config).catch((error: unknown) => {
     if (!(error instanceof LockedError)) throw error;
     throw Object.assign(
-      new Error(`another etcd-agent (process ${error.holderPid}) runs on ${config.stateDir}`),
+      new Error(`another etcd-agent (process ${error.holderPid}) is already using ${config.stateDir}`),
       {
         next: 'etcd-agent status',
       },
@@ -44,7 +44,7 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
     return undefined;
   });
   const agent = await startAgent(host).catch(async (error: NodeJS.ErrnoException) => {
-    // A service manager that was opened watches its etcd, and that would keep a failed agent alive.
+    // An open service manager monitors etcd, which would prevent the failed agent from exiting.
     await host.services.close();
     await host.lock.release();
     throw explainListenError(config.listen, error);
@@ -55,7 +55,7 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
       listen: config.listen,
       serviceManager: host.services.kind,
       identity: identity === undefined ? 'none' : `${identity.cluster}/${identity.node}`,
-      enrolment: token === undefined ? 'no token here' : `token for ${token.node}, until ${token.expiresAt}`,
+      enrolment: token === undefined ? 'no token' : `token for ${token.node}, until ${token.expiresAt}`,
     },
     'listening',
   );
@@ -63,12 +63,12 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
   const signal = await new Promise<string>((resolve) => {
     for (const name of ['SIGTERM', 'SIGINT'] as const) process.once(name, () => resolve(name));
   });
-  log.info({ signal }, 'stopping; etcd goes on');
+  log.info({ signal }, 'stopping; etcd keeps running');
   await Promise.all([notifier?.stop(), agent.close()]);
   await host.lock.release();
 }
 
-/** Undefined where the agent was not started by a service manager that wants to hear of it. */
+/** Returns undefined unless the agent was started by a service manager that expects notifications. */
 function notifyServiceManager(agent: Agent, log: Logger): SystemdNotifier | undefined {
   const settings = notifySettings(process.env, process.pid);
   if (settings === undefined) return undefined;
@@ -87,9 +87,9 @@ function explainListenError(listen: string, error: NodeJS.ErrnoException): unkno
   const next = 'set listen in agent.yaml, or --listen ADDRESS:PORT';
   switch (error.code) {
     case 'EADDRINUSE':
-      return Object.assign(new Error(`cannot listen on ${listen}: another program has this port`), { next });
+      return Object.assign(new Error(`cannot listen on ${listen}: the port is already in use`), { next });
     case 'EADDRNOTAVAIL':
-      return Object.assign(new Error(`cannot listen on ${listen}: the address is not on this host`), {
+      return Object.assign(new Error(`cannot listen on ${listen}: the address is not assigned to this host`), {
         next,
       });
     default:

@@ -1,6 +1,6 @@
 /**
- * `etcd-agent status`: what the state directory says, whether an agent runs on it, and whose the data dir is. Only reads,
- * also while an agent runs or starts. How etcd itself stands is not asked: `coordinator status` does.
+ * `etcd-agent status` shows the stored state, whether an agent is running, and who owns the data directory. It is
+ * read-only and safe to use while the agent is starting or running. It does not query etcd; `coordinator status` does.
  */
 import { hostname } from 'node:os';
 import { linuxFiles, lockHolder } from '@etcd-agent/platform';
@@ -12,9 +12,9 @@ import { effectiveSpec } from '../member/effective-spec.js';
 
 export async function status(sources: ConfigSources, output: string): Promise<void> {
   if (output !== 'table' && output !== 'json') {
-    const message = `error: --output ${output}: there is table and json`;
+    const message = `error: --output ${output}: must be table or json`;
     process.stderr.write(`${message}\n`);
-    // As commander's own: printed already, a usage error.
+    // Mimic a Commander error, so that it is treated as a usage error that has already been printed.
     throw Object.assign(new Error(message), {
       code: 'commander.output',
       exitCode: 2,
@@ -62,7 +62,7 @@ function asTable({ running, identity, joinToken, spec, dataDir, stateDir }: Docu
     ['agent', running === null ? 'not running' : `running, process ${running}`],
     [
       'identity',
-      identity === null ? 'none: it needs a join token' : `${identity.node} of ${identity.cluster}`,
+      identity === null ? 'none (join token required)' : `${identity.node} of ${identity.cluster}`,
     ],
     ['join token', joinToken === null ? 'none' : `for ${joinToken.node}, until ${joinToken.expiresAt}`],
     [

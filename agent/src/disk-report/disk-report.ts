@@ -1,6 +1,6 @@
 /**
- * `disk.report`: what this node has, for whoever must choose between the nodes when there is no quorum. Read-only. An etcd that
- * answers is asked, by calls that take no quorum; the files of one that does not run are read.
+ * `disk.report` describes this node's data so that a recovery source can be chosen after quorum loss. It is read-only.
+ * If etcd responds, it is queried with calls that need no quorum. Otherwise, its files are read from disk.
  */
 import { basename, dirname, join } from 'node:path';
 import {
@@ -30,7 +30,7 @@ import { viewService } from '../member/view-service.js';
 import { viewSpec } from '../reconciler/observe.js';
 import { membersOnDisk } from './members-on-disk.js';
 
-/** Longest wait for an answer of this node's own etcd, which has nothing to wait for. */
+/** Timeout for queries to the local etcd, which should respond immediately. */
 const answerMsMax = 2_000;
 
 export async function diskReport(node: string, host: AgentHost, healer: Healer): Promise<DiskReport> {
@@ -44,7 +44,7 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
   const answers = etcd.kind === 'answers';
   const [data, quarantines] = await Promise.all([
     spec === undefined
-      ? ({ kind: 'none', why: 'this agent was not told yet where data is' } as const)
+      ? ({ kind: 'none', why: 'this agent has no data directory configured yet' } as const)
       : readData(host, spec, answers),
     spec === undefined ? [] : findQuarantines(host, spec),
     answers ? observeTwice(healer) : undefined,
@@ -65,7 +65,7 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
   };
 }
 
-/** What the last round saw of a read that went through is told only by the two observations after it. */
+/** A successful read from the last round is reported only after two more observations. */
 async function observeTwice(healer: Healer): Promise<void> {
   await healer.assess();
   await healer.assess();
@@ -115,7 +115,7 @@ async function readData(host: AgentHost, spec: MemberSpec, answers: boolean): Pr
       endOf(await walTail(host, dataDir), await newestChange(host, walDir)),
     );
     const database = answers
-      ? ({ kind: 'notRead', why: 'its etcd was asked' } as const)
+      ? ({ kind: 'notRead', why: 'the running etcd was queried instead' } as const)
       : await reportDatabase(host, dataDir, end.kind === 'read' ? end.commit : '0');
     return { kind: 'wal', clusterId: wal.clusterId, memberId: wal.memberId, end, database };
   } catch (error) {
@@ -181,7 +181,7 @@ async function reportDatabase(
   }
 }
 
-/** Beside the data dir, or within it where that is a mount point. */
+/** Searches next to the data directory, and also inside it in case it is a mount point. */
 async function findQuarantines(
   { files }: AgentHost,
   { etcd: { dataDir } }: MemberSpec,
@@ -206,7 +206,7 @@ async function findQuarantines(
   return found.sort((a, b) => ((a.at ?? '') < (b.at ?? '') ? -1 : 1)).slice(-reportedQuarantinesMax);
 }
 
-/** The moment in the name of a quarantine, such as 2026-01-31T235959123Z-1a2b3c4d. */
+/** Parses the timestamp from a quarantine suffix such as 2026-01-31T235959123Z-1a2b3c4d. */
 function timeInName(mark: string): string | null {
   const [, day, hour, minute, second, ms] = /^(\d{4}-\d\d-\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z/.exec(mark) ?? [];
   return day === undefined ? null : `${day}T${hour}:${minute}:${second}.${ms}Z`;

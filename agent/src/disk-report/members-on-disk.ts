@@ -1,4 +1,4 @@
-/** Which members the files of an etcd that does not run tell of, and which of them vote, as it will have them when it starts. */
+/** Reads the files of a stopped etcd to determine the voters and learners that it will start with. */
 import { join } from 'node:path';
 import {
   type Backend,
@@ -15,14 +15,14 @@ import type { ReportedMember } from '@etcd-agent/protocol';
 import { readSegments } from '../heal/local-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
 
-/** etcd keeps the keys of its v2 API in a `.snap`; those were a few megabytes at most. */
+/** A `.snap` file contains the v2 API keys, which normally take a few megabytes at most. */
 const snapBytesMax = 64 * 1024 * 1024;
-/** Two gigabytes of log since etcd's last snapshot of it: ten seconds and more of reading. */
+/** Allows 2 GB of WAL since the last raft snapshot, which takes at least 10 s to read. */
 const segmentsMax = 32;
 
 /**
- * The members after the entry `commit`. Undefined where the log does not say it: etcd would not start on that either, or it is too
- * long to be read.
+ * Returns the membership as of entry `commit`. Returns undefined if the log is too long to read, or too damaged for
+ * etcd to start from.
  */
 export async function membersOnDisk(
   host: Pick<AgentHost, 'files'>,
@@ -46,8 +46,8 @@ export async function membersOnDisk(
 }
 
 /**
- * What clients of the API of etcd 2 have left: keys in etcd's last snapshot of its log, and requests in the log since. Undefined where the
- * files cannot be read.
+ * Counts v2 API keys in the last raft snapshot and v2 requests logged since then. Returns undefined if the files cannot
+ * be read.
  */
 export async function v2Traces(
   host: Pick<AgentHost, 'files'>,
@@ -79,7 +79,7 @@ async function logSinceSnap(host: Pick<AgentHost, 'files'>, dataDir: string) {
     : undefined;
 }
 
-/** Of the newest file that is sound, as etcd takes it. */
+/** Uses the newest valid file, as etcd does. */
 async function newestSnap({ files }: Pick<AgentHost, 'files'>, directory: string) {
   const names = (await files.list(directory)).filter((name) =>
     /^[0-9a-f]{16}-[0-9a-f]{16}\.snap$/.test(name),

@@ -1,6 +1,6 @@
 /**
- * Everything of the outside world that the agent uses, as one bundle of ports, with the configuration that says where
- * things are. `main` builds it over Linux; tests and the simulated world build their own.
+ * Bundles the agent's configuration with the ports for all its external dependencies. `main` supplies the Linux
+ * implementations. Tests and the simulation supply their own.
  */
 import type { EtcdAdmin, EtcdConnection } from '@etcd-agent/etcd';
 import type { Accounts, Clock, Files, Logger, Owner, ServiceManager } from '@etcd-agent/platform';
@@ -9,22 +9,25 @@ import type { AgentConfig, AgentPaths } from './config.js';
 import type { HealStore } from './memory.js';
 import type { Store, StoredIdentity } from './store.js';
 
-/** Chance as a port: names and jitter. */
+/** Source of randomness for names and jitter. */
 export interface Chance {
   uuid(): string;
-  /** At least 0, less than 1. */
+  /** Returns a number in [0, 1). */
   fraction(): number;
 }
 
-/** What is asked of the machine itself. */
+/** Operating system queries. */
 export interface Machine {
-  /** Another value after every boot. */
+  /** Changes on every boot. */
   bootId(): Promise<string>;
   /** IP addresses of this host. */
   addresses(): readonly string[];
-  /** The file system at a path: the id survives reboots and differs when another one is in its place. */
+  /**
+   * Identifies the file system that contains `path`. The ID survives reboots and changes if a different file system is
+   * mounted there.
+   */
   fileSystemOf(path: string): Promise<{ readonly id: string; readonly mountPoint: string }>;
-  /** Percent of the last ten seconds in which something waited for a disk. */
+  /** Percentage of the last 10 s during which at least one task was stalled on I/O. */
   ioPressure(): Promise<
     { readonly kind: 'known'; readonly someAvg10: number } | { readonly kind: 'unknown' }
   >;
@@ -32,11 +35,11 @@ export interface Machine {
 
 export type SpecAgent = MemberSpec['agents'][number];
 
-/** The other agents of the cluster, asked over the same link that coordinators use. */
+/** Queries the other agents in the cluster, using the same link protocol as the coordinator. */
 export interface PeerLinks {
-  /** What this peer knows and sees. Rejects with an Error where it does not answer within `deadlineMs`. */
+  /** Fetches the peer's view of the cluster. Rejects if the peer does not respond within `deadlineMs`. */
   view(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<PeerView>;
-  /** Ends every link. */
+  /** Closes all links. */
   close(): void;
 }
 
@@ -53,21 +56,21 @@ export interface AgentHost {
   readonly chance: Chance;
   readonly machine: Machine;
   readonly peers: PeerLinks;
-  /** The version of the etcd that the next start takes, such as `3.5.30`; undefined where nobody can tell. */
+  /** Returns the etcd version that the next start will use, such as `3.5.30`, or undefined if unknown. */
   readonly installedEtcd: () => Promise<string | undefined>;
-  /** A client of one etcd endpoint; see EtcdAdmin. */
+  /** Creates a client for a single etcd endpoint; see EtcdAdmin. */
   readonly connectEtcd: (connection: EtcdConnection) => Promise<EtcdAdmin>;
   /** Cancels etcd's downgrade mode through this endpoint, and returns whether it was enabled. */
   readonly cancelDowngrade: (connection: EtcdConnection) => Promise<boolean>;
 }
 
-/** Who etcd runs as: the owner of its data and the group of its keys. */
+/** The account that etcd runs as. Its user owns the data, and its group can read the keys. */
 export type EtcdAccount =
   | { readonly kind: 'own' }
   | { readonly kind: 'account'; readonly name: string; readonly owner: Owner }
   | { readonly kind: 'missing'; readonly name: string };
 
-/** Looks the configured account up each time: a package may have made it a moment ago. */
+/** The result is not cached, because a package installation may have just created the account. */
 export async function etcdAccount(host: Pick<AgentHost, 'config' | 'accounts'>): Promise<EtcdAccount> {
   const name = host.config.etcdUser;
   if (name === '') return { kind: 'own' };

@@ -27,7 +27,7 @@ test('a file that nobody has changed for a while is read once', async () => {
   expect(read).toHaveLength(1);
   writeFileSync(path, 'second');
   expect(await kept.readText(path)).toBe('second');
-  // As long as the one before, in its place by a rename.
+  // Replace the file by renaming another file of the same size over it.
   writeFileSync(`${path}.new`, 'fourth');
   renameSync(`${path}.new`, path);
   expect(await kept.readText(path)).toBe('fourth');

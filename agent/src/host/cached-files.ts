@@ -1,13 +1,16 @@
 /**
- * Files and directories that are looked at every second and hardly ever change: what was read of one is kept for as long as its file
- * system says that nobody has changed it. An observation costs a tenth of a read.
+ * A read cache for files and directories that are polled every second but rarely change. An entry stays valid until the
+ * file's metadata changes. A stat call costs about a tenth as much as a read.
  */
 import type { Clock, FileStatus, Files } from '@etcd-agent/platform';
 
-/** Some file systems tell times in whole seconds: what was changed a moment ago may be changed again at the same time. */
+/** Some file systems have one-second timestamps, so a recently modified file can change again without a new timestamp. */
 const timestampPrecisionMs = 2_000;
 
-/** The same files; only whole reads of the few paths that a loop asks for are kept, so their number is small. */
+/**
+ * Wraps `files` with a read cache. The cache stays small because the loops read only a few paths, and range reads
+ * bypass it.
+ */
 export function withReadCache(files: Files, clock: Pick<Clock, 'now'>): Files {
   const known = new Map<string, { readonly state: string; readonly value: unknown }>();
 
@@ -30,7 +33,7 @@ export function withReadCache(files: Files, clock: Pick<Clock, 'now'>): Files {
   };
 }
 
-/** Equal texts mean that nothing has changed in between; undefined: nobody can tell. */
+/** Returns a tag that changes whenever the file does, or undefined if changes cannot be detected reliably. */
 export function versionOf(status: FileStatus, clock: Pick<Clock, 'now'>): string | undefined {
   if (!('changedMs' in status) || status.changedMs === undefined) return undefined;
   const { dev, ino, size, changedMs } = status;

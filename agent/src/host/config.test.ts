@@ -28,7 +28,7 @@ function load(text: string, rest: Partial<Omit<ConfigSources, 'file'>> = {}) {
   return loadConfig({ file, environment: {}, flags: {}, ...rest });
 }
 
-/** `where: path message` of every problem. */
+/** Formats each problem as `where: path message`. */
 function problemsOf(act: () => unknown): string[] {
   try {
     act();

@@ -1,6 +1,6 @@
 /**
- * The agent's own configuration: a YAML file, overridden by the environment, overridden by flags. What etcd runs with
- * is not here: that comes with the member spec.
+ * The agent's configuration. Flags override environment variables, which override the YAML file. etcd settings come
+ * from the member spec instead.
  */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -14,28 +14,31 @@ const configFileDefault = '/etc/etcd-agent/agent.yaml';
 const logLevels = ['trace', 'debug', 'info', 'warn', 'error'] as const;
 const accountName = z.string().regex(/^([a-z_][a-z0-9_-]{0,31})?$/, 'is not an account name');
 
-/** `host:port`, the host an IP address; IPv6 in brackets. */
+/** `host:port`, where the host is an IPv4 address or a bracketed IPv6 address. */
 const listenAddress = z
   .string()
-  .regex(/^(\d{1,3}(\.\d{1,3}){3}|\[[0-9a-fA-F:.]+\]):\d{1,5}$/, 'is not ADDRESS:PORT, such as 0.0.0.0:2400')
-  .refine((text) => isIP(hostOf(text)) !== 0, 'has no valid IP address')
-  .refine((text) => portOf(text) >= 1 && portOf(text) <= 65_535, 'has no port between 1 and 65535');
+  .regex(/^(\d{1,3}(\.\d{1,3}){3}|\[[0-9a-fA-F:.]+\]):\d{1,5}$/, 'must be ADDRESS:PORT, such as 0.0.0.0:2400')
+  .refine((text) => isIP(hostOf(text)) !== 0, 'must contain a valid IP address')
+  .refine((text) => portOf(text) >= 1 && portOf(text) <= 65_535, 'must have a port between 1 and 65535');
 
 export const configSchema = z.strictObject({
-  /** Where coordinators and peers reach this agent. `[::]`: at every address of the host, IPv4 too, and only there where IPv6 is off. */
+  /**
+   * Listen address for coordinators and peers. `[::]` binds to all IPv4 and IPv6 addresses, and falls back to IPv4 if
+   * IPv6 is disabled.
+   */
   listen: listenAddress.default(`[::]:${agentPortDefault}`),
-  /** Identity, keys, spec: 0700. */
+  /** Contains the identity, keys and spec. Created with mode 0700. */
   stateDir: pathSchema.default('/var/lib/etcd-agent'),
-  /** Lost at a reboot on purpose: the permit to start on an empty data dir and the record of the verified disk of this boot live here. */
+  /** Contains the first-start permit and the disk verification record, which must not survive a reboot. */
   runDir: pathSchema.default('/run/etcd-agent'),
   serviceManager: z.enum(['auto', 'systemd', 'process']).default('auto'),
-  /** `auto`: the one that a coordinator has installed here from a file, else the distribution's. */
+  /** `auto` prefers a binary that the coordinator installed from a file, and falls back to the distribution's. */
   etcdBinary: z
-    .union([z.literal('auto'), pathSchema], { error: 'is neither auto nor a plain absolute path' })
+    .union([z.literal('auto'), pathSchema], { error: 'must be auto or a plain absolute path' })
     .default('auto'),
-  /** `etcd.conf` and the PEM files of etcd. */
+  /** Contains `etcd.conf` and etcd's PEM files. */
   etcdConfigDir: pathSchema.default('/etc/etcd'),
-  /** The account that etcd runs as; empty: the agent's own. */
+  /** The account that etcd runs as. If empty, etcd runs as the agent's user. */
   etcdUser: accountName.default('etcd'),
   logLevel: z.enum(logLevels).default('info'),
 });
@@ -44,17 +47,17 @@ export type ConfigKey = keyof AgentConfig;
 
 export const configKeys = Object.keys(configSchema.shape) as ConfigKey[];
 
-/** `ETCD_AGENT_ETCD_BINARY` for `etcdBinary`. */
+/** Maps `etcdBinary` to `ETCD_AGENT_ETCD_BINARY`, for example. */
 export function environmentName(key: ConfigKey): string {
   return `ETCD_AGENT_${key.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
 }
 
-/** `--etcd-binary` for `etcdBinary`. */
+/** Maps `etcdBinary` to `--etcd-binary`, for example. */
 export function flagName(key: ConfigKey): string {
   return `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-/** Everything that is wrong with the configuration, from all its sources. */
+/** Collects the problems found in all configuration sources. */
 export class ConfigError extends Error {
   override readonly name = 'ConfigError';
   constructor(readonly problems: readonly Problem[]) {
@@ -65,13 +68,13 @@ export class ConfigError extends Error {
 }
 
 export interface ConfigSources {
-  /** The file a person named; where undefined, the default file is read if it is there. */
+  /** Path given on the command line. If undefined, the default file is used if it exists. */
   readonly file: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly flags: Partial<Record<ConfigKey, string>>;
 }
 
-/** File < environment < flags. Throws ConfigError with every problem of every source. */
+/** Merges the file, environment and flags, in increasing order of precedence. Throws a ConfigError listing all problems. */
 export function loadConfig(sources: ConfigSources): AgentConfig {
   const problems: Problem[] = [];
   const merged: Record<string, unknown> = {};
@@ -94,45 +97,45 @@ export function loadConfig(sources: ConfigSources): AgentConfig {
   return configSchema.parse(merged);
 }
 
-/** The port of a `host:port` that the schema accepted. */
+/** Extracts the port from a validated `host:port`. */
 export function portOf(listen: string): number {
   return Number(listen.slice(listen.lastIndexOf(':') + 1));
 }
 
-/** The host likewise, without brackets. */
+/** Extracts the host from a validated `host:port`, without brackets. */
 export function hostOf(listen: string): string {
   return listen.slice(0, listen.lastIndexOf(':')).replace(/^\[|\]$/g, '');
 }
 
-/** Where the agent keeps what; every path of it in one place. */
+/** Defines all paths that the agent uses. */
 export function pathsOf(config: AgentConfig) {
   const state = (...parts: string[]) => join(config.stateDir, ...parts);
   const conf = (...parts: string[]) => join(config.etcdConfigDir, ...parts);
   return {
     stateDir: config.stateDir,
     lock: state('agent.lock'),
-    /** Room for this agent on a disk that has filled up. */
+    /** Reserves space that the agent can release when the disk is full. */
     reserve: state('reserve'),
     joinToken: state('join-token'),
     identity: state('identity.json'),
-    /** A key and request that are bound to a token but not certified yet. */
+    /** A key and CSR that are bound to a token and awaiting a certificate. */
     pendingEnrolment: state('pending-enrolment.json'),
     spec: state('member-spec.json'),
     dataDirRecord: state('data-dir.json'),
-    /** What healing remembers, the journal of a repair under way, and what has happened. */
+    /** Persistent healing state. */
     healing: state('healing.json'),
     positions: state('positions.json'),
     repair: state('repair.json'),
-    /** The version of the etcd that has served last. */
+    /** The etcd version that last served on this node. */
     servedVersion: state('served-version'),
     /** The last good configuration, while a newer one is on trial or rolled back. */
     trial: state('trial.json'),
-    /** An installation by the package manager that is under way, and what the package manager printed last. */
+    /** Records a package installation in progress. */
     packageInstall: state('package-install.json'),
     packageOutput: state('package-manager.log'),
-    /** Etcds from files, where etcd runs as this agent's own account. */
+    /** etcd versions installed from files, if etcd runs as the agent's user. */
     privateEtcdDir: state('etcd'),
-    /** Snapshots of etcd's data, unless the topology says where. */
+    /** Default snapshot directory. The topology can override it. */
     snapshotsDir: state('snapshots'),
     events: state('events.jsonl'),
     keysDir: state('keys'),
@@ -141,9 +144,9 @@ export function pathsOf(config: AgentConfig) {
     etcdLog: state('etcd.log'),
     firstStartPermit: join(config.runDir, 'may-start-empty'),
     diskVerified: join(config.runDir, 'cleared'),
-    /** How far etcd's log was seen to go, for when the record of the verified disk that says it is gone. */
+    /** The last observed WAL position, kept in case the disk verification record is removed. */
     observedLog: join(config.runDir, 'seen-log'),
-    /** What the running etcd was started with. */
+    /** The settings, CAs and binary that the running etcd was started with. */
     startedWith: join(config.runDir, 'started-with'),
     runDir: config.runDir,
     etcdConfigDir: config.etcdConfigDir,
@@ -191,7 +194,7 @@ function mergeSetting(
 
 const otherNames = new Set(['ETCD_AGENT_CONFIG']);
 
-// A misspelt variable would otherwise be obeyed by nobody and noticed by nobody.
+// Reject unknown variables so that a typo is not silently ignored.
 function unknownEnvironment(environment: ConfigSources['environment']): Problem[] {
   const known = new Set([...configKeys.map(environmentName), ...otherNames]);
   return Object.keys(environment)

@@ -14,7 +14,7 @@ afterEach(() => rmSync(directory, { recursive: true }));
 
 test('of two that are recorded at once where the file is full, both are kept, and so is the full file', async () => {
   const path = join(directory, 'events.jsonl');
-  // A line that is no event is passed over, and takes its room.
+  // An invalid line is skipped, but still counts toward the file size.
   writeFileSync(path, `${'x'.repeat(1024 * 1024)}\n`);
   const events = await openEvents({ files: linuxFiles, clock: systemClock, log: silentLogger, path });
   await Promise.all([

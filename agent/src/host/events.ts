@@ -1,19 +1,19 @@
 /**
- * What this agent has decided, done and refused, one line of JSON each, in two files of bounded size. Numbers rise over
- * restarts, so that whoever follows knows what is new.
+ * Logs the agent's decisions, actions and refusals as JSON lines in two size-limited files. Sequence numbers keep
+ * increasing across restarts, so that readers can identify new events.
  */
 import type { Clock, Files, Logger } from '@etcd-agent/platform';
 import { type AgentEvent, agentEventSchema, type Evidence } from '@etcd-agent/protocol';
 import { optionalText } from './optional-text.js';
 
-/** About 3,000 events; the file before it is kept, so that twice this is the most. */
+/** Fits about 3,000 events. One rotated file is kept, so disk usage is at most twice this size. */
 const fileBytesMax = 1024 * 1024;
-/** Kept in memory, to be read by many at no cost. */
+/** Number of events kept in memory, so that reads need no disk access. */
 const memoryMax = 4_000;
 
 export interface EventLog {
   record(kind: AgentEvent['kind'], rule: string, message: string, evidence?: Evidence): Promise<void>;
-  /** Those with a number above `after`, oldest first. */
+  /** Returns events with a sequence number greater than `after`, oldest first. */
   read(after: number, limit: number): { readonly events: AgentEvent[]; readonly newest: number };
 }
 
@@ -24,13 +24,13 @@ interface Options {
   readonly path: string;
 }
 
-/** A line that a power cut has torn is passed over. */
+/** Skips lines truncated by a power failure. */
 export async function openEvents({ files, clock, log, path }: Options): Promise<EventLog> {
   const former = `${path}.1`;
   const events = [...parse(await optionalText(files, former)), ...parse(await optionalText(files, path))];
   let newest = events.at(-1)?.seq ?? 0;
   let bytes = (await optionalText(files, path))?.length ?? 0;
-  /** Appends in a row: of two at the limit, the second must not move the first one's new file over the former. */
+  /** Serializes appends. Otherwise, two appends at the size limit could both rotate the file and lose events. */
   let line: Promise<void> = Promise.resolve();
 
   async function append(text: string): Promise<void> {
@@ -57,7 +57,7 @@ export async function openEvents({ files, clock, log, path }: Options): Promise<
       events.push(event);
       if (events.length > memoryMax) events.splice(0, events.length - memoryMax);
       log.info({ event }, message);
-      // A full disk must not stop a repair that would end it.
+      // A full disk must not block a repair that could free up space.
       line = line
         .then(() => append(JSON.stringify(event)))
         .catch((error: unknown) => log.error({ err: error }, 'an event could not be written'));

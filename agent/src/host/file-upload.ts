@@ -1,12 +1,12 @@
 /**
- * A file that comes in pieces. It grows under its SHA-256 in a directory that is for nothing else, so that a link or an agent
- * that breaks in the middle costs a piece and not the file.
+ * Resumable file uploads. Chunks are appended to a file named after its SHA-256 in a dedicated directory, so a dropped
+ * connection or an agent crash loses only one chunk.
  */
 import { join } from 'node:path';
 import { appendAt, type Files } from '@etcd-agent/platform';
 import { Fault, type Piece, sizeText } from '@etcd-agent/protocol';
 
-/** What is kept free beside the file and what comes out of it: other things on this disk must go on. */
+/** Space that must remain free for other users of the disk after the file is received and unpacked. */
 const spareBytes = 64 * 1024 ** 2;
 
 export interface AnnouncedFile {
@@ -14,7 +14,7 @@ export interface AnnouncedFile {
   readonly bytes: number;
 }
 
-/** What is done with the file once it is here, and the room that this takes on the same disk. */
+/** The action that follows the upload, and the additional space that it needs on the same disk. */
 export interface UploadPurpose {
   readonly verb: string;
   readonly bytes: number;
@@ -25,8 +25,8 @@ export function partialPath(incoming: string, sha256: string): string {
 }
 
 /**
- * Makes room for the file and says how much of it is there already; what else is in the directory goes. Throws a Fault where
- * there is no room.
+ * Prepares the upload and returns the number of bytes already received. Removes everything else from the directory.
+ * Throws a Fault if there is not enough disk space.
  */
 export async function beginUpload(
   files: Files,
@@ -37,7 +37,7 @@ export async function beginUpload(
   const part = partialPath(incoming, sha256);
   await files.makeDirectory(incoming, { mode: 0o700 });
   for (const name of await files.list(incoming)) {
-    // A dead attempt with another file, or one that died while it was put to use.
+    // Remove leftovers from an abandoned upload or from interrupted processing.
     const path = join(incoming, name);
     if (path !== part) await files.removeTree(path);
   }
@@ -52,18 +52,18 @@ export async function beginUpload(
   if (free >= wanted) return received;
   throw new Fault(
     'failed',
-    `${incoming} has ${sizeText(free)} free; to receive and ${purpose.verb} this file takes ${sizeText(wanted)}`,
-    `make room on the file system of ${incoming}, then run the same command again`,
+    `${incoming} has ${sizeText(free)} free, but ${sizeText(wanted)} is needed to receive and ${purpose.verb} this file`,
+    `free up disk space for ${incoming}, then run the same command again`,
   );
 }
 
-/** Appends one piece; returns how much is there then, which says where the next one begins. */
+/** Appends a chunk and returns the total bytes received, which is the offset of the next chunk. */
 export async function receivePiece(
   files: Files,
   incoming: string,
   { sha256, offset, data }: Piece,
 ): Promise<number> {
   if (!(await files.exists(incoming)))
-    throw new Fault('refused', 'no file was announced', 'run the same command again');
+    throw new Fault('refused', 'no upload is in progress', 'run the same command again');
   return appendAt(partialPath(incoming, sha256), offset, Buffer.from(data, 'base64'));
 }

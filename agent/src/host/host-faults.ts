@@ -1,6 +1,6 @@
 /**
- * What the host or its etcds could not do, told to the caller: a full disk, a missing right, a service manager that says no. These
- * errors name paths and reasons and hold no secrets, so they may cross the wire; everything else stays in the log.
+ * Reports host and etcd errors to the caller, such as a full disk, a missing permission or a service manager failure.
+ * These errors contain no secrets, so they are safe to send. All other errors are only logged.
  */
 import { EtcdConfError, EtcdError } from '@etcd-agent/etcd';
 import { PkiError } from '@etcd-agent/pki';
@@ -9,7 +9,7 @@ import { Fault, type Handlers, type MethodTable } from '@etcd-agent/protocol';
 import type { AgentHost } from './agent-host.js';
 import { StateError } from './store.js';
 
-/** The same handlers; what they throw is a Fault wherever the caller may know it. */
+/** Wraps the handlers so that errors that are safe to disclose are thrown as Faults. */
 export function convertHostErrors<T extends MethodTable, Context extends { readonly host: Services }>(
   handlers: Handlers<T, Context>,
 ): Handlers<T, Context> {
@@ -28,7 +28,7 @@ export function convertHostErrors<T extends MethodTable, Context extends { reado
 
 type Services = Pick<AgentHost, 'services'>;
 
-/** The Fault for what a host could not do; any other error as it is. */
+/** Converts a host error to a Fault. Returns other errors unchanged. */
 export function asFault(error: unknown, { services }: Services): unknown {
   if (error instanceof FileError)
     return new Fault('failed', error.message, fileHint(error), { cause: error });
@@ -38,7 +38,7 @@ export function asFault(error: unknown, { services }: Services): unknown {
     return new Fault('failed', error.message, `on that host: ${status}${logCommand}`, { cause: error });
   }
   if (error instanceof EtcdError)
-    return new Fault('failed', `etcd says: ${error.message}`, 'coordinator status', { cause: error });
+    return new Fault('failed', `etcd request failed: ${error.message}`, 'coordinator status', { cause: error });
   if (error instanceof StateError || error instanceof PkiError || error instanceof EtcdConfError) {
     return new Fault('failed', error.message, undefined, { cause: error });
   }
@@ -49,11 +49,11 @@ function fileHint({ code, path }: FileError): string | undefined {
   switch (code) {
     case 'ENOSPC':
     case 'EDQUOT':
-      return `make room on the file system of ${path} (df ${path}), then run the same command again`;
+      return `free up disk space for ${path} (df ${path}), then run the same command again`;
     case 'EACCES':
     case 'EPERM':
     case 'EROFS':
-      return `let etcd-agent write there: it runs as root by its unit, and ${path} must not be read-only`;
+      return `give etcd-agent write access: check that its unit runs it as root and that ${path} is not read-only`;
     default:
       return undefined;
   }

@@ -1,4 +1,4 @@
-/** A place that the unit of this agent keeps from it, and how an operator opens it. */
+/** Explains why the agent's systemd sandbox blocks a path, and how the operator can allow access. */
 import { sandboxRestrictionOn } from '@etcd-agent/platform';
 
 export interface InaccessiblePath {
@@ -6,7 +6,7 @@ export interface InaccessiblePath {
   readonly next: string;
 }
 
-/** Undefined: nothing keeps this agent from it. `setting`: the one of the topology that names the path. */
+/** Returns undefined if the sandbox does not block the path. `setting` is the topology key that specifies the path. */
 export async function explainInaccessible(
   path: string,
   setting: string,
@@ -14,10 +14,10 @@ export async function explainInaccessible(
   const closed = await sandboxRestrictionOn(path);
   if (closed === undefined) return undefined;
   const directory = '/etc/systemd/system/etcd-agent.service.d';
-  // Of each setting its own: another path may be closed by another one.
+  // Use one drop-in per setting, because other paths may be blocked by other settings.
   const file = `${directory}/${closed.setting}.conf`;
   return {
-    why: `${path} is under ${closed.mountPoint}, which ${closed.setting}= of etcd-agent.service keeps from the agent`,
-    next: `another ${setting}, or on the host: mkdir -p ${directory} && printf '[Service]\\n${closed.setting}=no\\n' >${file} && systemctl daemon-reload && systemctl restart etcd-agent`,
+    why: `${path} is under ${closed.mountPoint}, which is blocked by ${closed.setting}= in etcd-agent.service`,
+    next: `choose another ${setting}, or run on the host: mkdir -p ${directory} && printf '[Service]\\n${closed.setting}=no\\n' >${file} && systemctl daemon-reload && systemctl restart etcd-agent`,
   };
 }

@@ -1,7 +1,7 @@
 /**
- * What is written down of a repair, so that any agent process can go on with it. It names what cannot be read back from
- * the cluster or the disk: which member is replaced, which directory is condemned, which id the new member was given.
- * How far it has come is mostly seen from the truth, not from here.
+ * The repair journal, which lets a restarted agent resume a repair. It records facts that cannot be recovered from the
+ * cluster or the disk: the member being replaced, the directory to quarantine and the new member ID. Progress is mostly
+ * derived from observed state.
  */
 import * as z from 'zod';
 
@@ -10,11 +10,11 @@ const id = z.string().regex(/^[0-9a-f]{16}$/);
 export const journalSchema = z.strictObject({
   schema: z.literal(1),
   id: z.uuid(),
-  /** The rule whose evidence began it. */
+  /** The rule that triggered the repair. */
   rule: z.string(),
   why: z.string(),
   startedAt: z.iso.datetime(),
-  /** What was last about to be done; for people. */
+  /** The most recently started stage, for display. */
   stage: z.enum([
     'begun',
     'movingLeader',
@@ -30,18 +30,18 @@ export const journalSchema = z.strictObject({
   bootstrapId: z.uuid(),
   clusterId: id,
   oldId: id,
-  /** The directory to be moved aside, by device and inode; null: there was none. */
+  /** The directory to quarantine, identified by device and inode. Null if there was no directory. */
   condemned: z.strictObject({ path: z.string(), dev: z.number(), ino: z.number() }).nullable(),
-  /** Where data was moved to, newest last. */
+  /** Quarantine paths, newest last. */
   quarantines: z.array(z.string()).max(50),
-  /** The id that `member add` gave. */
+  /** The member ID returned by `member add`. */
   newId: id.optional(),
   /**
-   * A start of the new member was permitted: it may have run, and its directory may hold what it wrote. There is no second
-   * start on an empty directory under its id.
+   * True once the new member has been allowed to start. It may have run and written data, so it must never start on an
+   * empty directory under this ID again.
    */
   joining: z.boolean(),
-  /** How often a new entry was taken back. */
+  /** Number of times that adding the new member was rolled back. */
   attempts: z.int().min(0),
 });
 export type Journal = z.infer<typeof journalSchema>;

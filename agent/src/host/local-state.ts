@@ -1,4 +1,4 @@
-/** The state of an agent that is not running in this process, for whoever runs agents on one machine. */
+/** Accesses the state of an agent in another process, for tools that run several agents on one machine. */
 import {
   linuxFiles,
   openProcessServices,
@@ -12,19 +12,19 @@ export function storeOf(configFile: string): Store {
   return new Store(linuxFiles, pathsOf(configOf(configFile)));
 }
 
-/** Ends the etcd of the process manager, whoever started it. Nothing happens where none runs. */
+/** Stops the supervised etcd, regardless of which process started it. Does nothing if etcd is not running. */
 export async function stopSupervisedEtcd(configFile: string, deadlineMs: number): Promise<void> {
   const services = await openProcessServices({ stateFile: pathsOf(configOf(configFile)).processState });
   await services.stop(deadlineMs);
   await services.close();
 }
 
-/** The etcd of the process manager, where it runs; the agent may be at work beside it. */
+/** Returns the supervised etcd process, if it is running. Safe to call while the agent is running. */
 export function supervisedEtcd(configFile: string): Promise<ProcessIdentity | undefined> {
   return supervisedProcess(linuxFiles, pathsOf(configOf(configFile)).processState);
 }
 
-// The environment of this process is not the agent's: only the file counts.
+// Use only the file, because this process has a different environment from the agent.
 function configOf(configFile: string) {
   return loadConfig({ file: configFile, environment: {}, flags: {} });
 }

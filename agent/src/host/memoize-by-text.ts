@@ -1,9 +1,9 @@
-/** What follows from a text alone is worked out once, not at every observation: files that are read every second rarely change. */
+/** Memoizes pure functions of file contents. The agent reads some files every second, but they rarely change. */
 
-/** Texts that are kept for one function: of each file that is looked at, and what stood in it before. */
+/** Cache entries per function. Enough for the current and previous contents of every polled file. */
 const textsMax = 32;
 
-/** The same function, which remembers what it returned for the last texts. What it returns must not be changed. */
+/** Caches the results of `compute` for recent inputs. Callers must not mutate the results. */
 export function memoizeByText<T>(compute: (text: string) => T): (text: string) => T {
   const known = new Map<string, T>();
   return (text) => {

@@ -1,4 +1,4 @@
-/** How long an operator's order stands. */
+/** Tests the expiry of an operator's replacement request. */
 import { expect, it } from 'vitest';
 import { standingOrder } from './memory.js';
 

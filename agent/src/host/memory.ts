@@ -1,6 +1,7 @@
 /**
- * What healing remembers on disk over restarts of the agent: which member this node is since its last repair, which file
- * system its data is on, pauses, orders, former repairs, totals. The journal of a repair under way is a file of its own.
+ * Healing state that survives agent restarts: the member ID since the last repair, the data directory's file system,
+ * pauses, replacement requests, repair history and counters. The journal of an active repair is stored in a separate
+ * file.
  */
 import type { Files } from '@etcd-agent/platform';
 import { hexIdSchema, pauseSchema, positionSchema, uint64Schema } from '@etcd-agent/protocol';
@@ -11,20 +12,20 @@ import { optionalText } from './optional-text.js';
 import { retryWithoutReserve } from './reserved-space.js';
 import { StateError } from './store.js';
 
-/** Former repairs that are kept. */
+/** Number of past repairs to keep. */
 const historyMax = 20;
-/** Members whose places in the log are kept: all of the largest cluster, and as many former ones. */
+/** Number of raft positions to keep. Enough for the largest cluster plus an equal number of removed members. */
 const positionsMax = 32;
 
 const memorySchema = z.strictObject({
   schema: z.literal(1),
-  /** The member of this node, where it is not the one of the bootstrap any more. */
+  /** This node's member ID, if it has changed since bootstrap. */
   member: z.strictObject({ bootstrapId: z.uuid(), memberId: hexIdSchema }).optional(),
   fileSystem: z.strictObject({ dataDir: z.string(), id: z.string() }).optional(),
   pause: pauseSchema.optional(),
-  /** The generation of another cluster for which this etcd was stopped. */
+  /** The generation of the other cluster that caused this etcd to be fenced. */
   fencedBy: z.int().optional(),
-  /** An operator's wish that this node's member be replaced. */
+  /** An operator's request to replace this node's member. */
   order: z.strictObject({ by: z.string(), at: z.iso.datetime() }).optional(),
   history: z
     .array(
@@ -48,27 +49,31 @@ const positionsSchema = z.strictObject({
   served: z.strictObject({ memberId: hexIdSchema, at: z.iso.datetime(), index: uint64Schema }).optional(),
 });
 export type RememberedPosition = z.infer<typeof positionsSchema>['members'][number];
-/** What was seen of the cluster's members, as far as it must outlive the agent. */
+/** Member observations that must survive an agent restart. */
 export type Remembered = Pick<z.infer<typeof positionsSchema>, 'members' | 'served'>;
 
 /**
- * An operator's order that could not be begun for this long is void: nobody expects any more that a member is replaced for it.
+ * A replacement request expires if it cannot start within this time, because a later replacement would surprise the
+ * operator.
  */
 const orderMsMax = 10 * 60_000;
 
-/** By wall time, which is all that is known after a restart. Of one from the future nobody knows how old it is: it is void too. */
+/**
+ * Returns the replacement request unless it has expired. Uses wall-clock time, because monotonic time does not survive
+ * a restart. A request dated far in the future also counts as expired, because its age is unknown.
+ */
 export function standingOrder({ order }: Pick<HealMemory, 'order'>, wallMs: number): HealMemory['order'] {
   return order !== undefined && Math.abs(wallMs - Date.parse(order.at)) < orderMsMax ? order : undefined;
 }
 
 const empty: HealMemory = { schema: 1, history: [], counters: {} };
 
-/** Reads once, writes on every change; what cannot be understood is a StateError and never taken for nothing. */
+/** A write-through cache of the healing state. A corrupt file causes a StateError and is never treated as empty. */
 export class HealStore {
   private memory: HealMemory | undefined;
-  /** Changes in a row: each is made of what the one before has left. */
+  /** Serializes updates so that each sees the result of the previous one. */
   private line: Promise<unknown> = Promise.resolve();
-  /** Rises with every change, so that what was decided before one can be told. */
+  /** Incremented on every update, so that stale decisions can be detected. */
   private changes = 0;
   private repair: { readonly journal: Journal | undefined } | undefined;
 
@@ -86,7 +91,7 @@ export class HealStore {
     return this.changes;
   }
 
-  /** Durable when it returns. */
+  /** Resolves once the update is durable. */
   change(change: (memory: HealMemory) => HealMemory): Promise<void> {
     const changed = this.line.then(async () => {
       const next = change(await this.read());
@@ -104,7 +109,7 @@ export class HealStore {
     return this.repair.journal;
   }
 
-  /** A disk that fills up in the middle of a repair must not keep its node out of the cluster: the reserve goes first. */
+  /** Releases the reserved space if the disk fills up during a repair, so that the node can still rejoin the cluster. */
   async keepJournal(journal: Journal): Promise<void> {
     await retryWithoutReserve(
       () => this.write(this.paths.repair, journal),

@@ -1,7 +1,7 @@
-/** A file that may not be there yet. */
+/** Reads a file that may not exist yet. */
 import { FileError, type Files } from '@etcd-agent/platform';
 
-/** The text, or undefined where nothing is at the path. Every other failure is thrown. */
+/** Returns undefined if the file does not exist. Throws on any other error. */
 export async function optionalText(files: Files, path: string): Promise<string | undefined> {
   try {
     return await files.readText(path);

@@ -1,4 +1,4 @@
-/** Room that is kept for a disk that fills up. The full disk is played here; a real one is in the integration tests. */
+/** Tests the reserve file against a simulated full disk. The integration tests use a real one. */
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

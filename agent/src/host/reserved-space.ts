@@ -1,18 +1,18 @@
 /**
- * Room on the agent's own disk that is kept by a file, and given up where nothing else is left: a host whose disk has filled
- * up must come back from a reboot, and for that an agent has to write down that it is there; and a repair that is under way
- * must be written down to get on. It is good for one of them; an agent that starts where there is room takes it anew.
+ * A file that reserves space in the state directory and is deleted when the disk is full. This lets the agent write its
+ * lock after a reboot, or its journal during a repair. The reserve can be used once. The agent recreates it at startup
+ * if there is enough space.
  */
 import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import { FileError, type Files } from '@etcd-agent/platform';
 
-/** The lock, the state of the process manager, and a journal, with their temporary copies, take a tenth of it. */
+/** About ten times the size of the lock, the supervisor state and a journal, including their temporary copies. */
 const reserveBytes = 256 * 1024;
-/** Below this the room is for what has to be written now. */
+/** If less than this is free, the reserve is released before writing. */
 const freeBytesMin = 4 * reserveBytes;
 
-/** Does something that writes, on a disk that may be full: without the reserve then. `spent`: it was given up. */
+/** Runs `write`, releasing the reserve if the disk is full. `spent` is true if the reserve was released. */
 export async function withReserve<T>(
   files: Files,
   path: string,
@@ -24,11 +24,11 @@ export async function withReserve<T>(
     await files.remove(path);
   };
   if ((await files.freeBytes(dirname(path))) < freeBytesMin) await spend();
-  // A quota, or a file system without inodes, does not show in its free bytes.
+  // Free bytes do not reflect quotas or inode exhaustion, so the write can still fail.
   return { value: await retryWithoutReserve(write, spend), spent };
 }
 
-/** Writes; where that fails for want of room, once more after `spend` has given the reserve up. */
+/** Runs `write`. If the disk is full, calls `spend` to release the reserve and retries once. */
 export async function retryWithoutReserve<T>(
   write: () => Promise<T>,
   spend: () => Promise<void>,
@@ -42,11 +42,11 @@ export async function retryWithoutReserve<T>(
   }
 }
 
-/** Takes the room, or has it already. False: the disk is full after all. */
+/** Creates the reserve file if it is missing. Returns false if the disk is full. */
 export async function ensureReserve(files: Files, path: string): Promise<boolean> {
   if (await files.exists(path)) return true;
   try {
-    // Not zeros: a file system that compresses would keep no room for them.
+    // Write random bytes, because a compressing file system would allocate no space for zeros.
     await files.writeAtomic(path, randomBytes(reserveBytes), { mode: 0o600 });
     return true;
   } catch (error) {

@@ -1,15 +1,15 @@
-/** One long piece of work at a time, for whoever asks: a second coordinator, or a second call of a confused one, comes back. */
+/** Allows one long-running task at a time. Concurrent requests are rejected and must be retried. */
 import { Fault } from '@etcd-agent/protocol';
 
 export class SingleTask {
   private busyWith: string | undefined;
 
-  /** What is under way, such as `receiving a file`. */
+  /** Describes the running task, such as `receiving a file`. */
   get current(): string | undefined {
     return this.busyWith;
   }
 
-  /** Throws a Fault of kind `busy` while something else is under way. */
+  /** Throws a `busy` Fault if another task is running. */
   async run<T>(what: string, act: () => Promise<T>): Promise<T> {
     if (this.busyWith !== undefined) throw new Fault('busy', `this agent is ${this.busyWith}`);
     this.busyWith = what;

@@ -1,4 +1,4 @@
-/** Preparing the agent's directories: nothing that belongs to somebody else is made private. */
+/** Tests that preparing the agent's directories never restricts permissions on an unrelated directory. */
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * What the agent remembers on disk, typed: who it is, what it was told, which data dir it made. Every write is atomic
- * and durable before the caller goes on; every read is checked.
+ * Typed access to the agent's persistent state: its identity, spec and data directory record. Writes are atomic and
+ * durable, and reads are validated.
  */
 import type { Files } from '@etcd-agent/platform';
 import {
@@ -20,12 +20,14 @@ import { refuseForeignStateDir } from './state-dir-check.js';
 const identitySchema = z.strictObject({
   cluster: nameSchema,
   node: nameSchema,
-  /** PEM of the agent CA that this agent trusts, of its own certificate, and of the certificate's key: one file, so
-   * that a power cut never leaves a key of one identity beside the certificate of another. */
+  /**
+   * The trusted agent CA, the certificate and the key are stored as PEM in a single file, so that a power failure
+   * cannot leave a mismatched key and certificate.
+   */
   agentCa: pemSchema,
   certificate: pemSchema,
   key: pemSchema,
-  /** The token this identity came from; burnt once the identity has been used. */
+  /** The join token used for enrolment. The token is deleted once the identity has been used. */
   tokenId: z.uuid(),
 });
 export type StoredIdentity = z.infer<typeof identitySchema>;
@@ -39,8 +41,10 @@ const dataDirRecordSchema = z.strictObject({
   ino: z.number(),
   bootstrapId: z.uuid(),
   /**
-   * `claimed`: taken empty. `begun`: a WAL was seen in it, so its member exists and may never start empty again.
-   * `retired`: moved aside, or about to be; nothing of this bootstrap starts empty here any more.
+   * - `claimed`: the agent claimed the directory while it was empty.
+   * - `begun`: a WAL was observed, so the member exists and must never start with an empty directory again.
+   * - `retired`: the directory has been or is about to be moved aside. No further empty start is allowed for this
+   *   bootstrap.
    */
   stage: z.enum(['claimed', 'begun', 'retired']),
 });
@@ -48,17 +52,17 @@ export type DataDirRecord = z.infer<typeof dataDirRecordSchema>;
 
 const trialSchema = z.strictObject({
   bootstrapId: z.uuid(),
-  /** The settings that last served. */
+  /** The last known good settings. */
   good: etcdSettingsSchema,
-  /** The binary that last served, if the change replaces it. */
+  /** The last known good binary, if the change replaces it. */
   program: z.strictObject({ choice: z.string(), version: z.string() }).optional(),
-  /** `pending`: the change has not served yet. The other stages are the steps of its rollback. */
+  /** `pending` means that etcd has not yet served with the change. The other stages are rollback steps. */
   stage: z.enum(['pending', 'reverting', 'reverted', 'rolledBack']),
   why: z.string().optional(),
 });
 export type Trial = z.infer<typeof trialSchema>;
 
-/** A state file that is there but cannot be understood: nothing is guessed from it. */
+/** A state file exists but is invalid. The agent never guesses at its contents. */
 export class StateError extends Error {
   override readonly name = 'StateError';
   constructor(
@@ -73,7 +77,10 @@ export class StateError extends Error {
 const secretFile = { mode: 0o600 } as const;
 
 export class Store {
-  /** What the loops ask for every second is read from disk once: the lock on the state directory makes this the one writer. */
+  /**
+   * Caches the state that the loops read every second. This is safe because the state directory lock guarantees a
+   * single writer.
+   */
   private readonly cache: {
     spec?: { readonly value: MemberSpec | undefined };
     record?: { readonly value: DataDirRecord | undefined };
@@ -85,13 +92,13 @@ export class Store {
     private readonly paths: AgentPaths,
   ) {}
 
-  /** Makes the state directory private. Throws where it is somebody else's; see refuseForeignStateDir. */
+  /** Creates the state directory with mode 0700. Throws if it is used for something else; see refuseForeignStateDir. */
   async prepare(): Promise<void> {
     await refuseForeignStateDir(this.files, this.paths.stateDir);
     await this.files.makeDirectory(this.paths.stateDir, { mode: 0o700 });
     await this.files.makeDirectory(this.paths.keysDir, { mode: 0o700 });
     await this.files.makeDirectory(this.paths.certificatesDir, { mode: 0o700 });
-    // One that is there already may be shared: its mode is not ours to set.
+    // An existing directory may be shared, so do not change its mode.
     if ((await this.files.stat(this.paths.runDir)).kind !== 'directory')
       await this.files.makeDirectory(this.paths.runDir, { mode: 0o755 });
   }
@@ -100,7 +107,7 @@ export class Store {
     return this.readJson(this.paths.identity, identitySchema);
   }
 
-  /** The certified key becomes the identity. */
+  /** Stores the identity and clears the pending enrolment. */
   async saveIdentity(identity: StoredIdentity): Promise<void> {
     await this.writeJson(this.paths.identity, identitySchema.parse(identity));
     await this.files.remove(this.paths.pendingEnrolment);
@@ -111,7 +118,7 @@ export class Store {
     if (text === undefined) return undefined;
     const reading = decodeToken(text);
     if (reading.kind === 'malformed')
-      throw new StateError(this.paths.joinToken, `is no join token: ${reading.why}`);
+      throw new StateError(this.paths.joinToken, `is not a valid join token: ${reading.why}`);
     return reading.token;
   }
 
@@ -123,7 +130,7 @@ export class Store {
     await this.files.remove(this.paths.joinToken);
   }
 
-  /** Key and request of an enrolment under way; durable before the request is shown to anybody. */
+  /** Returns the key and CSR of an enrolment in progress. Both are persisted before the CSR is sent. */
   async pendingEnrolment(): Promise<PendingEnrolment | undefined> {
     return this.readJson(this.paths.pendingEnrolment, pendingEnrolmentSchema);
   }
@@ -142,7 +149,7 @@ export class Store {
     this.cache.spec = { value: spec };
   }
 
-  /** Undefined if there is none for the current incarnation of the cluster. */
+  /** Returns undefined if there is no trial for the current cluster incarnation. */
   async trial(): Promise<Trial | undefined> {
     this.cache.trial ??= { value: await this.readJson(this.paths.trial, trialSchema) };
     const { value } = this.cache.trial;

@@ -1,4 +1,4 @@
-/** The account that etcd runs as, on a host where no package has made it. */
+/** Creates the etcd account on hosts where no package has created it. */
 import type { TransientUnits } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
@@ -8,8 +8,8 @@ const rest = ['--shell', '/usr/sbin/nologin', '--comment', 'etcd key-value store
 const accountMsMax = 60_000;
 
 /**
- * Makes user and group `etcd` where they are missing. Another name was chosen by somebody who makes it: it is left to the
- * preflight. Throws a Fault where it does not work.
+ * Creates the `etcd` user and group if they are missing, and throws a Fault on failure. A custom account is the
+ * operator's responsibility and is checked during preflight.
  */
 export async function ensureAccount(host: AgentHost, transient: TransientUnits): Promise<void> {
   const account = await etcdAccount(host);
@@ -24,7 +24,7 @@ export async function ensureAccount(host: AgentHost, transient: TransientUnits):
   if (end.kind === 'succeeded' || (await etcdAccount(host)).kind === 'account') return;
   throw new Fault(
     'failed',
-    `the user etcd cannot be made: ${end.why}${end.tail === '' ? '' : `: ${end.tail}`}`,
+    `cannot create user etcd: ${end.why}${end.tail === '' ? '' : `: ${end.tail}`}`,
     'on that host: useradd --system --user-group etcd',
   );
 }

@@ -1,6 +1,6 @@
-/** For which processor a program is built, from its ELF header. Pure. */
+/** Determines a binary's CPU architecture from its ELF header. Performs no I/O. */
 
-/** e_machine to Node's names, of everything that etcd is built for. */
+/** Maps e_machine to Node's architecture names, for all platforms that etcd is built for. */
 const machines: ReadonlyMap<number, string> = new Map([
   [0x03, 'ia32'],
   [0x15, 'ppc64'],
@@ -11,10 +11,10 @@ const machines: ReadonlyMap<number, string> = new Map([
   [0xf3, 'riscv64'],
 ]);
 
-/** How much of the file is needed. */
+/** Number of header bytes needed to determine the architecture. */
 export const elfHeadBytes = 20;
 
-/** `x64`, `arm64` …; undefined for what is no program for Linux at all. */
+/** Returns a name such as `x64` or `arm64`, or undefined if the file is not an ELF binary. */
 export function elfArchitecture(head: Uint8Array): string | undefined {
   if (
     head.length < elfHeadBytes ||

@@ -1,25 +1,25 @@
-/** Why another etcd may not be put on this host now. */
+/** Checks whether it is safe to install a different etcd on this host. */
 
 import type { AgentHost } from '../host/agent-host.js';
 import { judgeDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 
 /**
- * Undefined where nothing stands in the way. An etcd that runs, or data of a member, is an upgrade: one node after the other,
- * with a snapshot before. That is not done by replacing programs.
+ * Returns the reason why installation is blocked, or undefined. If etcd is running or member data exists, replacing the
+ * binary is not enough: the change requires a snapshot and a rolling upgrade.
  */
 export async function installBlocker(host: AgentHost): Promise<string | undefined> {
   const { services, store, files, heal } = host;
   const { kind } = await services.observe();
   if (kind === 'active' || kind === 'activating' || kind === 'deactivating' || kind === 'restarting')
-    return 'an etcd runs on this host';
-  if ((await heal.journal()) !== undefined) return 'a repair of the member on this host is under way';
+    return 'etcd is running on this host';
+  if ((await heal.journal()) !== undefined) return 'the member on this host is being repaired';
   const [record, spec] = await Promise.all([store.dataDirRecord(), effectiveSpec(host)]);
-  if (record?.stage === 'begun') return `${record.path} is the data dir of a member`;
+  if (record?.stage === 'begun') return `${record.path} is a member's data directory`;
   if (spec === undefined) return undefined;
-  if (spec.hold !== undefined) return `operation ${spec.hold.id} is under way (${spec.hold.command})`;
+  if (spec.hold !== undefined) return `operation ${spec.hold.id} is in progress (${spec.hold.command})`;
   const view = await judgeDataDir(files, spec.etcd, { record, spec });
   return view.kind === 'ours' && view.wal.kind !== 'none'
-    ? `${spec.etcd.dataDir} holds data of a member`
+    ? `${spec.etcd.dataDir} contains member data`
     : undefined;
 }

@@ -1,10 +1,11 @@
 /**
- * From a received file to the etcd in use. Everything is made under `incoming/` and renamed in one piece; then one link
- * changes over. A power cut leaves the etcd that was in use before or the new one, and the next run finishes.
+ * Installs etcd from an uploaded file. The files are staged in `incoming/`, renamed atomically, and activated by
+ * switching a symlink. After a power failure, either the old or the new etcd is active, and the next run completes the
+ * installation.
  *
- *     etcds/3.5.30/{etcd,etcdctl,etcdutl,source.json}     0755, never changed once it is there
- *     etcds/current -> 3.5.30                             what the unit's command line goes through
- *     etcds/incoming/                                     0700, emptied at the end
+ *     etcds/3.5.30/{etcd,etcdctl,etcdutl,source.json}     0755, immutable once created
+ *     etcds/current -> 3.5.30                             used in the unit's command line
+ *     etcds/incoming/                                     0700, removed on completion
  */
 import { join } from 'node:path';
 import {
@@ -33,13 +34,13 @@ export interface FileInstall {
   readonly etcds: string;
   readonly sha256: string;
   /**
-   * Runs the last step alone, where nothing may have begun to run meanwhile; throws where it may not be done any more. Undefined: the
-   * etcd in use stays in use.
+   * Runs the symlink switch under the mutex, and throws if installation has become blocked in the meantime. If
+   * undefined, the new version is not activated.
    */
   readonly whenFree: ((change: () => Promise<void>) => Promise<void>) | undefined;
 }
 
-/** The directory of the etcd that was installed from this file; undefined where it is not here, or not whole. */
+/** Finds the etcd installed from the file with this checksum. Returns undefined if it is missing or incomplete. */
 export async function findInstalled(
   files: Files,
   etcds: string,
@@ -48,7 +49,7 @@ export async function findInstalled(
   return (await listInstalled(files, etcds)).find((each) => each.sha256 === sha256);
 }
 
-/** Every complete etcd that was installed from a file, with the name of its directory. */
+/** Lists all complete file-based installations with their directory names. */
 export async function listInstalled(
   files: Files,
   etcds: string,
@@ -62,14 +63,14 @@ export async function listInstalled(
   return installed;
 }
 
-/** What the version in use was installed from; undefined where none is, or it is not ours. */
+/** Returns the source file of the active version, or undefined if the agent did not install it from a file. */
 export function installedFile(files: Files, etcds: string): Promise<InstalledFile | undefined> {
   return sourceOf(files, join(etcds, 'current'));
 }
 
 async function sourceOf(files: Files, directory: string): Promise<InstalledFile | undefined> {
   const text = await optionalText(files, join(directory, sourceName)).catch(() => undefined);
-  // One without its program is to be installed again.
+  // An installation that lacks its binary must be redone.
   if (text === undefined || !(await files.exists(join(directory, 'etcd')))) return undefined;
   try {
     return installedFileSchema.safeParse(JSON.parse(text)).data;
@@ -78,7 +79,7 @@ async function sourceOf(files: Files, directory: string): Promise<InstalledFile 
   }
 }
 
-/** Throws a Fault for a file that is not what it should be. It is removed then: it would not be another one the next time. */
+/** Throws a Fault if the file is invalid. The file is then removed, because a retry with it would also fail. */
 export async function installFile(install: FileInstall): Promise<InstalledFile> {
   const { files, etcds, sha256 } = install;
   const part = partialPath(incomingDirectory(etcds), sha256);
@@ -90,7 +91,7 @@ export async function installFile(install: FileInstall): Promise<InstalledFile> 
     await unpack(part, unpacked);
     const version = await versionOf(files, unpacked);
     const source: InstalledFile = { version, sha256 };
-    // Last: with it the directory is whole, and synced.
+    // Write this file last, because it marks the directory as complete and synced.
     await files.writeAtomic(join(unpacked, sourceName), `${JSON.stringify(source)}\n`, { mode: 0o644 });
     const name = await publish(install, unpacked, source);
     await relabel(install);
@@ -99,7 +100,7 @@ export async function installFile(install: FileInstall): Promise<InstalledFile> 
     return source;
   } catch (error) {
     if (error instanceof Fault && error.kind !== 'failed') throw error;
-    // Room for whatever comes next; what can be used again is only a file that is still being received.
+    // Free the disk space. Only the uploaded file can be reused by a retry.
     await files.removeTree(unpacked).catch(() => {});
     if (error instanceof Fault) await files.remove(part).catch(() => {});
     throw error;
@@ -108,13 +109,13 @@ export async function installFile(install: FileInstall): Promise<InstalledFile> 
 
 async function verify({ files, sha256 }: FileInstall, part: string): Promise<void> {
   if (!(await files.exists(part)))
-    throw new Fault('refused', 'this file was not sent, or it is installed', 'run the same command again');
+    throw new Fault('refused', 'this file has not been uploaded, or is already installed', 'run the same command again');
   const found = await sha256OfFile(part);
   if (found === sha256) return;
   throw new Fault(
     'failed',
-    `what arrived has the SHA-256 ${found}, not ${sha256}`,
-    'run the same command again: the file is sent anew',
+    `the uploaded file has SHA-256 ${found}, expected ${sha256}`,
+    'run the same command again to retry the upload',
   );
 }
 
@@ -129,29 +130,32 @@ async function unpack(part: string, into: string): Promise<void> {
   }
 }
 
-/** What the unpacked etcd says of itself, once it is known that it can run here at all. */
+/** Checks that the unpacked etcd can run on this host, and returns the version that it reports. */
 async function versionOf(files: Files, directory: string): Promise<string> {
   const etcd = join(directory, 'etcd');
   const built = elfArchitecture(await files.readHead(etcd, elfHeadBytes));
   if (built !== process.arch)
     throw new Fault(
       'failed',
-      `its etcd is built for ${built ?? 'no Linux'}, this host is ${process.arch}`,
+      `the uploaded etcd is built for ${built ?? 'a non-Linux platform'}, but this host is ${process.arch}`,
       wrongFile,
     );
   const facts = await factsOf(etcd);
   if (facts.kind === 'found') return facts.version;
   throw new Fault(
     'failed',
-    `its etcd does not run here: ${facts.kind === 'broken' ? facts.why : 'it is gone'}`,
+    `the uploaded etcd cannot run on this host: ${facts.kind === 'broken' ? facts.why : 'file not found'}`,
     wrongFile,
   );
 }
 
 const wrongFile =
-  "name another file in the topology: a .tar.gz of etcd's releases for Linux, or an etcd program";
+  'specify a different file in the topology: an etcd release archive for Linux (.tar.gz) or an etcd binary';
 
-/** Renames the finished directory to its version. Where another file of that version is there, its name says which it is. */
+/**
+ * Renames the staged directory to its version. Appends a checksum prefix if that version was already installed from a
+ * different file.
+ */
 async function publish(
   { files, etcds }: FileInstall,
   unpacked: string,
@@ -168,12 +172,12 @@ async function publish(
   }
   throw new Fault(
     'refused',
-    `${join(etcds, version)} is there and was not made by this agent`,
-    `look at it, then move it away`,
+    `${join(etcds, version)} already exists and was not created by this agent`,
+    'inspect the directory, then move it aside',
   );
 }
 
-/** Where SELinux is on, what was made elsewhere and renamed keeps the label of where it was made. */
+/** Restores SELinux labels, because renamed files keep the label of the directory where they were created. */
 async function relabel({ files, log, etcds }: FileInstall): Promise<void> {
   if (!(await files.exists('/sys/fs/selinux/enforce'))) return;
   const result = await runProgram('restorecon', ['-R', etcds], { timeoutMs: relabelMsMax });

@@ -1,6 +1,6 @@
 /**
- * The package manager, with the power cut at every step: whatever is left, nobody's etcd is started by a boot, the mask goes
- * in the end, and an operator's own mask stays.
+ * Tests package installation with a power failure at every step. A reboot must never start an unmanaged etcd, the
+ * agent's mask must eventually be removed, and an operator's mask must be preserved.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,16 +13,16 @@ import { packageSteps } from './plan/package-commands.js';
 
 class PowerCut extends Error {}
 
-/** A host, as far as an installation sees it; `cutAt` is the number of the effect that does not come about any more. */
+/** A fake host. The power fails just before side effect number `cutAt`. */
 class Machine {
   masked = false;
   enabled = false;
   installed = false;
   tried: string[] = [];
-  /** By a file, say, after an installation by packages was cut short. */
+  /** For example, etcd was installed from a file after an interrupted package installation. */
   hasMember = false;
   answer: 'works' | 'fails' | 'doesNotEnd' = 'works';
-  /** Of an administrator, in the place of a mask. */
+  /** An administrator's unit file at the path that the mask would use. */
   ownUnit: string | undefined;
   cutAt = Number.POSITIVE_INFINITY;
   effects = 0;
@@ -32,7 +32,7 @@ class Machine {
     readonly manager: 'apt' | 'dnf' = 'apt',
   ) {}
 
-  /** A boot would start an etcd. */
+  /** Whether a reboot would start etcd. */
   get selfStarts(): boolean {
     return this.installed && this.enabled && !this.masked;
   }
@@ -41,7 +41,7 @@ class Machine {
     this.effects += 1;
     if (this.effects >= this.cutAt) throw new PowerCut();
     change();
-    // The package enables its service; with a mask in place it is not started.
+    // The package enables its service, but the mask prevents it from starting.
     if (!this.hasMember) expect(this.selfStarts).toBe(false);
   }
 
@@ -118,7 +118,7 @@ const failed = { kind: 'failed', why: 'it exited with 100' } as const;
 let host: Machine;
 afterEach(() => rmSync(host.home, { recursive: true }));
 
-/** The end does not matter here: the host's etcd is none. */
+/** The result is irrelevant, because this host has no real etcd binary. */
 const install = () =>
   host
     .installer()
@@ -156,7 +156,7 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
       message: expect.stringContaining('may still be at work'),
     });
     expect(host.masked).toBe(true);
-    // It does end.
+    // The package manager eventually finishes.
     Object.assign(host, { installed: true, enabled: true, answer: 'works' });
     await host.installer().finishInterrupted();
     expect(host).toMatchObject({ installed: true, enabled: false, masked: false });
@@ -180,7 +180,7 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
   });
 
   it('that was cut short does not disable the etcd of a member that has come by another way', async () => {
-    // The record is written; then the power goes.
+    // The power fails right after the record is written.
     host.cutAt = 2;
     await install().catch(() => {});
     Object.assign(host, {
@@ -195,7 +195,7 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
     expect(await host.installer().unfinished()).toBe(false);
   });
 
-  // Seven effects; more of them, to see that there are no others.
+  // There are seven side effects. The extra cases verify that there are no more.
   it.each(Array.from({ length: 9 }, (_, index) => index + 1))(
     'cut at its step %i is finished after the boot',
     async (cutAt) => {

@@ -1,8 +1,8 @@
 /**
- * etcd from the distribution's package manager, which systemd runs for the agent. Debian's package starts an etcd of its own,
- * on the ports and under the name of ours, and where a host's presets say so any other is started by the next boot: so the
- * service is masked before, and disabled before the mask goes. That the mask is ours is written down first; whoever starts
- * after a power cut finishes what was begun.
+ * Installs etcd with the distribution's package manager, run as a transient systemd unit. Debian's package immediately
+ * starts etcd with the same ports and unit name as ours, and systemd presets may start other packages at the next boot.
+ * The service is therefore masked before installation and disabled before unmasking. The agent records its mask first,
+ * so that it can clean up after a power failure.
  */
 import {
   runProgram,
@@ -25,15 +25,15 @@ import {
   packageSteps,
 } from './plan/package-commands.js';
 
-/** Where an administrator's own unit would be; a mask is a link of that name. */
+/** Path of an administrator's unit file. Masking creates a symlink at the same path. */
 const ownUnitFile = '/etc/systemd/system/etcd.service';
 const queryMsMax = 10_000;
 
 const recordSchema = z.strictObject({
   manager: z.enum(['apt', 'dnf', 'yum']),
-  /** The mask is ours to take away. */
+  /** The agent created the mask and must remove it. */
   masked: z.boolean(),
-  /** The package is there and its service disabled: from then on that may have been enabled again on purpose. */
+  /** The package is installed and its service was disabled. It may have been deliberately re-enabled since. */
   disabled: z.boolean(),
 });
 type InstallRecord = z.infer<typeof recordSchema>;
@@ -42,7 +42,7 @@ export class PackageInstaller {
   constructor(
     private readonly host: AgentHost,
     private readonly transient: TransientUnits,
-    /** dpkg's word on the package, such as `installed` or `half-configured`. */
+    /** Returns the dpkg status of the package, such as `installed` or `half-configured`. */
     private readonly packageStatus: () => Promise<string> = debianStatus,
   ) {}
 
@@ -54,24 +54,24 @@ export class PackageInstaller {
       programs: packagePrograms.filter((_path, index) => there[index]),
       systemd: services.kind === 'systemd',
     });
-    // A mask is a link at that very place. The package would start whatever that unit says, or have the next boot do it.
+    // The existing unit file prevents masking, so the package would start that unit immediately or at the next boot.
     if (choice.kind === 'available' && (await this.ownUnit()) === 'foreign') {
-      const why = `${ownUnitFile} is there without an etcd: the package would start it, and it cannot be masked`;
+      const why = `${ownUnitFile} exists although etcd is not installed: the unit cannot be masked, so the package would start it`;
       return { kind: 'unavailable', why };
     }
     return choice;
   }
 
-  /** An installation was begun and not finished. */
+  /** Whether an installation was started but not completed. */
   async unfinished(): Promise<boolean> {
     return (await this.readRecord()) !== undefined;
   }
 
-  /** Throws a Fault with what the package manager printed last. */
+  /** On failure, throws a Fault with the last lines of the package manager's output. */
   async install(): Promise<void> {
     const choice = await this.choice();
     if (choice.kind === 'unavailable')
-      throw new Fault('refused', choice.why, 'put etcd: { install: { from: file, ... } } into the topology');
+      throw new Fault('refused', choice.why, 'add etcd: { install: { from: file, ... } } to the topology');
     const former = await this.readRecord();
     const masked = await this.maskIsOurs(former);
     await this.saveRecord({ manager: choice.manager, masked, disabled: false });
@@ -87,19 +87,19 @@ export class PackageInstaller {
     if (etcd.kind !== 'found')
       throw new Fault(
         'failed',
-        `the package manager is content, and ${etcd.path} ${etcd.kind === 'missing' ? 'is not there' : etcd.why}`,
+        `the package manager succeeded, but ${etcd.path} ${etcd.kind === 'missing' ? 'does not exist' : `is not usable: ${etcd.why}`}`,
       );
   }
 
   /**
-   * After the start of the agent: what a former one, or a power cut, has left. Nothing new is installed; a package that is half
-   * there stays masked until somebody asks for it again.
+   * Cleans up an interrupted installation at agent startup, without installing anything new. A partially installed
+   * package stays masked until the operator retries the installation.
    */
   async finishInterrupted(): Promise<void> {
     const record = await this.readRecord();
     if (record === undefined) return;
     if (record.disabled) return this.unmaskService();
-    // One that still runs is waited for; one that is not running is not begun.
+    // Wait for steps that are still running, but do not start the others.
     for (const { name } of packageSteps(record.manager, true)) await this.transient.waitForEnd(name);
     if (record.manager === 'apt') await this.transient.run(this.unit(aptConfigureEtcd));
     await this.unmaskWhereComplete(record.manager);
@@ -110,25 +110,28 @@ export class PackageInstaller {
     if (manager === 'apt') {
       const status = await this.packageStatus();
       if (status !== 'installed' && status !== 'not-installed' && status !== 'config-files') {
-        log.warn({ status }, 'an installation of etcd was cut short: coordinator etcd install finishes it');
+        log.warn({ status }, 'an etcd installation was interrupted; run coordinator etcd install to complete it');
         return;
       }
     }
     await this.unmaskService();
-    log.info({ manager }, 'an installation of etcd that did not end is tidied up');
+    log.info({ manager }, 'cleaned up an interrupted etcd installation');
   }
 
-  /** Whether this agent masks etcd.service, or has done so before; false where it is not startable anyway. */
+  /** Whether the agent must mask etcd.service or already has. False if the service cannot start anyway. */
   private async maskIsOurs(former: InstallRecord | undefined): Promise<boolean> {
     if (former?.masked === true) return true;
     const unit = await this.services.readUnit();
-    // An operator's own mask does the same, and stays.
+    // An operator's mask has the same effect and must be preserved.
     if (unit.kind === 'masked') return false;
-    // With our unit there is our drop-in, by which nothing starts on an empty data dir.
+    // Our unit comes with a drop-in that already prevents a start on an empty data directory.
     return (await this.ownUnit()) === 'none';
   }
 
-  /** Whose unit stands where a mask would be, by the file: systemd may not be able to load it. A mask reads as empty. */
+  /**
+   * Determines who owns the unit file by reading it directly, because systemd may be unable to load it. A mask reads as
+   * an empty file.
+   */
   private async ownUnit(): Promise<'none' | 'ours' | 'foreign'> {
     if (this.host.services.kind !== 'systemd') return 'none';
     const text = (await optionalText(this.host.files, ownUnitFile)) ?? '';
@@ -146,13 +149,13 @@ export class PackageInstaller {
     if (end.mayRun)
       throw new Fault(
         'failed',
-        `${manager} may still be at work: ${end.why}`,
-        'the same command again finishes it',
+        `${manager} may still be running: ${end.why}`,
+        'run the same command again to complete the installation',
       );
     const { cause, next } = explainPackageFailure(end.tail);
-    // Nothing half done is left by a package that could not even be found: then the mask need not stay.
+    // Remove the mask if the failure left no partial installation, for example if the package was not found.
     await this.unmaskWhereComplete(manager).catch((error: unknown) =>
-      log.error({ err: error }, 'cannot tidy up'),
+      log.error({ err: error }, 'cannot clean up the failed installation'),
     );
     const said = end.tail.split('\n').slice(-12).join('\n');
     throw new Fault('failed', `${manager} did not install etcd (${end.why}): ${cause}\n${said}`.trim(), next);
@@ -170,15 +173,15 @@ export class PackageInstaller {
   }
 
   /**
-   * Under the mask first: between the two, a boot must find a service that is not enabled. But for one of a member that has come
-   * here in another way meanwhile: that is enabled on purpose, and our drop-in keeps it from an empty data dir.
+   * Disables the service before unmasking it, so that a reboot in between cannot start etcd. If the host has become a
+   * member in the meantime, the service stays enabled, and our drop-in prevents a start on an empty data directory.
    */
   private async unmaskService(): Promise<void> {
     const record = await this.readRecord();
     if (record === undefined) return;
     if (record.masked && !record.disabled) {
       const isMembers = (await this.host.store.spec()) !== undefined;
-      // The power may have gone before there was a mask or a package.
+      // The power may have failed before the mask or the package was in place.
       const isThere = (await this.services.readUnit()).kind !== 'missing';
       if (isThere && !isMembers) await this.services.disable();
       await this.saveRecord({ ...record, disabled: true });
@@ -197,7 +200,7 @@ export class PackageInstaller {
     await files.writeAtomic(paths.packageInstall, `${JSON.stringify(record)}\n`, { mode: 0o600 });
   }
 
-  /** Where there is a choice, systemd runs. */
+  /** The cast is safe because package installation is available only under systemd. */
   private get services(): SystemdServiceManager {
     return this.host.services as SystemdServiceManager;
   }
@@ -206,6 +209,6 @@ export class PackageInstaller {
 async function debianStatus(): Promise<string> {
   const result = await runProgram('dpkg-query', ['--status', 'etcd-server'], { timeoutMs: queryMsMax });
   if (result.kind !== 'exited') return 'unknown';
-  // Such as "Status: install ok installed"; it fails for a package that was never there.
+  // Parses a line such as "Status: install ok installed". The query fails if the package was never installed.
   return /^Status: \S+ \S+ (\S+)$/m.exec(result.stdout)?.[1] ?? 'not-installed';
 }

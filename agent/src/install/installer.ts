@@ -1,4 +1,4 @@
-/** Puts an etcd on this host, one thing at a time, for a coordinator that asks; and tidies up after a start. */
+/** Handles etcd installation requests one at a time, and cleans up interrupted installations at startup. */
 import { join } from 'node:path';
 import { type TransientUnits, transientUnits } from '@etcd-agent/platform';
 import { type EtcdInstallation, Fault, type InstallResult, type Piece } from '@etcd-agent/protocol';
@@ -13,7 +13,7 @@ import { findInstalled, installedFile, installFile } from './install-file.js';
 import { PackageInstaller } from './install-package.js';
 import { beginEtcdUpload, incomingDirectory } from './upload-etcd.js';
 
-/** See the method table. */
+/** `forLater` stages a version without activating it. See the RPC method table. */
 interface ForLater {
   readonly forLater?: true | undefined;
 }
@@ -24,21 +24,21 @@ export class Installer {
 
   constructor(
     private readonly host: AgentHost,
-    /** The agent's own: a step of its loops never falls into the last step of an installation. */
+    /** The agent-wide mutex, which keeps the loops from running during the final installation step. */
     private readonly mutex: Mutex,
     private readonly transient: TransientUnits = transientUnits(),
   ) {
     this.packages = new PackageInstaller(host, transient);
   }
 
-  /** Finishes what a power cut left. Never rejects. */
+  /** Cleans up an interrupted installation. Never rejects. */
   async finishInterrupted(): Promise<void> {
     const { log } = this.host;
     if (this.host.services.kind !== 'systemd') return;
     await this.task
       .run('finishing an installation', () => this.packages.finishInterrupted())
       .catch((error: unknown) =>
-        log.error({ err: error }, 'an installation of etcd that was cut short cannot be finished'),
+        log.error({ err: error }, 'cannot clean up an interrupted etcd installation'),
       );
   }
 
@@ -68,8 +68,8 @@ export class Installer {
     if (etcdBinary !== 'auto') {
       throw new Fault(
         'refused',
-        `agent.yaml names ${etcdBinary}, so another etcd would never be started`,
-        'take etcdBinary out of agent.yaml there and restart etcd-agent',
+        `agent.yaml sets etcdBinary to ${etcdBinary}, so the uploaded etcd would never be used`,
+        'remove etcdBinary from agent.yaml on that host and restart etcd-agent',
       );
     }
     if (forLater !== true) await this.refuseWhereBlocked();
@@ -86,7 +86,7 @@ export class Installer {
     }));
   }
 
-  /** Unpacks it beside the etcd in use, which may run. */
+  /** Unpacks the file alongside the active version. Safe to call while etcd is running. */
   async fileForLater(sha256: string): Promise<InstallResult> {
     const { etcds } = this;
     const { files, log } = this.host;
@@ -96,7 +96,7 @@ export class Installer {
     return this.task.run('installing a file', async () => {
       await installFile({ files, log, etcds, sha256, whenFree: undefined });
       const { version, name } = (await findInstalled(files, etcds, sha256))!;
-      log.info({ version, sha256 }, 'another etcd unpacked, for an upgrade');
+      log.info({ version, sha256 }, 'etcd staged for an upgrade');
       return { version, path: join(etcds, name, 'etcd'), changed: true };
     });
   }
@@ -113,7 +113,7 @@ export class Installer {
           await this.refuseWhereBlocked();
           await change();
         });
-      // The account first: once the link is there nothing is left to be done.
+      // Create the account first, because the symlink marks the installation as complete.
       await ensureAccount(host, this.transient);
       const { version } = await installFile({ files: host.files, log: host.log, etcds, sha256, whenFree });
       host.log.info({ version, sha256, path }, 'etcd installed from a file');
@@ -125,7 +125,7 @@ export class Installer {
     const { host } = this;
     const before = await etcdFacts(host);
     if (before.kind === 'broken')
-      throw new Fault('refused', before.why, `look at ${before.path}: an etcd that is there is not replaced`);
+      throw new Fault('refused', before.why, `check ${before.path}; the agent does not replace an existing etcd binary`);
     const unfinished = await this.packages.unfinished();
     if (before.kind === 'missing' || unfinished) {
       await this.refuseWhereBlocked();
@@ -133,7 +133,7 @@ export class Installer {
     }
     await ensureAccount(host, this.transient);
     const after = await etcdFacts(host);
-    if (after.kind !== 'found') throw new Fault('failed', `there is no ${after.path}`);
+    if (after.kind !== 'found') throw new Fault('failed', `${after.path} is missing or unusable`);
     host.log.info({ version: after.version, path: after.path }, 'etcd installed from a package');
     return { version: after.version, path: after.path, changed: before.kind === 'missing' };
   }
@@ -147,8 +147,8 @@ export class Installer {
     if (held === undefined) return;
     throw new Fault(
       'refused',
-      `${held}: its etcd is not replaced`,
-      'an installation does not change the version of a running member; how to upgrade it: /usr/share/doc/etcd-agent/upgrade.md',
+      `cannot replace etcd: ${held}`,
+      'installation does not change the version of a running member; to upgrade, see /usr/share/doc/etcd-agent/upgrade.md',
     );
   }
 }

@@ -20,7 +20,7 @@ afterEach(() => rmSync(home, { recursive: true }));
 
 type Entry = readonly [header: Headers, content?: string];
 
-/** A .tar.gz with these entries, as a file. */
+/** Writes a .tar.gz with these entries and returns its path. */
 async function archive(...entries: Entry[]): Promise<string> {
   const tar = pack();
   for (const [header, content] of entries) tar.entry(header, content ?? '');
@@ -36,7 +36,7 @@ function file(bytes: Uint8Array): string {
   return path;
 }
 
-/** Why it was refused. */
+/** Returns the reason why the file was rejected. */
 async function refusal(path: string, limits = unpackLimits): Promise<string> {
   const error = await unpackEtcd(path, into, limits).then(
     (names) => new Error(`unpacked ${names.join()}`),

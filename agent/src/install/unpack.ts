@@ -1,7 +1,7 @@
 /**
- * Takes etcd's programs out of what an operator had sent: an archive as etcd's authors publish it, or the bare program.
- * Three names are of interest; everything else in an archive is passed over, and what looks like an attack ends it. The file
- * was vouched for by its SHA-256: this is for the day when the wrong thing was vouched for.
+ * Extracts the etcd binaries from an uploaded release archive or bare binary. Other archive entries are skipped, and a
+ * suspicious entry aborts the extraction. The SHA-256 has already been verified; these checks guard against the
+ * operator approving the wrong file.
  */
 import { constants, createReadStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -15,9 +15,9 @@ import { elfArchitecture, elfHeadBytes } from './elf.js';
 const wantedPrograms: ReadonlySet<string> = new Set(['etcd', 'etcdctl', 'etcdutl']);
 
 export interface UnpackLimits {
-  /** Of one program: etcd itself has 25 MB. */
+  /** Size limit per binary. etcd itself is about 25 MB. */
   readonly programBytesMax: number;
-  /** Of an archive when it is unpacked, whatever is in it. */
+  /** Size limit for the whole uncompressed archive. */
   readonly archiveBytesMax: number;
   readonly entriesMax: number;
 }
@@ -28,12 +28,15 @@ export const unpackLimits: UnpackLimits = {
   entriesMax: 10_000,
 };
 
-/** The file is not what it should be. The message says why; the file is of no use. */
+/** The uploaded file is invalid and cannot be used. */
 export class UnpackError extends Error {
   override readonly name = 'UnpackError';
 }
 
-/** Writes the programs into the directory, which is empty, 0755 and synced; returns their names. Throws UnpackError. */
+/**
+ * Writes the binaries to the empty directory `into` with mode 0755, syncs them, and returns their names. Throws
+ * UnpackError if the file is invalid.
+ */
 export async function unpackEtcd(
   file: string,
   into: string,
@@ -42,14 +45,14 @@ export async function unpackEtcd(
   const head = await headOf(file);
   if (head[0] === 0x1f && head[1] === 0x8b) return unpackArchive(file, into, limits);
   if (elfArchitecture(head) === undefined)
-    throw new UnpackError('it is neither a .tar.gz nor a program for Linux');
+    throw new UnpackError('it is neither a .tar.gz nor a Linux binary');
   await writeProgram(join(into, 'etcd'), createReadStream(file), limits.programBytesMax);
   return ['etcd'];
 }
 
 async function unpackArchive(file: string, into: string, limits: UnpackLimits): Promise<readonly string[]> {
   const archive = extract();
-  // Its own error is told by the pipeline, or by whoever reads entries.
+  // Errors surface through the pipeline or the entry iterator.
   archive.on('error', () => {});
   const feeding = pipeline(
     createReadStream(file),
@@ -68,7 +71,7 @@ async function unpackArchive(file: string, into: string, limits: UnpackLimits): 
       if (name === undefined) {
         entry.resume();
       } else if (found.includes(name)) {
-        throw new UnpackError(`it has two programs called ${name}`);
+        throw new UnpackError(`it contains two binaries named ${name}`);
       } else {
         await writeProgram(join(into, name), entry as unknown as Readable, limits.programBytesMax);
         found.push(name);
@@ -77,28 +80,28 @@ async function unpackArchive(file: string, into: string, limits: UnpackLimits): 
     await feeding;
   } catch (error) {
     archive.destroy();
-    // What the feeding end says is the cause, where it failed.
+    // If the input pipeline failed, its error is the root cause.
     const cause = await feeding.then(
       () => error,
       (fed: unknown) => (error instanceof UnpackError ? error : fed),
     );
     throw asUnpackError(cause);
   }
-  if (!found.includes('etcd')) throw new UnpackError('there is no etcd in it');
+  if (!found.includes('etcd')) throw new UnpackError('it contains no etcd binary');
   return found;
 }
 
-/** The wanted program that an entry is; undefined for what is passed over. */
+/** Returns the binary name for an entry, or undefined if the entry should be skipped. */
 function programName(header: Headers, { programBytesMax }: UnpackLimits): string | undefined {
   const parts = header.name.split('/').filter((part) => part !== '' && part !== '.');
   if (header.name.startsWith('/') || parts.includes('..') || header.name.includes('\0'))
-    throw new UnpackError(`it has an entry called ${JSON.stringify(header.name.slice(0, 100))}`);
+    throw new UnpackError(`it contains the unsafe path ${JSON.stringify(header.name.slice(0, 100))}`);
   const name = parts.at(-1) ?? '';
   if (!wantedPrograms.has(name) || header.type === 'directory') return undefined;
   if (header.type !== 'file' && header.type !== 'contiguous-file')
-    throw new UnpackError(`${name} in it is a ${header.type ?? 'thing of unknown type'}, not a file`);
+    throw new UnpackError(`archive entry ${name} is a ${header.type ?? 'special entry'}, not a file`);
   if ((header.size ?? 0) > programBytesMax)
-    throw new UnpackError(`${name} in it has ${header.size} bytes, more than ${programBytesMax}`);
+    throw new UnpackError(`archive entry ${name} is ${header.size} bytes, which exceeds the limit of ${programBytesMax}`);
   return name;
 }
 
@@ -119,7 +122,7 @@ async function writeAll(handle: FileHandle, from: Readable, bytesMax: number): P
   for await (const chunk of from) {
     const bytes = chunk as Buffer;
     total += bytes.length;
-    if (total > bytesMax) throw new UnpackError(`a program in it has more than ${bytesMax} bytes`);
+    if (total > bytesMax) throw new UnpackError(`it contains a binary larger than ${bytesMax} bytes`);
     await handle.writeFile(bytes);
   }
 }
@@ -146,7 +149,7 @@ async function headOf(file: string): Promise<Uint8Array> {
   }
 }
 
-/** A disk that is full stays what it is; everything that gunzip and tar complain of is about the file. */
+/** Converts gunzip and tar errors to UnpackError. System errors, such as a full disk, pass through unchanged. */
 function asUnpackError(error: unknown): unknown {
   const { code, message } = error as NodeJS.ErrnoException;
   if (error instanceof UnpackError || (code !== undefined && /^E[A-Z]+$/.test(code))) return error;

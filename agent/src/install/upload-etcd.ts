@@ -1,17 +1,20 @@
-/** An etcd that comes as a file: where it grows, beside where it will be unpacked. */
+/** Receives an etcd upload in a staging directory next to the installed versions. */
 import { dirname, join } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
 import { type AnnouncedFile, beginUpload } from '../host/file-upload.js';
 import { sharedDirectory } from '../member/etcd-program.js';
 
-/** A .tar.gz of etcd unpacks to three times its size; of that a third is not even taken out. */
+/**
+ * An etcd archive expands to three times its size. This is an upper bound, because a third of the content is not
+ * extracted.
+ */
 const unpackedFactor = 3;
 
 export function incomingDirectory(etcds: string): string {
   return join(etcds, 'incoming');
 }
 
-/** As `beginUpload`. */
+/** Calls `beginUpload`, allowing extra space for unpacking. */
 export async function beginEtcdUpload(files: Files, etcds: string, file: AnnouncedFile): Promise<number> {
   await makeReadable(files, etcds);
   const purpose = { verb: 'unpack', bytes: unpackedFactor * file.bytes };
@@ -19,8 +22,8 @@ export async function beginEtcdUpload(files: Files, etcds: string, file: Announc
 }
 
 /**
- * etcd's account has to come through here to its program, and whoever made the directory above may have done so under a umask
- * for secrets. One that is for this agent alone, as its state is, stays as it is: then etcd runs as the agent does.
+ * Lets the etcd account reach its binary, even if the parent directory was created with a restrictive umask. If the
+ * parent is the agent's state directory, it stays private, because etcd then runs as the agent's user.
  */
 async function makeReadable(files: Files, etcds: string): Promise<void> {
   if (etcds === sharedDirectory) await files.makeDirectory(dirname(etcds), { mode: 0o755 });

@@ -1,4 +1,4 @@
-/** Which of the etcds on this host the next start takes, while none runs. */
+/** Selects the etcd binary for the next start. etcd must be stopped. */
 import { join } from 'node:path';
 import { switchLink } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
@@ -8,27 +8,27 @@ import { currentEtcd, etcdsDirectory, packagedEtcd, versionAt } from '../member/
 import { etcdUnit } from '../member/etcd-unit.js';
 import { findInstalled } from './install-file.js';
 
-/** The SHA-256 of a file that was installed, or the distribution's. */
+/** The SHA-256 of an installed file, or `package` for the distribution's etcd. */
 export type EtcdChoice = string;
 
-/** Where it is, and its version. Throws a Fault where it is not here. */
+/** Returns the binary's path and version. Throws a Fault if it is not installed. */
 export async function findChoice(
   host: AgentHost,
   program: EtcdChoice,
 ): Promise<{ readonly path: string; readonly version: string }> {
   if (host.config.etcdBinary !== 'auto')
-    throw new Fault('refused', `agent.yaml names ${host.config.etcdBinary}, so no other etcd is started`);
+    throw new Fault('refused', `agent.yaml sets etcdBinary to ${host.config.etcdBinary}, so no other etcd binary can be used`);
   const directory = etcdsDirectory(host);
   const found = program === 'package' ? undefined : await findInstalled(host.files, directory, program);
   const path = found === undefined ? packagedEtcd : join(directory, found.name, 'etcd');
   const version = program === 'package' ? await versionAt(packagedEtcd) : found?.version;
-  if (version === undefined) throw new Fault('refused', 'this etcd is not on this host');
+  if (version === undefined) throw new Fault('refused', 'the requested etcd is not installed on this host');
   return { path, version };
 }
 
 /**
- * Writes etcd.conf and the unit for the etcd that starts next: `program`, or the one in use, which the package manager may have exchanged a
- * moment ago. A power cut in here leaves one of the two, and the agent writes its etcd.conf.
+ * Writes etcd.conf and the unit for `program`. Defaults to the active binary, which the package manager may have just
+ * replaced. After a power failure, either binary may be active, and the agent rewrites etcd.conf to match.
  */
 export async function useEtcd(
   host: AgentHost,

@@ -27,7 +27,7 @@ import { linuxOutside } from '../linux-host.js';
 import { claimDataDir, judgeDataDir, quarantineDataDir, readWal } from './data-dir.js';
 import { quarantine, startEtcd } from './start-etcd.js';
 
-// The real file system; the service manager is a stand-in that only counts, since nothing here is about etcd itself.
+// These tests use the real file system. They do not involve etcd, so the service manager is a stub that counts calls.
 
 const bootstrapId = '5f0d8a52-9d0e-4c3f-8f3e-3a0f5e1c2b7a';
 const otherBootstrapId = '0c3f9f5e-6a5b-4d0e-9b0a-1d2e3f4a5b6c';
@@ -98,7 +98,7 @@ describe('whose a data dir is', () => {
 
   it('a directory that this user may not look into is not one without data', async () => {
     mkdirSync(join(dataDir(), 'member'), { recursive: true });
-    // Root may look anywhere: what another user would be told.
+    // Root bypasses permissions, so simulate the error that another user would get.
     const stat: typeof linuxFiles.stat = async (path) =>
       path.endsWith('/wal') ? { kind: 'denied', code: 'EACCES' } : linuxFiles.stat(path);
     await expect(readWal({ ...linuxFiles, stat }, join(dataDir(), 'member', 'wal'))).rejects.toThrow(
@@ -119,7 +119,7 @@ describe('whose a data dir is', () => {
 
   it('another directory at the same path is not the one that was claimed', async () => {
     await claimDataDir(host, spec(), undefined);
-    // Moved, not removed: the new directory cannot get its inode.
+    // Rename instead of deleting, so that the new directory cannot reuse the inode.
     renameSync(dataDir(), join(dir, 'held'));
     mkdirSync(dataDir());
     writeFileSync(join(dataDir(), 'precious'), '1');
@@ -180,7 +180,8 @@ describe('starting', () => {
     expect(started).toBe(1);
     expect(readFileSync(host.paths.firstStartPermit, 'utf8')).toBe(`${spec().memberId}\n`);
     expect(readFileSync(host.paths.etcdConf, 'utf8')).toContain('ETCD_INITIAL_CLUSTER_STATE="new"');
-    // Else data that is deleted before healing has looked once would wait for a person: its volume might not be mounted.
+    // Without this record, data deleted before the first healing round would look like an unmounted volume and require
+    // an operator.
     const { id } = await host.machine.fileSystemOf(dataDir());
     expect((await host.heal.read()).fileSystem).toEqual({ dataDir: dataDir(), id });
   });
@@ -202,7 +203,7 @@ describe('moving aside', () => {
     writeFileSync(join(dataDir(), 'something'), 'kept');
     await expect(quarantine(host, otherBootstrapId)).rejects.toThrow(/left alone/);
     rmSync(host.paths.dataDirRecord);
-    // Another agent process, which has read nothing yet.
+    // Simulate a restarted agent with an empty cache.
     host = { ...host, store: new Store(linuxFiles, host.paths) };
     await expect(quarantine(host, bootstrapId)).rejects.toThrow(/left alone/);
     expect(readFileSync(join(dataDir(), 'something'), 'utf8')).toBe('kept');

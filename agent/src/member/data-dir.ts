@@ -1,6 +1,6 @@
 /**
- * The data dir: whose it is, taking an empty one, moving one of ours aside. A data dir that this product did not make
- * is never written to, and nothing here deletes.
+ * Determines who owns the data directory, claims it, and moves it aside. This module never deletes data and never
+ * writes to a data directory that etcd-agent did not create.
  */
 import { basename, dirname, join } from 'node:path';
 import { isWalSegment, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
@@ -10,13 +10,13 @@ import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
 import type { DataDirRecord } from '../host/store.js';
 
-/** What tells ours from foreign: our record, and the cluster id that only our random token can give. */
+/** Evidence of ownership: the agent's record, and the cluster ID derived from our random cluster token. */
 export interface Ownership {
   readonly record: DataDirRecord | undefined;
   readonly spec: MemberSpec | undefined;
 }
 
-/** Judges the directory as it is now; never throws for what is on the disk. */
+/** Classifies the data directory. Unexpected contents are reported in the result rather than thrown. */
 export async function judgeDataDir(
   files: Files,
   { dataDir }: { readonly dataDir: string },
@@ -31,14 +31,14 @@ export async function judgeDataDir(
   const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unseen);
   if (wal.kind === 'unknown') return wal;
   if (wal.kind === 'present') return judgeWal(wal, spec);
-  // One that was retired and is empty now was moved aside out of a mount point: the directory itself stays.
+  // A retired, empty directory is a mount point whose contents were moved aside.
   if (recorded && (record.stage !== 'retired' || content.length > 0)) {
     return { kind: 'ours', bootstrapId: record.bootstrapId, wal };
   }
   if (content.length === 0) return { kind: 'empty' };
   return {
     kind: 'foreign',
-    why: `it holds ${content.slice(0, 5).join(', ')}, which this agent did not make`,
+    why: `it contains ${content.slice(0, 5).join(', ')}, which this agent did not create`,
   };
 }
 
@@ -47,7 +47,7 @@ function unseen(error: unknown): { readonly kind: 'unknown'; readonly why: strin
   throw error;
 }
 
-/** Ours by both ids: a copy of another node's data would be a second etcd under that node's id. */
+/** Both IDs must match, because a copy of another node's data would start a second etcd with that node's member ID. */
 function judgeWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec | undefined): DataDirView {
   if (spec?.cluster.clusterId === wal.clusterId && spec.memberId === wal.memberId) {
     return { kind: 'ours', bootstrapId: spec.cluster.bootstrapId, wal };
@@ -59,14 +59,14 @@ function judgeWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec |
   };
 }
 
-/** `lost+found` is the file system's own; what we moved aside inside a mount point, and what a restore makes, is out of the way. */
+/** Excludes `lost+found` and the quarantine and restore directories that the agent creates inside a mount point. */
 export function isContent(name: string): boolean {
   return name !== 'lost+found' && !/^\.(quarantine|restore)-/.test(name);
 }
 
 /**
- * Makes an empty data dir ours before etcd first writes to it, so that whatever a power cut leaves in it is known to
- * be ours. Refuses anything that is not empty or already ours for this bootstrap.
+ * Claims an empty data directory before etcd writes to it, so that files left by a power failure are recognized as
+ * ours. Rejects a directory that is neither empty nor already ours.
  */
 export async function claimDataDir(
   host: AgentHost,
@@ -81,7 +81,7 @@ export async function claimDataDir(
   if (view.kind !== 'missing' && view.kind !== 'empty' && view.kind !== 'ours') {
     throw new Fault(
       'refused',
-      `data dir ${dataDir} is not empty and not ours: ${view.why}`,
+      `data directory ${dataDir} is not empty and is not managed by this agent: ${view.why}`,
       notOurs(dataDir),
     );
   }
@@ -90,7 +90,7 @@ export async function claimDataDir(
   await recordDataDir(host, spec, view.kind === 'ours' && view.wal.kind === 'present' ? 'begun' : 'claimed');
 }
 
-/** Remembers the directory as it is now, by device and inode. */
+/** Records the directory's current device and inode. */
 export async function recordDataDir(
   { files, store }: Pick<AgentHost, 'files' | 'store'>,
   spec: MemberSpec,
@@ -98,18 +98,18 @@ export async function recordDataDir(
 ): Promise<void> {
   const { dataDir } = spec.etcd;
   const status = await files.stat(dataDir);
-  // A directory that is not there has no inode 0 either: nothing will match it.
+  // Use inode 0 for a missing directory, because it never matches a real one.
   const { dev, ino } = status.kind === 'directory' ? status : { dev: 0, ino: 0 };
   if (status.kind !== 'directory' && stage !== 'retired') {
-    throw new Fault('failed', `data dir ${dataDir} is not a directory after all`);
+    throw new Fault('failed', `data directory ${dataDir} is missing or is not a directory`);
   }
   await store.saveDataDirRecord({ path: dataDir, dev, ino, bootstrapId: spec.cluster.bootstrapId, stage });
 }
 
 /**
- * Moves our data dir aside, to a sibling on the same file system; a mount point keeps its place and its content
- * moves into a directory inside it. Returns where to, or null where there was nothing to move. `beforeMove` is told where to
- * while nothing has moved yet, so that it can be written down.
+ * Moves the data directory to a sibling path on the same file system. If it is a mount point, moves its contents into a
+ * subdirectory instead. Returns the destination, or null if there was nothing to move. `beforeMove` receives the
+ * destination first, so that the caller can record it.
  */
 export function quarantineDataDir(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
@@ -121,7 +121,7 @@ export function quarantineDataDir(
   return moveAside(files, dataDir, mark, beforeMove);
 }
 
-/** The two places that data moved aside under this mark can be in. */
+/** Returns the two possible quarantine paths for the suffix `mark`. */
 export function quarantinePaths(dataDir: string, mark: string): { sibling: string; inside: string } {
   return {
     sibling: join(dirname(dataDir), `${basename(dataDir)}.quarantine-${mark}`),
@@ -129,7 +129,7 @@ export function quarantinePaths(dataDir: string, mark: string): { sibling: strin
   };
 }
 
-/** The same under a mark that the caller knows: one that was cut short is finished by calling it again. */
+/** Like `quarantineDataDir`, but with a caller-supplied suffix. Call it again to complete an interrupted move. */
 export async function moveAside(
   files: Files,
   dataDir: string,
@@ -155,14 +155,14 @@ export async function moveAside(
 }
 
 function notOurs(dataDir: string): string {
-  return `Look at it, then move it away yourself (mv ${dataDir} ${dataDir}.old) or give the node another dataDir.`;
+  return `Inspect the directory, then move it aside (mv ${dataDir} ${dataDir}.old) or set a different dataDir for the node.`;
 }
 
 type WalView = Extract<DataDirView, { kind: 'ours' }>['wal'];
 
 /**
- * The identity in the newest WAL file: every file of a WAL repeats it. Throws a FileError where nobody can tell whether one is
- * there: no access, or a link to a place that is not mounted now. That is not the same as none.
+ * Reads the cluster and member IDs from the newest WAL segment (every segment repeats them). Throws a FileError if
+ * access is denied or a symlink points to an unmounted volume, because that does not prove that the WAL is missing.
  */
 export async function readWal(files: Files, walDir: string): Promise<WalView> {
   const status = await files.stat(walDir);
@@ -173,7 +173,7 @@ export async function readWal(files: Files, walDir: string): Promise<WalView> {
   if (status.kind !== 'directory') throw cannotTell(walDir, status);
   const newest = (await files.list(walDir)).filter(isWalSegment).at(-1);
   if (newest === undefined && status.link)
-    throw new FileError('read', walDir, 'ENOENT', 'it is a link to an empty place');
+    throw new FileError('read', walDir, 'ENOENT', 'it is a symlink to a directory without WAL files');
   if (newest === undefined) return { kind: 'none' };
   const metadata = metadataIn(latin1(await files.readHead(join(walDir, newest), walHeadBytes)));
   switch (metadata.kind) {
@@ -186,14 +186,14 @@ export async function readWal(files: Files, walDir: string): Promise<WalView> {
   }
 }
 
-/** Read every second, and never changed by etcd: its checksums are worked out once. */
+/** The header is read every second but never changes, so verify its checksums only once. */
 const metadataIn = memoizeByText((head) => readWalMetadata(Buffer.from(head, 'latin1')));
 
 function latin1({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 
-/** Nothing is under a directory that is not there, but what is under one that cannot be seen is not known. */
+/** Throws if the directory cannot be inspected, because its contents are then unknown rather than missing. */
 async function inspectAll(files: Files, directory: string): Promise<void> {
   const status = await files.stat(directory);
   if (status.kind !== 'missing' && status.kind !== 'directory') throw cannotTell(directory, status);
@@ -202,10 +202,10 @@ async function inspectAll(files: Files, directory: string): Promise<void> {
 function cannotTell(path: string, status: Exclude<FileStatus, { kind: 'missing' }>): FileError {
   switch (status.kind) {
     case 'denied':
-      return new FileError('look at', path, status.code, 'no access');
+      return new FileError('inspect', path, status.code, 'permission denied');
     case 'danglingLink':
-      return new FileError('look at', path, 'ENOENT', 'it is a link to what is not there');
+      return new FileError('inspect', path, 'ENOENT', 'it is a dangling symlink');
     default:
-      return new FileError('look at', path, 'ENOTDIR', 'it is not a directory');
+      return new FileError('inspect', path, 'ENOTDIR', 'it is not a directory');
   }
 }

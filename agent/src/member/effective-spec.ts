@@ -1,13 +1,14 @@
 /**
- * The member spec as it holds now. The coordinator's names the member of the bootstrap; after a repair this node's member
- * has another id, which is the agent's own to remember, and while one joins it is the journal's. After a rollback, the etcd settings are the last good ones.
+ * Applies local overrides to the coordinator's member spec. The spec contains the member ID from bootstrap. A repair
+ * changes that ID, so it comes from the journal while the member rejoins, and from the healing state afterward. After a
+ * rollback, the last known good etcd settings apply.
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Journal } from '../host/journal.js';
 import type { Trial } from '../host/store.js';
 
-/** The spec with the id that this node's data must carry; undefined before there is a spec. */
+/** Returns the spec with this node's current member ID, or undefined if there is no spec yet. */
 export async function effectiveSpec({
   store,
   heal,
@@ -58,5 +59,5 @@ function withMember(
   return changed;
 }
 
-/** Of each spec, the same with the id that was asked for last: asked every second, it is one object as long as it is the same. */
+/** Caches the latest member ID override per spec, so that repeated calls return the same object. */
 const withIds = new WeakMap<MemberSpec, MemberSpec>();

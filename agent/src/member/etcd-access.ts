@@ -1,9 +1,12 @@
-/** Who may read what lies in /etc/etcd. */
+/** Ownership and permissions for files in /etc/etcd. */
 import type { WriteOptions } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
 
-/** Modes of /etc/etcd: the directory 0750, keys 0640, group etcd; where etcd has no account of its own, 0700 and 0600. */
+/**
+ * Uses mode 0750 for the directory and 0640 for keys, with group etcd. If etcd runs as the agent's user, uses 0700 and
+ * 0600.
+ */
 export async function accessOf(
   host: AgentHost,
 ): Promise<{ directory: WriteOptions; public: WriteOptions; secret: WriteOptions }> {
@@ -12,7 +15,7 @@ export async function accessOf(
     case 'missing':
       throw new Fault(
         'failed',
-        `there is no account ${account.name} on this host`,
+        `account ${account.name} does not exist on this host`,
         'Install the etcd package.',
       );
     case 'own':

@@ -1,6 +1,6 @@
 /**
- * The files that etcd reads: `etcd.conf` and six PEM files under /etc/etcd, with owners and modes. The agent's state
- * keeps copies; here they are put in place.
+ * Installs `etcd.conf` and the six PEM files in /etc/etcd with the correct owners and modes. The agent keeps its own
+ * copies in the state directory.
  */
 import {
   type EtcdVersion,
@@ -21,7 +21,7 @@ import { damagedRevocationLists, hasRevocationLists, placeRevocationLists } from
 
 const stateKey = 'ETCD_INITIAL_CLUSTER_STATE';
 
-/** The PEM texts of one node. Keys never leave the host they were made on. */
+/** A node's certificates and keys in PEM format. Keys never leave the host that generated them. */
 export interface NodePems {
   readonly etcdCa: string;
   readonly etcd: string;
@@ -32,8 +32,8 @@ export interface NodePems {
 }
 
 /**
- * What stands at the places of our six PEM files before this agent has ever written one is somebody else's, perhaps the
- * only copy of a key: it is kept beside them. Repeatable.
+ * Backs up existing PEM files before the agent first overwrites them, because they may be the only copy of a key.
+ * Idempotent.
  */
 export async function keepForeignPems(host: AgentHost): Promise<void> {
   const { paths } = host;
@@ -60,7 +60,10 @@ async function keepForeign({ files, clock }: AgentHost, path: string, options: W
   await files.writeAtomic(name, text, options);
 }
 
-/** Writes the six PEM files, keys first. Each is atomic; etcd reads leaf files anew for every connection. */
+/**
+ * Writes the six PEM files, keys first. Each write is atomic, because etcd reloads its certificates for every
+ * connection.
+ */
 export async function installPems(host: AgentHost, pems: NodePems): Promise<void> {
   const { files, paths } = host;
   const access = await accessOf(host);
@@ -79,8 +82,8 @@ export async function installPems(host: AgentHost, pems: NodePems): Promise<void
 }
 
 /**
- * Writes `etcd.conf` for the spec. What a person wrote there before is kept beside it, as `etcd.conf.before-etcd-agent`.
- * Returns whether the file changed.
+ * Writes `etcd.conf` for the spec and returns whether it changed. A file that the agent did not write is backed up as
+ * `etcd.conf.before-etcd-agent`.
  */
 export async function installConf(
   host: AgentHost,
@@ -99,7 +102,7 @@ export async function installConf(
   return true;
 }
 
-/** Changes nothing in `etcd.conf` but the cluster state, from `new` to `existing`. */
+/** Changes the initial cluster state in `etcd.conf` from `new` to `existing`, leaving everything else untouched. */
 export async function flipConfToExisting(host: AgentHost): Promise<void> {
   const { files, paths } = host;
   const text = await files.readText(paths.etcdConf);
@@ -112,7 +115,7 @@ export async function flipConfToExisting(host: AgentHost): Promise<void> {
 
 const clusterStateOf = memoizeByText((text) => parseEnvFile(text).values.get(stateKey));
 
-/** What the snapshot tells of `etcd.conf`. */
+/** Summarizes `etcd.conf` for the node observation. */
 export async function viewConf(host: AgentHost): Promise<NodeObservation['conf']> {
   try {
     const text = await optionalText(host.files, host.paths.etcdConf);
@@ -126,10 +129,10 @@ export async function viewConf(host: AgentHost): Promise<NodeObservation['conf']
   }
 }
 
-/** What etcd reads only before it has data of its own: not a damage where it differs. */
+/** Settings that etcd ignores once it has data. Differences in these do not count as damage. */
 export const beginningKeys = ['ETCD_INITIAL_CLUSTER', stateKey, 'ETCD_INITIAL_CLUSTER_TOKEN'];
 
-/** Paths of the files of etcd that are missing, or are not what the spec and these PEM texts say. */
+/** Returns the paths of etcd files that are missing or do not match `spec` and `pems`. */
 export async function damagedFiles(host: AgentHost, spec: MemberSpec, pems: NodePems): Promise<string[]> {
   const { paths } = host;
   const wanted: [string, string][] = [
@@ -163,7 +166,7 @@ interface Wanted {
   readonly settings: string;
 }
 
-/** What etcd.conf depends on beside the spec. */
+/** Inputs to etcd.conf other than the spec. */
 interface StartFacts {
   readonly version: EtcdVersion;
   readonly hasLists: boolean;
@@ -175,7 +178,7 @@ async function startFacts(host: AgentHost, spec: MemberSpec): Promise<StartFacts
 }
 const wantedOf = new WeakMap<MemberSpec, Wanted>();
 
-/** A spec is never changed, only replaced, and this is asked for every ten seconds: worked out once for each etcd. */
+/** Called every 10 s. Specs are immutable, so the result is cached per spec and etcd version. */
 async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string> {
   const facts = await startFacts(host, spec);
   const { version, hasLists } = facts;
@@ -190,18 +193,18 @@ async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string
 }
 
 /**
- * What etcd.conf is written for: the etcd that is installed now. The spec names the one that all members ran when it was made, and
- * an upgrade goes from host to host, by whatever exchanges the program.
+ * Returns the version to render etcd.conf for. The installed version takes precedence, because hosts are upgraded one
+ * at a time and the spec only records the cluster's version when the spec was created.
  */
 async function versionToStart(host: AgentHost, spec: MemberSpec): Promise<EtcdVersion> {
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');
   if (installed !== undefined && judgeVersion(installed).kind !== 'refuse') return installed;
   const version = parseEtcdVersion(spec.etcd.version);
-  if (version === undefined) throw new Fault('invalidParams', `${spec.etcd.version} is no etcd version`);
+  if (version === undefined) throw new Fault('invalidParams', `${spec.etcd.version} is not a valid etcd version`);
   return version;
 }
 
-/** How every etcd.conf of ours begins. */
+/** Header that identifies an etcd.conf written by the agent. */
 export const confHead = '# Written by etcd-agent';
 
 function confText(
@@ -235,7 +238,7 @@ function confText(
 
 type Defined<T> = { [K in keyof T]: Exclude<T[K], undefined> };
 
-// An optional setting that zod read as undefined is a setting that is not there.
+// Drop optional settings that zod parsed as undefined.
 function definedOnly<T extends object>(value: T): Defined<T> {
   return Object.fromEntries(Object.entries(value).filter(([, each]) => each !== undefined)) as Defined<T>;
 }

@@ -12,7 +12,7 @@ test('another program of the same size and time is another version', async () =>
   const put = async (version: string) => {
     writeFileSync(path, `#!/bin/sh\necho "etcd Version: ${version}"\n`, { mode: 0o755 });
     utimesSync(path, 1, 1);
-    // Longer than any file system takes the same time for.
+    // Wait long enough for the file timestamp to change.
     await systemClock.sleep(20);
   };
   await put('3.5.16');

@@ -1,4 +1,7 @@
-/** Which etcd this host runs: the one that agent.yaml names, or one that came over the link, or the distribution's. */
+/**
+ * Resolves the etcd binary. In order of precedence: the path in agent.yaml, an uploaded binary, the distribution's
+ * package.
+ */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
@@ -6,44 +9,51 @@ import { describeResult, runProgram } from '@etcd-agent/platform';
 import type { EtcdProgram } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 
-/** Where both families of distributions put it. */
+/** Both Debian and Red Hat packages install etcd here. */
 export const packagedEtcd = '/usr/bin/etcd';
-/** Where programs go that no package has: etcd's account can read it. */
+/** Directory for binaries installed from files. It is readable by the etcd account. */
 export const sharedDirectory = '/usr/local/lib/etcd-agent/etcd';
-/** `etcd --version` on a cold page cache of a slow disk. */
+/** Allows `etcd --version` to finish on a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services'>;
 
-/** Where etcds from files are kept, a directory for each version and `current`, a link to the one in use. */
+/**
+ * Returns the directory for file-based installations. It has a subdirectory per version and a `current` symlink to the
+ * active one.
+ */
 export function etcdsDirectory({ config, paths, services }: Where): string {
-  // An etcd that runs as the agent's own account can read the agent's state, and such an agent may write nowhere else.
+  // An unprivileged agent may only be able to write to its state directory, which etcd can read if it runs as the same
+  // user.
   return services.kind === 'process' && config.etcdUser === '' ? paths.privateEtcdDir : sharedDirectory;
 }
 
-/** The link to the version in use. */
+/** Returns the path of the symlink to the active version. */
 export function currentEtcd(host: Where): string {
   return join(etcdsDirectory(host), 'current');
 }
 
-/** The program that is started. By its link, so that the unit need not change when the version does. */
+/** Returns the binary to start. The path goes through the symlink, so that upgrades do not change the unit. */
 export async function etcdProgram(host: Where & Pick<AgentHost, 'files'>): Promise<string> {
   const { etcdBinary } = host.config;
   if (etcdBinary !== 'auto') return etcdBinary;
-  // Once one was installed from a file the distribution's, which may be older, is not taken in its stead.
+  // After a file-based installation, never fall back to the distribution's etcd, which may be older.
   const current = currentEtcd(host);
   return (await host.files.exists(current)) ? join(current, 'etcd') : packagedEtcd;
 }
 
-/** What is at that path. */
+/** Inspects the binary that the next start will use. */
 export async function etcdFacts(host: Where & Pick<AgentHost, 'files'>): Promise<EtcdProgram> {
   return factsOf(await etcdProgram(host));
 }
 
-/** The last program that said its version. */
+/** Cached version of the most recently inspected binary. */
 let known: { readonly file: string; readonly version: string } | undefined;
 
-/** The version of the program at `path`, which is run where it is another file than the last. Undefined: none, or none that runs. */
+/**
+ * Returns the version of the binary at `path`, or undefined if it is missing or cannot run. Runs the binary only on a
+ * cache miss.
+ */
 export async function versionAt(path: string): Promise<string | undefined> {
   const file = await identityOf(path);
   if (file === undefined) return undefined;
@@ -52,13 +62,13 @@ export async function versionAt(path: string): Promise<string | undefined> {
   return facts.kind === 'found' ? facts.version : undefined;
 }
 
-/** Its ctime tells versions apart. Their mtime may be equal, since builds and copies can set it. */
+/** Uses ctime to detect a replaced binary, because builds and copies can preserve mtime. */
 async function identityOf(path: string): Promise<string | undefined> {
   const found = await stat(path).catch(() => undefined);
   return found && [path, found.dev, found.ino, found.size, found.ctimeMs].join(' ');
 }
 
-/** What the program at `path` says that it is: it is run. */
+/** Runs the binary at `path` to get its version. */
 export async function factsOf(path: string): Promise<EtcdProgram> {
   const file = await identityOf(path);
   const result = await runProgram(path, ['--version'], { timeoutMs: versionMsMax });
@@ -68,6 +78,6 @@ export async function factsOf(path: string): Promise<EtcdProgram> {
   const version = parseEtcdVersion(result.stdout);
   if (version !== undefined && file !== undefined) known = { file, version: version.text };
   return version === undefined
-    ? { kind: 'broken', path, why: `${path} --version does not answer as etcd does` }
+    ? { kind: 'broken', path, why: `${path} --version did not print an etcd version` }
     : { kind: 'found', path, version: version.text };
 }

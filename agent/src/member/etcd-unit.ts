@@ -1,4 +1,4 @@
-/** How etcd is run on this host, for whichever service manager runs it. */
+/** Describes how to run etcd on this host, independently of the service manager. */
 import type { EtcdUnit } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';

@@ -1,7 +1,4 @@
-/**
- * Carries out the steps of a plan, one executor per kind: a step without an executor does not compile. Nothing is
- * decided here.
- */
+/** Executes plan steps without making decisions. A step kind that lacks an executor is a compile error. */
 
 import type { AgentHost } from '../host/agent-host.js';
 import { recordDataDir } from './data-dir.js';

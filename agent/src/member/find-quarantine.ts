@@ -4,7 +4,7 @@ import type { MemberSpec, OperationView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { quarantinePaths, readWal } from './data-dir.js';
 
-/** What this operation has moved aside on this node. */
+/** Returns null if the operation has no quarantined data on this node. */
 export async function findQuarantine(
   { files }: Pick<AgentHost, 'files'>,
   { etcd: { dataDir } }: Pick<MemberSpec, 'etcd'>,
@@ -13,7 +13,7 @@ export async function findQuarantine(
   const { sibling, inside } = quarantinePaths(dataDir, operation);
   for (const path of [sibling, inside]) {
     if ((await files.stat(path)).kind !== 'directory') continue;
-    // Where there is none, nothing of etcd's was moved here, or it was put back.
+    // If `member` is missing, no etcd data was moved here, or it has been moved back.
     if (!(await files.exists(join(path, 'member')))) continue;
     const wal = await readWal(files, join(path, 'member', 'wal')).catch(() => undefined);
     const ids = wal?.kind === 'present' ? wal : { clusterId: null, memberId: null };

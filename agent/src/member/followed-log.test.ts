@@ -31,7 +31,7 @@ function world() {
   const wal = join(dataDir, 'member', 'wal', '0000000000000000-0000000000000000.wal');
   mkdirSync(join(dataDir, 'member', 'wal'), { recursive: true });
   writeFileSync(wal, 'the beginning');
-  // As it is made before a start.
+  // Write the record as the agent does before starting etcd.
   writeFileSync(clearance, diskVerifiedText({ bootId, mark: undefined }));
   const marked = async () => (await readDiskVerified(linuxFiles, clearance))?.mark;
   return { host, clearance, dataDir, wal, marked, serving: { pid: 1, dataDir, memberId } };
@@ -53,7 +53,7 @@ test('the clearance follows the log of the etcd that serves, and is not made aga
 
 test('a log that rests is only looked at, and read again as soon as somebody writes', async () => {
   const { host, wal, marked, serving } = world();
-  // Every file of this test was changed long ago.
+  // Advance the clock so that no file counts as recently modified.
   const clock = { ...systemClock, now: () => new Date(Date.now() + 60_000) };
   let reads = 0;
   const files = {
@@ -64,7 +64,7 @@ test('a log that rests is only looked at, and read again as soon as somebody wri
     },
   };
   const log = new FollowedLog({ ...host, clock, files });
-  // The first makes the mark, which changes the record of the verified disk.
+  // The first call writes the WAL mark, which changes the disk verification record.
   for (const _ of [1, 2]) await log.follow(serving);
   const before = reads;
   await log.follow(serving);
@@ -92,7 +92,7 @@ test('another log under a running etcd does not become the one that it may be st
   const before = readFileSync(clearance, 'utf8');
   truncateSync(wal, 'the beginning'.length);
   await log.follow(serving);
-  // Nor by an agent that has just begun.
+  // The same applies to a newly started agent.
   const next = new FollowedLog(host);
   await next.takeOver();
   await next.follow(serving);
@@ -129,7 +129,7 @@ test('an etcd that cuts its log off as it starts again is known to have forgotte
   appendFileSync(wal, ', and new entries that are longer than what was there');
   await log.follow({ ...serving, pid: 2 });
   expect(log.hasForgotten(memberId)).toBe(true);
-  // A person has looked, and has it started on what is left.
+  // The operator approves starting etcd on the remaining data.
   writeFileSync(clearance, '\n');
   await log.follow({ ...serving, pid: 3 });
   expect(log.hasForgotten(memberId)).toBe(false);
@@ -166,14 +166,14 @@ test('an agent that begins after the clearance was taken away knows all the same
   const log = new FollowedLog(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
-  // etcd has ended, and its unit has found less in the log than the agent had seen.
+  // etcd has exited, and its unit found the WAL shorter than the agent last observed.
   truncateSync(wal, 'the beginning'.length);
   rmSync(clearance);
   expect(await log.isCut(serving.dataDir, memberId, false)).toBe(true);
   const next = new FollowedLog(host);
   await next.takeOver();
   expect(await next.isCut(serving.dataDir, memberId, false)).toBe(true);
-  // A person has it started on what is left: that counts for every agent from then on.
+  // The operator approves starting etcd on the remaining data. Later agent processes must respect that.
   writeFileSync(clearance, '\n');
   await next.follow({ ...serving, pid: 2 });
   rmSync(clearance);

@@ -1,6 +1,6 @@
 /**
- * How far this agent has seen etcd's log go. It stands in the record of the verified disk, so that an etcd that ends by itself is started again at once
- * where its log is the same one and nothing of it is gone, and otherwise waits until the agent has looked.
+ * Tracks the end of etcd's WAL in the disk verification record. After a crash, etcd restarts immediately if the WAL has
+ * not been replaced or truncated. Otherwise, the restart waits for the agent to verify the disk.
  */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -19,7 +19,7 @@ import {
 import type { AgentHost } from '../host/agent-host.js';
 import { versionOf } from '../host/cached-files.js';
 
-/** The etcd that serves now, and whose log is in its data dir. */
+/** The etcd process that is currently serving, and the member that owns its WAL. */
 interface Serving {
   readonly pid: number;
   readonly dataDir: string;
@@ -27,19 +27,22 @@ interface Serving {
 }
 
 export class FollowedLog {
-  /** The newest; it outlives the record of the verified disk. */
+  /** The latest WAL mark, retained even if the disk verification record is removed. */
   private mark: WalMark | undefined;
-  /** What was read of the log since this etcd runs on it, and whether that was then what had been seen of it before. */
+  /** Running WAL checksum for etcd process `by`. `isWhole` is true if the WAL matched the previous mark when first read. */
   private read: { readonly by: number; readonly sum: WalChecksum; readonly isWhole: boolean } | undefined;
-  /** The member whose etcd has cut its log off when it started. */
+  /** ID of the member whose WAL etcd truncated at startup. */
   private cutAtStart: string | undefined;
 
-  /** `stateOf` when the record of the verified disk was last brought up to date. */
+  /** Result of `stateOf` when the disk verification record was last updated. */
   private followed: string | undefined;
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'machine' | 'clock'>) {}
 
-  /** What the agent before this one has seen in this boot. Asked before the record of the verified disk is taken away. */
+  /**
+   * Loads the mark left by the previous agent process in this boot. Call this before removing the disk verification
+   * record.
+   */
   async takeOver(): Promise<void> {
     const { files, paths, machine } = this.host;
     const cleared =
@@ -49,7 +52,10 @@ export class FollowedLog {
     await this.keep();
   }
 
-  /** The record of the verified disk goes where the log is in doubt: an agent that begins after that must not start etcd on it. */
+  /**
+   * Saves the mark separately. The disk verification record is removed when the WAL is suspect, and a restarted agent
+   * must still not start etcd on that WAL.
+   */
   private async keep(): Promise<void> {
     const { files, paths, machine } = this.host;
     if (this.mark === undefined) return;
@@ -61,7 +67,10 @@ export class FollowedLog {
     }
   }
 
-  /** Brings the record of the verified disk up to date, where it can: a former mark is as true. One that was taken away is not made again. */
+  /**
+   * Updates the disk verification record on a best-effort basis, since an older mark remains valid. Never recreates a
+   * removed record.
+   */
   async follow(serving: Serving): Promise<void> {
     try {
       const state = await this.stateOf(serving);
@@ -73,7 +82,7 @@ export class FollowedLog {
     }
   }
 
-  /** Of all that the record of the verified disk is made from, and of itself; undefined while something of it changes. */
+  /** Returns a change tag for the disk verification record and its inputs, or undefined if any of them changed recently. */
   private async stateOf({ pid, dataDir, memberId }: Serving): Promise<string | undefined> {
     const { files, paths, clock } = this.host;
     if (this.mark === undefined) return undefined;
@@ -90,8 +99,8 @@ export class FollowedLog {
     const cleared = await readDiskVerified(files, paths.diskVerified);
     if (cleared === undefined) return;
     if (cleared.mark !== undefined && !(await isMarked(files, { dataDir }, cleared.mark))) {
-      // Somebody has put another log under the running etcd: its next start must wait. Or it was there when etcd was started again, and
-      // etcd has found damage in it: up to 3.6 it takes some for the end of the log, and goes on from there.
+      // Either the WAL was replaced while etcd was running, so the next start must wait, or etcd truncated it on
+      // restart. Up to 3.6, etcd mistakes some corruption for the end of the log and continues from there.
       const isNewRun = cleared.mark.pid !== undefined && cleared.mark.pid !== pid;
       if (isNewRun && cleared.mark.member === memberId) this.cutAtStart = memberId;
       return;
@@ -102,12 +111,12 @@ export class FollowedLog {
         cleared.mark === undefined || (await isUndamaged(files, { dataDir }, cleared.mark, sum));
       this.read = { by: pid, sum, isWhole };
     }
-    // What was damaged while nobody looked must not become what its next start is compared with.
+    // A damaged WAL must not become the baseline for the next start.
     if (!this.read.isWhole) return;
     const end = await readWalMark(files, { dataDir }, memberId, cleared.mark, this.read.sum);
     if (end === undefined) return;
     const mark = { ...end, pid };
-    // Whoever has cleared it since, a person perhaps, has it started on what there is.
+    // A record without a mark means that the agent or the operator has approved the data as it is.
     if (cleared.mark === undefined) {
       this.cutAtStart = undefined;
       await files.remove(paths.observedLog);
@@ -118,7 +127,10 @@ export class FollowedLog {
     await files.writeAtomic(paths.diskVerified, text, { mode: 0o644, volatile: true });
   }
 
-  /** Whether the WAL is the one that this process served from, undamaged. A restart after a crash relies on the same evidence. */
+  /**
+   * Whether the WAL that process `pid` served from is still in place and undamaged. A restart after a crash uses the
+   * same check.
+   */
   async isIntact(dataDir: string, pid: number): Promise<boolean> {
     const {
       mark,
@@ -133,12 +145,15 @@ export class FollowedLog {
     }
   }
 
-  /** Whether this member's etcd runs, and has forgotten at its start what was seen in its log. */
+  /** Whether this member's running etcd discarded previously observed WAL entries at startup. */
   hasForgotten(memberId: string): boolean {
     return this.cutAtStart === memberId;
   }
 
-  /** Whether the log of this member lacks what was seen of it. Of a damaged one etcd reads no further than to the damage. */
+  /**
+   * Whether this member's WAL has lost previously observed entries. Damage counts as loss, because etcd cannot read
+   * past it.
+   */
   async isCut(dataDir: string, memberId: MemberId, isDamaged: boolean): Promise<boolean> {
     if (this.mark?.member !== memberId) return false;
     await this.keep();
@@ -150,7 +165,7 @@ export class FollowedLog {
         (await isUndamaged(files, { dataDir }, this.mark))
       );
     } catch (error) {
-      // What cannot be read is told by whoever looks where the log ends.
+      // Read errors are reported by the code that reads the WAL tail.
       if (error instanceof FileError) return false;
       throw error;
     }

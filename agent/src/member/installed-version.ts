@@ -1,12 +1,12 @@
 /**
- * The version of the etcd that the next start takes. The package manager may exchange the program at any moment, so that this is
- * asked for at every look at `etcd.conf`; the program itself is run only where another one is there.
+ * Reports the etcd version that the next start will use. The package manager can replace the binary at any time, so
+ * this is called on every `etcd.conf` check. The binary is executed only if it has changed.
  */
 
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdProgram, versionAt } from './etcd-program.js';
 
-/** Undefined: there is none, or none that runs. While one is being exchanged it is the former. */
+/** Reports undefined if no working binary has been found, and the previous version while the binary is being replaced. */
 export function installedEtcd(
   host: Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>,
 ): AgentHost['installedEtcd'] {

@@ -1,6 +1,6 @@
 /**
- * What an etcd program says against options, before a member is restarted with them: it reads its flags, prints its version and ends.
- * A value that it only reads when it starts (a log level, say) is not found here.
+ * Validates options before a restart by passing them to `etcd --version`. This does not catch values that etcd checks
+ * only at startup, such as the log level.
  */
 import { flagOf, optionsFor, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describeResult, runProgram } from '@etcd-agent/platform';
@@ -8,7 +8,7 @@ import { versionAt } from './etcd-program.js';
 
 const answerMsMax = 30_000;
 
-/** One sentence for each option that it does not take. */
+/** Returns one message per rejected option. */
 export async function optionProblems(
   program: string,
   options: Readonly<Record<string, string>>,

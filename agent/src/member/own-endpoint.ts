@@ -1,4 +1,7 @@
-/** Where this node's etcd serves clients: as it was started. A newer spec may have another place for it from its next start on. */
+/**
+ * Finds the client endpoint that the local etcd was started with. A newer spec may have a different address, which
+ * applies only after a restart.
+ */
 import { parseEnvFile } from '@etcd-agent/etcd';
 import { readStartedWith } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -9,7 +12,7 @@ const endpointIn = memoizeByText(
   (settings) => parseEnvFile(settings).values.get('ETCD_ADVERTISE_CLIENT_URLS')?.split(',')[0],
 );
 
-/** The endpoint in the spec, if no start was recorded. */
+/** Falls back to the endpoint in the spec if no start was recorded. */
 export async function ownEndpoint(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   { etcd }: Pick<MemberSpec, 'etcd'>,

@@ -1,4 +1,4 @@
-/** What etcd's next start would take and the running one does not have: settings, CAs or a program. */
+/** Detects changes to settings, CAs or the binary that will take effect when etcd restarts. */
 import { parseEnvFile } from '@etcd-agent/etcd';
 import { readStartedWith, wouldStartWith } from '@etcd-agent/platform';
 import type { MemberSpec, NodeObservation } from '@etcd-agent/protocol';
@@ -6,7 +6,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import { beginningKeys } from './etcd-files.js';
 import { etcdUnit } from './etcd-unit.js';
 
-/** Undefined where no start was recorded, and where a file cannot be read. */
+/** Returns undefined if no start was recorded or a file cannot be read. */
 export async function pendingRestart(
   host: AgentHost,
   spec: MemberSpec,
@@ -25,7 +25,7 @@ export async function pendingRestart(
   };
 }
 
-/** Names of the variables whose value is another one. What only an etcd without data reads does not count. */
+/** Returns the names of changed variables, excluding those that etcd reads only on its first start. */
 function changedSettings(running: string, next: string): string[] {
   const [before, after] = [parseEnvFile(running).values, parseEnvFile(next).values];
   return [...new Set([...before.keys(), ...after.keys()])]

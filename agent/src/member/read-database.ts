@@ -1,9 +1,9 @@
-/** etcd's database as values, while etcd runs too: what was read across two of its transactions is read again. */
+/** Reads etcd's backend database, even while etcd is running. A read that overlaps a commit is retried. */
 import { join } from 'node:path';
 import { type Backend, BoltError, readBackend } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
 
-/** etcd writes ten times a second at most, and a few pages are read in a millisecond. */
+/** A few attempts suffice: etcd commits at most ten times per second, and a read takes about 1 ms. */
 const triesMax = 5;
 const againMs = 30;
 
@@ -11,7 +11,10 @@ export function databaseOf(dataDir: string): string {
   return join(dataDir, 'member', 'snap', 'db');
 }
 
-/** Throws {@link BoltError} where it is damaged, or never held still; FileError where it cannot be read. */
+/**
+ * Throws {@link BoltError} if the database is corrupt or changed during every attempt, and FileError if it cannot be
+ * read.
+ */
 export async function readDatabase(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
   dataDir: string,

@@ -1,12 +1,15 @@
 /**
- * etcd's unit as this agent writes it, when it begins: the agent before it may have been of another version, or its package
- * may have been removed, which takes out of the drop-in what only an agent can fulfil.
+ * Rewrites the etcd unit at agent startup. The unit may come from a different agent version, or removing the agent
+ * package may have stripped the agent-specific conditions from the drop-in.
  */
 import { recordStart } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdUnit } from './etcd-unit.js';
 
-/** Nothing happens on a host that was given no member. What fails is told and left to healing, which installs it before a start. */
+/**
+ * Does nothing on a host without a spec. Failures are only logged, because healing installs the unit again before
+ * starting etcd.
+ */
 export async function refreshUnit(host: AgentHost): Promise<void> {
   const { services, store, files, paths, log } = host;
   const spec = await store.spec();
@@ -14,12 +17,13 @@ export async function refreshUnit(host: AgentHost): Promise<void> {
   try {
     const unit = await etcdUnit(host, spec);
     const { changed } = await services.install(unit);
-    if (changed) log.info('the unit of etcd was not as this agent writes it; written again, etcd goes on');
-    // An agent of an earlier version recorded no starts. It restarted etcd with every change of its settings.
+    if (changed) log.info('updated the etcd unit without restarting etcd');
+    // Older agents did not record starts. They restarted etcd on every settings change, so the current settings are in
+    // effect.
     const state = await services.observe();
     if (state.kind === 'active' && state.startedAt !== undefined && !(await files.exists(paths.startedWith)))
       await recordStart(files, unit, state.startedAt);
   } catch (error) {
-    log.warn({ err: error }, 'the unit of etcd cannot be written');
+    log.warn({ err: error }, 'cannot write the etcd unit');
   }
 }

@@ -10,7 +10,7 @@ import { accessOf } from './etcd-access.js';
 
 const bytesMax = 4 * 1024 * 1024;
 
-/** Each with its copy, and those of its CA and of what that has signed. */
+/** Returns the paths for each list: the installed file, the agent's copy, the CA and the node's certificate chain. */
 function listsOf({ paths }: Pick<AgentHost, 'paths'>) {
   const copy = (name: string) => join(paths.certificatesDir, name);
   return {
@@ -29,7 +29,7 @@ function listsOf({ paths }: Pick<AgentHost, 'paths'>) {
   };
 }
 
-/** Null unless both lists are readable. */
+/** Returns null unless both lists are readable. */
 export async function readRevocations(host: AgentHost): Promise<Revocations | null> {
   const lists = listsOf(host);
   const [etcd, peer] = await Promise.all([
@@ -62,13 +62,17 @@ export async function extendRevocationLists(host: AgentHost, added: Revocations)
   await placeRevocationLists(host);
 }
 
-/** The entries of the lists that an older coordinator sends, in base64. Throws a Fault unless the node's CAs have signed them. */
+/**
+ * Extracts the serial numbers from the base64-encoded lists that older coordinators send. Throws a Fault unless the
+ * lists are signed by the node's CAs.
+ */
 export async function readSignedLists(
   host: AgentHost,
   given: Readonly<Record<keyof Revocations, string>>,
 ): Promise<Revocations> {
   const lists = listsOf(host);
-  // Where the key of one CA is elsewhere, the other one signs both. One that is no root follows what it has signed.
+  // If one CA's key is held externally, the other CA signs both lists. Intermediate CAs are found in the node's
+  // certificate chains.
   const authorities = await Promise.all(
     Object.values(lists).flatMap(({ authority, signed }) => [
       host.files.readText(authority),
@@ -84,7 +88,7 @@ export async function readSignedLists(
   return { etcd: read('etcd'), peer: read('peer') };
 }
 
-/** Puts the copies in place, where there are any. */
+/** Installs the agent's copies for etcd, if they exist. */
 export async function placeRevocationLists(host: AgentHost): Promise<void> {
   const access = await accessOf(host);
   await Promise.all(
@@ -95,13 +99,13 @@ export async function placeRevocationLists(host: AgentHost): Promise<void> {
   );
 }
 
-/** Whether etcd is to be started with them: only where both are there. */
+/** etcd is configured with revocation lists only if both exist. */
 export async function hasRevocationLists(host: AgentHost): Promise<boolean> {
   const copies = await Promise.all(Object.values(listsOf(host)).map(({ copy }) => host.files.exists(copy)));
   return copies.every(Boolean);
 }
 
-/** Paths of those that etcd reads and that are not what the agent keeps. */
+/** Returns the paths of installed lists that differ from the agent's copies. */
 export async function damagedRevocationLists(host: AgentHost): Promise<string[]> {
   const damaged = await Promise.all(
     Object.values(listsOf(host)).map(async ({ path, copy }) => {

@@ -1,6 +1,6 @@
 /**
- * Starting etcd, under rule one: nobody starts etcd on an empty data dir but the bootstrap that this spec belongs to,
- * once, under a permit that names the member.
+ * Starts etcd and enforces the primary safety rule: only the spec's own bootstrap may start etcd on an empty data
+ * directory, only once, and only with a permit for that member.
  */
 import { observeUntil } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
@@ -10,18 +10,20 @@ import { effectiveSpec } from './effective-spec.js';
 import { installConf } from './etcd-files.js';
 import { killMs } from './stop-deadlines.js';
 
-/** How long a service manager may take to begin what it has accepted. */
+/** Time allowed for the service manager to act on an accepted start request. */
 const startMsMax = 5_000;
 
 /**
- * Starts etcd for the applied spec and returns when the service manager has accepted it. Nothing happens when it
- * runs already. Refused (nothing changed): no spec of this bootstrap; a foreign data dir; a data dir that has had
- * a WAL, or was given up by a reset, and has none now.
+ * Starts etcd with the applied spec, and returns once the service manager accepts the request. Does nothing if etcd is
+ * already running. Refuses without changing anything if:
+ * - there is no spec for this bootstrap
+ * - the data directory is not ours
+ * - the data directory has no WAL, but previously had one or was retired by a reset
  */
 export async function startEtcd(
   host: AgentHost,
   bootstrapId: string,
-  /** Why the data must not be started, where it has a WAL: it is behind what other agents remember of its member. */
+  /** Returns a reason not to start on the existing WAL, such as being behind the position that other agents recorded. */
   objection: () => Promise<string | undefined> = async () => undefined,
 ): Promise<{ started: boolean }> {
   const { store, files, services, paths } = host;
@@ -29,7 +31,7 @@ export async function startEtcd(
   if (spec === undefined || spec.cluster.bootstrapId !== bootstrapId) {
     throw new Fault(
       'refused',
-      `this node has no spec of bootstrap ${bootstrapId}`,
+      `this node has no spec for bootstrap ${bootstrapId}`,
       'Run coordinator bootstrap again.',
     );
   }
@@ -39,7 +41,7 @@ export async function startEtcd(
   if (repair?.bootstrapId === bootstrapId) {
     throw new Fault(
       'refused',
-      `this node is being repaired (${repair.stage}), which starts etcd itself`,
+      `this node is being repaired (${repair.stage}); the repair will start etcd`,
       `coordinator explain ${spec.node}`,
     );
   }
@@ -51,10 +53,10 @@ export async function startEtcd(
     if (joined || (record?.bootstrapId === bootstrapId && record.stage !== 'claimed')) {
       throw new Fault(
         'refused',
-        `data dir ${spec.etcd.dataDir} had the data of member ${spec.memberId} and has none now: an empty start would forget acknowledged writes`,
+        `data directory ${spec.etcd.dataDir} no longer contains the data of member ${spec.memberId}: starting it empty would lose acknowledged writes`,
         record?.stage === 'retired'
-          ? 'Its data was moved aside by --reset: coordinator bootstrap --reset finishes that and begins anew.'
-          : `Its agent takes it out and back in: coordinator explain ${spec.node}`,
+          ? 'The data was moved aside by --reset. Run coordinator bootstrap --reset to finish the reset and start over.'
+          : `The agent will remove and re-add the member: coordinator explain ${spec.node}`,
       );
     }
     await claimDataDir(host, spec, await ownerOf(host));
@@ -65,7 +67,7 @@ export async function startEtcd(
   if (why !== undefined)
     throw new Fault(
       'refused',
-      `the data of ${spec.node} is not started: ${why}`,
+      `cannot start ${spec.node} on its existing data: ${why}`,
       `coordinator explain ${spec.node}`,
     );
   await rememberFileSystem(host, spec.etcd.dataDir);
@@ -76,7 +78,7 @@ export async function startEtcd(
   return { started: true };
 }
 
-/** Data that is deleted right after the start is known to have been here: the directory is not taken for an unmounted volume. */
+/** Records the file system now, so that data deleted right after the start is not mistaken for an unmounted volume. */
 async function rememberFileSystem({ machine, heal }: AgentHost, dataDir: string): Promise<void> {
   const { id } = await machine.fileSystemOf(dataDir);
   const { fileSystem: known } = await heal.read();
@@ -84,12 +86,12 @@ async function rememberFileSystem({ machine, heal }: AgentHost, dataDir: string)
   await heal.change((memory) => ({ ...memory, fileSystem: { dataDir, id } }));
 }
 
-/** Says to whoever starts etcd that this boot's disk has been looked at. */
+/** Records that the disk was verified during this boot, which allows the service manager to start etcd. */
 export async function clearStart(host: AgentHost): Promise<void> {
   await writeForThisBoot(host, host.paths.diskVerified, await host.machine.bootId());
 }
 
-/** Not synced: after a power cut it counts no more, and where it is missing etcd is not started. */
+/** Skips fsync, because the file is invalid after a reboot anyway and a missing file only prevents a start. */
 async function writeForThisBoot(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   path: string,
@@ -100,8 +102,8 @@ async function writeForThisBoot(
   await files.writeAtomic(path, `${line}\n`, { mode: 0o644, volatile: true });
 }
 
-// systemd takes a start as a job and looks at the unit's conditions a moment later. Until then the unit still looks as if
-// nothing were being started, and the permit must not be taken back for that.
+// systemd queues a start job and evaluates the unit's conditions shortly afterward. Until then the unit appears
+// inactive, which would cause the permit to be revoked too early.
 export async function leftRest({ services, clock }: AgentHost): Promise<void> {
   const atRest = ['inactive', 'conditionFailed', 'failed'];
   await observeUntil(
@@ -112,8 +114,8 @@ export async function leftRest({ services, clock }: AgentHost): Promise<void> {
 }
 
 /**
- * Stops etcd and moves a data dir of this bootstrap aside. Refused for data of anybody else. That this bootstrap is given
- * up here is on disk before anything moves: from then on none of its members starts empty on this host.
+ * Stops etcd and moves this bootstrap's data directory aside. Refuses to touch any other data. The directory is
+ * recorded as retired before the move, so that no member of this bootstrap can start empty on this host again.
  */
 export async function quarantine(host: AgentHost, bootstrapId: string): Promise<{ movedTo: string | null }> {
   const { store, files, services, paths } = host;
@@ -123,7 +125,7 @@ export async function quarantine(host: AgentHost, bootstrapId: string): Promise<
   const view = await judgeDataDir(files, spec.etcd, { record, spec });
   const ours = view.kind === 'ours' && view.bootstrapId === bootstrapId;
   if (view.kind !== 'missing' && view.kind !== 'empty' && !ours) {
-    throw new Fault('refused', `data dir ${dataDir} is not of bootstrap ${bootstrapId}: it is left alone`);
+    throw new Fault('refused', `data directory ${dataDir} does not belong to bootstrap ${bootstrapId} and was left alone`);
   }
   await services.stop(killMs);
   await files.remove(paths.firstStartPermit);
@@ -131,13 +133,16 @@ export async function quarantine(host: AgentHost, bootstrapId: string): Promise<
   return { movedTo: ours ? await quarantineDataDir(host, dataDir, bootstrapId) : null };
 }
 
-/** Who owns etcd's files; undefined: the agent's own account. Throws a Fault where the account is missing. */
+/**
+ * Returns the owner of etcd's files, or undefined if etcd runs as the agent's user. Throws a Fault if the account is
+ * missing.
+ */
 export async function ownerOf(host: AgentHost) {
   const account = await etcdAccount(host);
   if (account.kind === 'missing') {
     throw new Fault(
       'failed',
-      `there is no account ${account.name} on this host`,
+      `account ${account.name} does not exist on this host`,
       'Install the etcd package.',
     );
   }

@@ -1,13 +1,13 @@
 /**
- * How long etcd may take to end before it gets a SIGKILL. Requests under way are answered within milliseconds. After them etcd 3.5 and
- * later wait for clients that watch keys, which do not end by themselves: 7 to 14 s with an election timeout of 1 s, and in that time
- * the member takes no new client.
+ * Grace periods before etcd receives SIGKILL. In-flight requests finish within milliseconds, but etcd 3.5 and later
+ * then wait for open watches, which never close on their own. That takes 7 to 14 s with a 1 s election timeout, during
+ * which the member accepts no new clients.
  *
- * SIGKILL costs no acknowledged write: etcd syncs its log before it answers, and its next start reads what the database lacks from there.
+ * SIGKILL loses no acknowledged writes: etcd syncs the WAL before responding and replays it on the next start.
  */
 
-/** For data that is moved aside: the service is down until the new data is started. */
+/** Used when the data is about to be moved aside. Waiting would only prolong the outage. */
 export const killMs = 0;
 
-/** For a member whose clients go on elsewhere, or here in a moment. */
+/** Used when clients will fail over to another member or reconnect shortly. */
 export const orderlyMsMax = 2_000;

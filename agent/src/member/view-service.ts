@@ -1,4 +1,4 @@
-/** The state of etcd's service as it is sent and shown. */
+/** Converts the etcd service state to its wire and display format. */
 import type { ServiceState } from '@etcd-agent/platform';
 import type { ServiceStateView } from '@etcd-agent/protocol';
 
@@ -29,10 +29,10 @@ function describeExit(exit: Extract<ServiceState, { kind: 'failed' }>['lastExit'
     case 'exited':
       return `exit status ${exit.code}`;
     case 'signalled':
-      return `ended by ${exit.signal}`;
+      return `killed by ${exit.signal}`;
     case 'notStarted':
       return exit.message;
     case 'unknown':
-      return 'its exit status is unknown';
+      return 'exit status unknown';
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A data dir out of the snapshot that the operation names, in the place of the one that was moved aside. It grows inside the
- * data dir under a name that is nobody's content; one rename puts it in place, after its WAL was read.
+ * Restores the operation's snapshot to replace the quarantined data. The data is staged in a hidden subdirectory of the
+ * data directory, and renamed into place once its WAL is verified.
  */
 import { join } from 'node:path';
 import { clusterIdOf, type MemberId } from '@etcd-agent/etcd';
@@ -14,7 +14,7 @@ import type { Snapshots } from '../snapshots/snapshots.js';
 import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData } from './quarantine.js';
 
-/** Idempotent: what was made by a run that was cut short is used where it is whole. */
+/** Idempotent. Reuses the data staged by an interrupted run if it is complete. */
 export async function installRestoredData(
   { host, snapshots, mutex }: { host: AgentHost; snapshots: Pick<Snapshots, 'restore'>; mutex: Mutex },
   operation: string,
@@ -27,7 +27,8 @@ export async function installRestoredData(
     return { placed: false };
   }
   if (before.kind !== 'none') throw notEmpty(spec);
-  // Not in the agent's turn: it takes a minute for some gigabytes, and while the operation is under way nobody else acts here.
+  // Run outside the mutex, because restoring a few gigabytes takes about a minute. The operation already blocks other
+  // changes on this node.
   await restoreDataDir(host, snapshots, spec, made);
   await mutex.run(async () => {
     await requireOperationSpec(host, operation, 'restore');
@@ -54,7 +55,7 @@ async function restoreDataDir(
   if (clusterId !== spec.cluster.clusterId || !nodes.includes(spec.node))
     throw new Fault(
       'refused',
-      `the members ${nodes.join(', ')} are not those of cluster ${spec.cluster.clusterId}`,
+      `the members ${nodes.join(', ')} do not match cluster ${spec.cluster.clusterId}`,
     );
   const owner = await ownerOf(host);
   await files.makeDirectory(
@@ -78,12 +79,12 @@ async function restoreDataDir(
     wal.kind === 'present' ? `cluster ${wal.clusterId}, member ${wal.memberId}` : `no WAL (${wal.kind})`;
   throw new Fault(
     'failed',
-    `what was restored is of ${found}, expected was cluster ${spec.cluster.clusterId}, member ${spec.memberId}`,
-    `look at ${made}, then move it away and run the same command again`,
+    `unexpected restore result: found ${found}; expected cluster ${spec.cluster.clusterId}, member ${spec.memberId}`,
+    `inspect ${made}, then move it aside and run the same command again`,
   );
 }
 
-/** The data is in its place: from now on its member may never start empty again. */
+/** Records that the data is installed. The member must never start empty after this point. */
 async function recordRestored(host: AgentHost, spec: OperationSpec<'restore'>, made: string): Promise<void> {
   await recordDataDir(host, spec, 'begun');
   await installConf(host, spec, 'existing');
@@ -91,5 +92,5 @@ async function recordRestored(host: AgentHost, spec: OperationSpec<'restore'>, m
 }
 
 function notEmpty({ etcd: { dataDir } }: OperationSpec<'restore'>): Fault {
-  return new Fault('refused', `there is data in ${dataDir}, which has to be moved aside first`);
+  return new Fault('refused', `${dataDir} contains data that must be moved aside first`);
 }

@@ -1,16 +1,16 @@
-/** Whether an operation over the whole cluster is under way on this node, and which: the member spec says so. */
+/** Checks the member spec for a cluster-wide operation in progress. */
 import { type ClusterOperation, Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 
 type Where = Pick<AgentHost, 'store' | 'heal'>;
 
-/** A spec that names an operation of this kind. */
+/** A spec with an active operation of kind `K`. */
 export type OperationSpec<K extends ClusterOperation['kind']> = MemberSpec & {
   readonly hold: Extract<ClusterOperation, { kind: K }>;
 };
 
-/** The spec that names this very operation. Throws a Fault where it names another one, or none: nothing is done for it. */
+/** Returns the spec if `operation` is its active operation. Otherwise, throws a Fault. */
 export async function requireOperationSpec<K extends ClusterOperation['kind']>(
   host: Where,
   operation: string,
@@ -22,14 +22,14 @@ export async function requireOperationSpec<K extends ClusterOperation['kind']>(
   const known = spec?.hold === undefined ? 'no operation' : `operation ${spec.hold.id} (${spec.hold.kind})`;
   throw new Fault(
     'refused',
-    `the member spec of this node names ${known}, not ${operation}`,
-    'coordinator status names the operation that is under way, and the command that goes on with it',
+    `operation ${operation} is not active on this node: the member spec has ${known}`,
+    'coordinator status shows the operation in progress and the command to resume it',
   );
 }
 
-/** For everything else that changes this node's member. Throws a Fault while one is under way. */
+/** Throws a Fault if an operation is in progress. Call this before any other change to the member. */
 export async function refuseDuringOperation(host: Where): Promise<void> {
   const hold = (await effectiveSpec(host))?.hold;
   if (hold === undefined) return;
-  throw new Fault('refused', `operation ${hold.id} is under way on this node`, hold.command);
+  throw new Fault('refused', `operation ${hold.id} is in progress on this node`, hold.command);
 }

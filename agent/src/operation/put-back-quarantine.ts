@@ -1,6 +1,6 @@
 /**
- * Taking a restore back: what it had moved aside on this node is put in its place again, by one rename, and what it has put there
- * is moved aside.
+ * Undoes a restore on this node: moves the restored data aside, then atomically renames the quarantined data back into
+ * place.
  */
 import { join } from 'node:path';
 import { Fault } from '@etcd-agent/protocol';
@@ -13,8 +13,8 @@ import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData, quarantineForOperation, stopEtcd } from './quarantine.js';
 
 /**
- * Where the operation that is undone has moved nothing usable aside, etcd is stopped and its data stays: a node that came to the
- * restored cluster later rejoins by the ordinary repair when this operation has ended.
+ * If the restore quarantined no usable data, stops etcd and leaves its data in place. This applies to nodes added after
+ * the restore, which rejoin through a normal repair once the undo completes.
  */
 export async function putBackQuarantine(host: AgentHost, operation: string): Promise<{ putBack: boolean }> {
   const spec = await requireOperationSpec(host, operation, 'undo');
@@ -38,14 +38,14 @@ export async function putBackQuarantine(host: AgentHost, operation: string): Pro
   return { putBack: true };
 }
 
-/** The member that this node is again is the one that its WAL names: a repair may have given it another id than the spec's. */
+/** Takes the member ID from the WAL rather than the spec, because a repair may have changed it. */
 async function recordPutBack(host: AgentHost, spec: OperationSpec<'undo'>): Promise<void> {
   const { bootstrapId, clusterId } = spec.cluster;
   const wal = await readWal(host.files, join(spec.etcd.dataDir, 'member', 'wal'));
   if (wal.kind !== 'present' || wal.clusterId !== clusterId)
-    throw new Fault('failed', `${spec.etcd.dataDir} has no WAL of cluster ${clusterId} after all`);
+    throw new Fault('failed', `${spec.etcd.dataDir} does not contain the expected WAL for cluster ${clusterId}`);
   await host.heal.change((memory) => ({ ...memory, member: { bootstrapId, memberId: wal.memberId } }));
-  // A repair that the operation cut short begins anew, if it is still needed.
+  // Discard any repair that the operation interrupted. It starts over if it is still needed.
   if ((await host.heal.journal())?.bootstrapId === bootstrapId) await host.heal.closeJournal();
   await recordDataDir(host, { ...spec, memberId: wal.memberId }, 'begun');
   await installConf(host, spec, 'existing');

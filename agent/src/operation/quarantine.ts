@@ -1,6 +1,6 @@
 /**
- * Moving a node's data aside for an operation, under a name that follows from the operation: where it is need not be
- * remembered, and a step that was cut short finds what it has done.
+ * Moves a node's data aside for an operation. The destination is derived from the operation ID, so an interrupted step
+ * can find it without stored state.
  */
 import { type ClusterOperation, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import { walTail } from '../heal/local-facts.js';
@@ -11,7 +11,10 @@ import { findQuarantine } from '../member/find-quarantine.js';
 import { killMs } from '../member/stop-deadlines.js';
 import { requireOperationSpec } from './operation-spec.js';
 
-/** Stops etcd; moves data of a former cluster aside. Nothing is moved where this cluster's data is there already. */
+/**
+ * Stops etcd and moves the previous cluster's data aside. Does nothing if the target cluster's data is already in
+ * place.
+ */
 export async function quarantineForOperation(
   host: AgentHost,
   operation: string,
@@ -23,13 +26,13 @@ export async function quarantineForOperation(
   if (content.kind === 'foreign')
     throw new Fault(
       'refused',
-      `${spec.etcd.dataDir}: ${content.why}: it is of no cluster that this one was before, and left alone`,
-      `look at it, then move it away yourself (mv ${spec.etcd.dataDir} ${spec.etcd.dataDir}.old), and run the same command again`,
+      `${spec.etcd.dataDir}: ${content.why}; the data is not from an earlier incarnation of this cluster and was left alone`,
+      `inspect the directory, move it aside (mv ${spec.etcd.dataDir} ${spec.etcd.dataDir}.old), and run the same command again`,
     );
   await stopEtcd(host);
-  // Whoever wanted this member replaced meant the one whose data goes now.
+  // Drop any pending replacement request, because it referred to the member being quarantined.
   await host.heal.change(({ order: _, ...memory }) => memory);
-  // One that was joining may have written its first files since.
+  // Check again, because a joining member may have written its first files in the meantime.
   const left = await classifyData(host, spec);
   if (left !== 'own' && left.kind === 'former') {
     await recordDataDir(host, spec, 'retired');
@@ -38,7 +41,7 @@ export async function quarantineForOperation(
   return { movedTo: (await findQuarantine(host, spec, operation))?.path ?? null };
 }
 
-/** Ends it at once (`killMs`), and takes back whatever would let it start again. */
+/** Kills etcd immediately and removes the files that would allow it to restart. */
 export async function stopEtcd({ services, files, paths }: AgentHost): Promise<void> {
   await files.remove(paths.diskVerified);
   await services.stop(killMs);
@@ -47,10 +50,10 @@ export async function stopEtcd({ services, files, paths }: AgentHost): Promise<v
 }
 
 type Content =
-  /** Data of the spec's own cluster and member: it was put there by this operation. */
+  /** Data that matches the spec's cluster and member, installed by this operation. */
   'own' | { readonly kind: 'none' | 'former' } | { readonly kind: 'foreign'; readonly why: string };
 
-/** Whose data is in the place of this node's. Throws a Fault where nobody can tell. */
+/** Determines which cluster the data directory belongs to. Throws a Fault if it cannot be inspected. */
 export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<Content> {
   const { files, store } = host;
   const { dataDir } = spec.etcd;
@@ -62,26 +65,26 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
       return { kind: 'none' };
     case 'ours':
       if (view.wal.kind === 'present') return 'own';
-      // The directory is the one that this agent recorded, whatever is left of what was in it.
+      // This is the directory that the agent recorded, so any remaining files are ours.
       return (await files.list(dataDir)).some(isContent) ? { kind: 'former' } : { kind: 'none' };
     case 'foreign': {
-      // Put back already, or never gone; that the ids are not the ones remembered is for the ordinary rules to judge.
+      // The data was already moved back, or never moved. The healing rules handle any member ID mismatch.
       if (spec.hold?.kind === 'undo' && view.clusterId === spec.cluster.clusterId) return 'own';
       const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === view.clusterId) === true;
       return isFormer ? { kind: 'former' } : { kind: 'foreign', why: view.why };
     }
     case 'unknown':
-      throw new Fault('failed', `${dataDir} cannot be looked at: ${view.why}`);
+      throw new Fault('failed', `cannot inspect ${dataDir}: ${view.why}`);
   }
 }
 
-/** The volume of the data may not be mounted now: what is put in its place would be gone when it is. */
+/** If the data volume is unmounted, anything written to its mount point would be hidden once it is mounted again. */
 async function refuseOtherDisk(host: AgentHost, spec: MemberSpec): Promise<void> {
   if ((await fileSystemOf(host, spec)) !== 'other') return;
   throw new Fault(
     'refused',
-    `another file system than before is under ${spec.etcd.dataDir}: it may be an unmounted volume`,
-    `mount it; or, if this is the right one: coordinator node accept-disk ${spec.node}; then run the same command again`,
+    `${spec.etcd.dataDir} is on a different file system than before; its volume may be unmounted`,
+    `mount the volume, or accept the new file system with coordinator node accept-disk ${spec.node}; then run the same command again`,
   );
 }
 
@@ -94,7 +97,7 @@ async function fileSystemOf(
   return (await machine.fileSystemOf(dataDir)).id === known.id ? 'same' : 'other';
 }
 
-/** What any operation has left here; changes nothing. */
+/** Reports an operation's on-disk state on this node. Read-only. */
 export async function observeOperation(host: AgentHost, operation: string): Promise<OperationView> {
   const spec = await effectiveSpec(host);
   if (spec === undefined)

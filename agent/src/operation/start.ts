@@ -1,4 +1,4 @@
-/** Starting etcd for an operation: on the data that it has put there, and on nothing else. */
+/** Starts etcd during an operation, but only on the data that the operation installed. */
 import { Fault } from '@etcd-agent/protocol';
 import { completePems } from '../certificates/stored-pems.js';
 import type { AgentHost } from '../host/agent-host.js';
@@ -17,7 +17,7 @@ export async function startForOperation(
   if ((await classifyData(host, spec)) !== 'own')
     throw new Fault(
       'refused',
-      `${spec.etcd.dataDir} holds no data of cluster ${spec.cluster.clusterId}: etcd is not started`,
+      `cannot start etcd: ${spec.etcd.dataDir} contains no data for cluster ${spec.cluster.clusterId}`,
       spec.hold.command,
     );
   const pems = await completePems(host);

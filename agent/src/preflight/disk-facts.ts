@@ -1,18 +1,18 @@
-/** Whether etcd's data can lie in a place of this host: the agent reaches it, there is room, the disk is quick. */
+/** Checks a proposed data directory for accessibility, free space and fsync latency. */
 import type { PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { explainInaccessible } from '../host/inaccessible-path.js';
 
 type Where = { readonly files: AgentHost['files']; readonly paths: Pick<AgentHost['paths'], 'stateDir'> };
 
-/** Measuring writes a file for a moment. */
+/** Writes a temporary file to measure fsync latency. */
 export async function diskFacts({ files, paths }: Where, dataDir: string): Promise<PreflightFacts['disk']> {
   const own = [paths.stateDir, '/etc/etcd-agent'].find((place) => `${dataDir}/`.startsWith(`${place}/`));
   if (own !== undefined) {
     return {
       kind: 'failed',
-      why: `${dataDir} is in ${own}, which a purge of the package etcd-agent removes`,
-      next: 'give the node another dataDir',
+      why: `${dataDir} is in ${own}, which is deleted when the etcd-agent package is purged`,
+      next: 'set a different dataDir for the node',
     };
   }
   try {

@@ -1,6 +1,6 @@
 /**
- * Variables that somebody has set for etcd on this host, and that do not count there: a proxy, which etcd never uses, and what
- * drop-ins of an operator (systemctl edit etcd) set of what etcd.conf decides.
+ * Finds environment variables that will have no effect on etcd: proxy settings, which it never uses, and values in
+ * operator drop-ins (systemctl edit etcd) that etcd.conf overrides.
  */
 import { alwaysInConf, parseEnvFile, parseUnit } from '@etcd-agent/etcd';
 import { conflictingVariables, proxyVariablesIn, type UnitReading } from '@etcd-agent/platform';
@@ -11,7 +11,7 @@ import { confHead } from '../member/etcd-files.js';
 
 type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;
 
-/** `environment`: the agent's own, which has what systemd gives to every service. */
+/** `environment` is the agent's environment, which includes the variables that systemd passes to every service. */
 export async function environmentFacts(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   unit: UnitReading | undefined,

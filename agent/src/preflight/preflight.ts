@@ -1,6 +1,6 @@
 /**
- * Preflight on this host: facts for the coordinator to judge, and temporary listeners on the two etcd ports, so that the
- * other nodes can try to reach them before etcd is there.
+ * Collects host facts for the coordinator's preflight checks. Also opens temporary listeners on both etcd ports, so
+ * that other nodes can test connectivity before etcd starts.
  */
 import { realpath } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
@@ -26,20 +26,20 @@ import { snapshotFacts } from '../snapshots/requirements.js';
 import { diskFacts } from './disk-facts.js';
 import { environmentFacts } from './environment-facts.js';
 
-/** Listeners that nobody ended are gone after this: probing takes seconds. */
+/** Abandoned listeners are closed after this time. Probing takes only seconds. */
 const listenersMsMax = 60_000;
 
-/** The answer of a temporary listener, one JSON line. */
+/** A temporary listener's response, sent as one line of JSON. */
 export interface ProbeGreeting {
   readonly nonce: string;
   readonly sourceAddress: string;
 }
 
-/** The preflight of one coordinator's connection. */
+/** Preflight state for one coordinator connection. */
 export class Preflight {
   private servers: Server[] = [];
   private expiry: NodeJS.Timeout | undefined;
-  /** The coordinator has hung up: nothing may be opened for it any more. */
+  /** Set when the coordinator disconnects, after which no listeners may be opened. */
   private over = false;
 
   constructor(
@@ -58,7 +58,7 @@ export class Preflight {
     const { store, files, services } = host;
     const [record, spec, state] = await Promise.all([
       store.dataDirRecord(),
-      // After a repair the data is of another member than the coordinator's spec names.
+      // After a repair, the member ID differs from the one in the coordinator's spec.
       effectiveSpec(host),
       services.observe(),
     ]);
@@ -70,7 +70,7 @@ export class Preflight {
       this.listen(params.peer, params.nonce, etcdRuns),
     ]);
     const dataDir = await judgeDataDir(files, params, { record, spec });
-    // Measuring writes a file for a moment: not in a directory that is somebody else's, not even there.
+    // The disk check writes a temporary file, which is not allowed in a directory that we do not own.
     const mayWrite = dataDir.kind !== 'foreign' && dataDir.kind !== 'unknown';
     const [etcd, unit, environment, disk, memory, account, snapshots] = await Promise.all([
       etcdFacts(host),
@@ -103,7 +103,7 @@ export class Preflight {
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   }
 
-  /** Answers probes at this endpoint until `end`. */
+  /** Responds to probes at this endpoint until `end` is called. */
   async listen(at: EndpointAddress, nonce: string, etcdRuns: boolean): Promise<PortState> {
     const server = createServer((socket) => {
       const greeting: ProbeGreeting = { nonce, sourceAddress: withoutIpv4Prefix(socket.remoteAddress ?? '') };
@@ -117,7 +117,7 @@ export class Preflight {
       server.listen({ host: at.host, port: at.port, exclusive: true }, () => resolve({ kind: 'listening' }));
     });
     if (outcome.kind !== 'listening') return outcome;
-    // It may have hung up while this was being opened; the port is etcd's next.
+    // The coordinator may have disconnected while the listener was opening. Release the port for etcd.
     if (this.over) {
       server.close();
       return { kind: 'failed', why: 'the link was closed' };
@@ -141,8 +141,8 @@ function portState(error: NodeJS.ErrnoException, etcdRuns: boolean): PortState {
   }
 }
 
-// The drop-in owns ExecStart, so flags of a distribution's unit do no harm once it is in place; what they were is told,
-// because an operator who set them will miss them. Only a unit that is masked or unreadable stops a bootstrap.
+// Our drop-in overrides ExecStart, so flags in the distribution's unit are harmless. They are reported because the
+// operator may rely on them. Only a masked or unreadable unit blocks a bootstrap.
 async function unitFacts(
   { files }: AgentHost,
   unit: UnitReading | undefined,
@@ -150,7 +150,7 @@ async function unitFacts(
   if (unit === undefined) return { style: 'none', detail: 'the agent runs etcd itself' };
   switch (unit.kind) {
     case 'missing':
-      return { style: 'none', detail: 'no etcd.service: one will be written' };
+      return { style: 'none', detail: 'no etcd.service; it will be created' };
     case 'masked':
       return { style: 'unknown', detail: 'etcd.service is masked' };
     case 'unknown':
@@ -177,19 +177,19 @@ async function unitFacts(
 }
 
 /**
- * The texts of the unit's environment files, one after the other: Debian's unit takes etcd's flags from a variable that
- * operators set in /etc/default/etcd. `shown` as systemctl prints it, `/path (ignore_errors=yes)` a line.
+ * Concatenates the unit's environment files, because Debian's unit takes etcd's flags from a variable in
+ * /etc/default/etcd. `shown` is systemctl output, with one `/path (ignore_errors=yes)` entry per line.
  */
 async function environmentTexts(files: AgentHost['files'], shown: string): Promise<string> {
   const paths = shown.split('\n').flatMap((line) => /^(\/.*) \(ignore_errors=\w+\)$/.exec(line)?.[1] ?? []);
   const texts = await Promise.all(
-    // A file that cannot be read is one that systemd does not read either, or says so itself when it starts the unit.
+    // Skip unreadable files. systemd either ignores them too or reports them when it starts the unit.
     paths.map((path) => optionalText(files, path).catch(() => undefined)),
   );
   return texts.map((text) => text ?? '').join('\n');
 }
 
-/** Where the link to it leads. */
+/** Returns the path of the etcd binary with symlinks resolved. */
 async function realProgram(host: AgentHost): Promise<string> {
   const program = await etcdProgram(host);
   return realpath(program).catch(() => program);
@@ -204,7 +204,8 @@ async function accountFacts(host: AgentHost, dataDir: string): Promise<Preflight
       return { kind: 'missing', name: account.name };
     case 'account': {
       const { name, owner } = account;
-      // What the agent makes for it, data dir and configuration, it is given at the start.
+      // Check only the parents. The agent sets the permissions of the data and configuration directories before
+      // starting etcd.
       const needed = [dataDir, host.paths.etcdConfigDir, await realProgram(host)].map((path) =>
         dirname(path),
       );

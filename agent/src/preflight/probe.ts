@@ -1,6 +1,4 @@
-/**
- * Trying to reach the other nodes' doors from this host, all at once, as etcd and the agents will have to.
- */
+/** Tests connectivity from this host to the other nodes' etcd and agent ports, in parallel. */
 import { connect } from 'node:net';
 import { certificatePem, readCertificate } from '@etcd-agent/pki';
 import { DialError, dialLink, withoutIpv4Prefix } from '@etcd-agent/platform';
@@ -19,12 +17,12 @@ import {
 import type { StoredIdentity } from '../host/store.js';
 import type { ProbeGreeting } from './preflight.js';
 
-/** Within a data centre a connection takes milliseconds; a dropped SYN is sent again after one second. */
+/** Connecting within a data center takes milliseconds, and a dropped SYN is retransmitted after 1 s. */
 const probeMsMax = 3_000;
 
 type Outcome = ProbeResult['outcome'];
 
-/** One result per target, in the order of the targets. Never rejects. */
+/** Returns one result per target, in the same order. Never rejects. */
 export function probeAll(
   identity: StoredIdentity,
   nonce: string,
@@ -40,7 +38,7 @@ export function probeAll(
   );
 }
 
-/** Over the link, with certificates on both sides: as agents will ask each other later. */
+/** Connects with mutual TLS, as agents do in normal operation. */
 async function probeAgent(identity: StoredIdentity, target: ProbeTarget): Promise<Outcome> {
   try {
     const channel = await dialLink({
@@ -58,7 +56,7 @@ async function probeAgent(identity: StoredIdentity, target: ProbeTarget): Promis
             found?.role === 'agent' && found.cluster === identity.cluster && found.name === target.node;
           return right
             ? undefined
-            : `the agent there is ${found?.name ?? 'of no cluster'}, not ${target.node}`;
+            : `the agent at that address is ${found?.name ?? 'unidentified'}, not ${target.node}`;
         },
       },
       limits: { ...limits, handshakeMsMax: probeMsMax },
@@ -72,7 +70,7 @@ async function probeAgent(identity: StoredIdentity, target: ProbeTarget): Promis
   }
 }
 
-/** A bare TCP connection: a temporary listener answers with its greeting, an etcd that already runs says nothing. */
+/** Opens a plain TCP connection. A temporary listener responds with a greeting, whereas a running etcd sends nothing. */
 function probePort(nonce: string, target: ProbeTarget): Promise<Outcome> {
   return new Promise((resolve) => {
     const { host, port } = target.endpoint;
@@ -84,11 +82,11 @@ function probePort(nonce: string, target: ProbeTarget): Promise<Outcome> {
       resolve(outcome);
     };
     socket.setTimeout(probeMsMax, () =>
-      finish(connected ? { kind: 'connected' } : failed(`no answer in ${probeMsMax} ms`)),
+      finish(connected ? { kind: 'connected' } : failed(`no response within ${probeMsMax} ms`)),
     );
     socket.on('connect', () => {
       connected = true;
-      // A running etcd waits for a TLS hello that never comes: it was reached, and that is all there is to know.
+      // A running etcd waits for a TLS ClientHello. The connection already proves reachability, so use a short timeout.
       socket.setTimeout(500);
     });
     socket.on('data', (chunk) => {
@@ -105,7 +103,7 @@ function readGreeting(text: string, nonce: string): Outcome {
     if (greeting.nonce === nonce && typeof greeting.sourceAddress === 'string') {
       return { kind: 'reached', sourceAddress: withoutIpv4Prefix(greeting.sourceAddress) };
     }
-    return failed('another program listens there: it does not know the nonce of this preflight');
+    return failed('another program is listening on that port: it did not return the preflight nonce');
   } catch {
     return { kind: 'connected' };
   }

@@ -1,4 +1,7 @@
-/** Checks what a throwaway etcd cannot show: the real addresses and the real database. No member has to be running. */
+/**
+ * Checks the real listen addresses and database, which a throwaway etcd cannot test. The member does not have to be
+ * running.
+ */
 import { allocatedBytes, parseEnvFile } from '@etcd-agent/etcd';
 import { acceptsConnections, probeListen, readStartedWith } from '@etcd-agent/platform';
 import type { EndpointAddress, HostCheck, PortState, RehearsedSettings } from '@etcd-agent/protocol';
@@ -8,7 +11,7 @@ import { databaseOf } from '../member/read-database.js';
 import { endpointOf, isUnixSocket, isWildcard, metricsOption, overlap, splitURLs } from './plan/listeners.js';
 
 const connectMsMax = 1_000;
-/** An etcd in a crash loop holds its ports only for moments, unlike another program. */
+/** Check repeatedly to distinguish another program from a crash-looping etcd, which holds its ports only briefly. */
 const confirmations = 3;
 const confirmAgainMs = 50;
 
@@ -43,9 +46,9 @@ export async function checkHost(
   return { problems, awaitsProbe, databaseBytes };
 }
 
-const reasons = { inUse: 'another program uses the port', notLocal: 'the address is not on this host' };
+const reasons = { inUse: 'the port is in use by another program', notLocal: 'the address is not on this host' };
 
-/** The endpoints that the member holds, or may bind at any moment. */
+/** Returns the endpoints that the member has bound or may bind at any moment. */
 async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
   const { files, paths } = host;
   const running = (await isRunning(host)) ? await readStartedWith(files, paths.startedWith) : undefined;

@@ -6,7 +6,7 @@ import { membershipLock } from '../heal/cluster-lock.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { ThrowawayEtcd } from './throwaway-etcd.js';
 
-/** Good settings need about 0.2 s. The margin is for overloaded hosts: only an etcd that runs without answering uses it up. */
+/** Valid settings take about 0.2 s. The margin allows for overloaded hosts; only a hung etcd reaches the timeout. */
 const serveMsMax = 60_000;
 const callMsMax = 15_000;
 const pollMs = 15;
@@ -16,7 +16,7 @@ const rejectionsMax = 3;
 
 type Host = Pick<AgentHost, 'clock' | 'connectEtcd'>;
 
-/** Each request may be repeated, and fails with an EtcdError. */
+/** Each request must be safe to retry and must throw an EtcdError on failure. */
 export type Requests = (admin: EtcdAdmin) => [action: string, send: () => Promise<unknown>][];
 
 /** Returns the problem, or undefined if etcd serves every request. */
@@ -61,7 +61,7 @@ export async function exercise(
 export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnType<Requests> {
   const addLearner = async () => {
     if (!featuresOf(version).learners || (await admin.memberList({ linearizable: false })).length > 1) return;
-    // etcd dials its learner, so the URL is a port that the throwaway itself holds.
+    // etcd connects to the learner, so use one of the throwaway's own ports as the peer URL.
     await admin.memberAdd([admin.endpoint], 'learner');
   };
   const expectNoAlarm = async () => {

@@ -1,6 +1,6 @@
 /**
- * Tries a node's new certificates on OpenSSL and on etcd's Go verifier, which build chains differently. The agent presents every chain itself,
- * so the node's keys never reach the throwaway etcd.
+ * Tests a node's new certificates against both OpenSSL and etcd's Go verifier, which build chains differently. The
+ * agent presents every chain itself, so the node's keys never reach the throwaway etcd.
  */
 import { isIPv6 } from 'node:net';
 import { EtcdError, parseEtcdVersion } from '@etcd-agent/etcd';
@@ -134,7 +134,7 @@ async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertifica
   return chains;
 }
 
-/** Adds the CAs of the running member, unless they include one of the given trusts or have expired. */
+/** Adds the CAs loaded by the running member, unless they have expired or already include one of the requested CA sets. */
 async function trustsOf(
   host: AgentHost,
   { trusts, running }: Params<AgentMethods, 'pki.rehearse'>,
@@ -157,7 +157,7 @@ function accept({ name, cert, authority }: Chain, role: TlsRole, trust: Trusted)
   return `accept the ${name} certificate issued by ${issuer} from a TLS ${role} under the root ${root}`;
 }
 
-/** The peer learns only "bad certificate"; the reason is in etcd's log. */
+/** Extracts the verification error from etcd's log, because the TLS peer receives only "bad certificate". */
 function verifierMessage(log: string): string | undefined {
   return /x509: (?:[^"\\\n]|\\.)*/.exec(log)?.[0].replaceAll('\\', '');
 }

@@ -1,4 +1,4 @@
-/** Tries a binary and settings on a throwaway etcd. The member is not involved, so it may be down. */
+/** Tests a binary and settings on a throwaway etcd. This works even if the real member is down. */
 import { EtcdConfError, effectiveQuota, isOptionEnabled, parseEtcdVersion } from '@etcd-agent/etcd';
 import { lockableBytes } from '@etcd-agent/platform';
 import { type RehearsalResult, type RehearsedSettings, sizeText } from '@etcd-agent/protocol';

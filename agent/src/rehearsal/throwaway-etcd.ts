@@ -1,4 +1,4 @@
-/** The files and the process of a throwaway etcd, from creation to removal. */
+/** Creates, runs and cleans up a throwaway etcd. */
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type EtcdVersion, exitMessage, parseEnvFile } from '@etcd-agent/etcd';
@@ -41,7 +41,7 @@ export interface ThrowawayEtcd extends Omit<Throwaway, 'stop'> {
   log(): Promise<string>;
 }
 
-/** Runs `check` against a throwaway etcd, and returns its finding. Throws EtcdConfError for invalid settings. */
+/** Runs `check` against a throwaway etcd and returns its result. Throws EtcdConfError for invalid settings. */
 export async function findProblem(
   host: AgentHost,
   candidate: Candidate,

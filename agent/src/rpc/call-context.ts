@@ -1,4 +1,4 @@
-/** What a handler of the agent's methods is given beside its parameters. */
+/** The context passed to every RPC handler. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/store.js';
@@ -10,7 +10,7 @@ import type { SnapshotSchedule } from '../snapshots/schedule.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import type { Caller } from './listener.js';
 
-/** What one connection may use. */
+/** Created once per connection. */
 export interface CallContext {
   readonly host: AgentHost;
   readonly self: AgentSelf;
@@ -20,12 +20,12 @@ export interface CallContext {
   readonly installer: Installer;
   readonly snapshots: Snapshots;
   readonly schedule: SnapshotSchedule;
-  /** Its `mutex` runs one change at a time, the loops' own steps included. */
+  /** `reconciler.mutex` serializes all changes, including those made by the loops. */
   readonly reconciler: Reconciler;
-  /** The spec changed: the loops and the listener read it again. */
+  /** Notifies the loops and the listener that the spec has changed. */
   readonly onSpec: (spec: MemberSpec) => void;
-  /** The agent has another certificate for its key. */
+  /** Called after the agent's certificate is renewed. */
   readonly onRenewed: (identity: StoredIdentity) => void;
-  /** The caller begins a member that has nothing yet. */
+  /** Called when the coordinator bootstraps a member that has no data yet. */
   readonly onFirstStart: () => void;
 }

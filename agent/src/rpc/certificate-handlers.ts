@@ -81,7 +81,7 @@ async function install({ host, reconciler }: CallContext, issued: IssuedCertific
     spec !== undefined &&
     (await host.services.observe()).kind === 'active'
   ) {
-    await reconciler.healer.events.record('done', 'certificateEnds', 'etcd restarts: its CA had expired');
+    await reconciler.healer.events.record('done', 'certificateEnds', 'restarting etcd because the CA it loaded has expired');
     await restartEtcd(host, reconciler, spec);
   }
 }

@@ -1,4 +1,4 @@
-/** Whether an agent shows the certificate that it was enrolled with last, or one that renews it. Pure. */
+/** Checks that an agent presents the certificate from its latest enrolment, or a renewal of it. Performs no I/O. */
 import type { Certificate } from '@etcd-agent/pki';
 import type { SpecAgent } from '../host/agent-host.js';
 

@@ -1,4 +1,4 @@
-/** `etcd.restart`: restarts this member or its host for an operator, if the cluster can spare it. */
+/** `etcd.restart` restarts this member or its host at an operator's request, if the cluster can tolerate it. */
 import { rebootHost } from '@etcd-agent/platform';
 import type { AgentMethods, GuardView } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
@@ -19,10 +19,10 @@ import { recordRefusal } from './refusals.js';
 
 type RestartRequest = z.infer<AgentMethods['etcd.restart']['params']>;
 
-/** An answer has left by then. */
+/** Time allowed for sending the response before a reboot. */
 const answeredMs = 500;
 
-/** The caller holds the agent's mutex. */
+/** The caller must hold the agent's mutex. */
 export async function guardedRestart(
   host: AgentHost,
   reconciler: Reconciler,
@@ -31,7 +31,7 @@ export async function guardedRestart(
   const { mutex, healer } = reconciler;
   const { by, program, generation, host: wholeHost = false } = request;
   if (wholeHost && host.services.kind !== 'systemd')
-    throw new Fault('refused', 'this agent does not run under systemd, so it does not restart its host');
+    throw new Fault('refused', 'cannot reboot the host: this agent does not run under systemd');
   const version = program === undefined ? undefined : (await findChoice(host, program)).version;
   const first = await judge(healer, request, version);
   let { guards } = first;
@@ -47,11 +47,11 @@ export async function guardedRestart(
     await healer.events.record(
       'operator',
       'restartEtcd',
-      `${wholeHost ? 'the host restarts' : 'restarted'} for ${by}: generation ${generation}${version === undefined ? '' : `, etcd ${version}`}`,
+      `${wholeHost ? 'host rebooted' : 'restarted'} by ${by}: generation ${generation}${version === undefined ? '' : `, etcd ${version}`}`,
     );
     await beginRestartTrial(host, judged.spec, program);
     if (!isAllowed()) return;
-    // Stopped before the lock is released, so that the other agents see it down.
+    // Stop etcd before releasing the lock, so that the other agents see that it is down.
     if (wholeHost) await host.services.stop(orderlyMsMax);
     else await restartEtcd(host, reconciler, (await healer.spec())!, program);
     restarted = true;
@@ -71,19 +71,20 @@ export async function guardedRestart(
     );
     if (locked.kind !== 'done') guards = [...guards, guard('lock', false, whyNotLocked(locked))];
   }
-  // The reboot waits for the answer to leave, and holds the mutex so that healing does not start etcd meanwhile.
+  // Delay the reboot until the response is sent. Hold the mutex so that healing does not start etcd in the meantime.
   if (restarted && wholeHost)
     void mutex
       .run(() => host.clock.sleep(answeredMs).then(rebootHost))
-      .catch((error: unknown) => host.log.error({ err: error }, 'the host was not restarted'));
+      .catch((error: unknown) => host.log.error({ err: error }, 'cannot reboot the host'));
   if (!restarted)
     await recordRefusal(healer.events, { rule: 'restartEtcd', what: 'not restarted', by, guards });
   return { guards: [...guards], restarted };
 }
 
 /**
- * Guards of a restart: the others do without this member, which answers and does not lead, and nothing else is under way. Where
- * there are too few to do without one, an operator may have said that the service stops for it. `voters` can take the lock; undefined if none is needed.
+ * Evaluates the restart guards: the cluster must keep quorum, the member must be a responsive follower, and no other
+ * change may be in progress. With fewer than three voters, the operator can accept downtime instead. The returned
+ * `voters` are the clients to acquire the lock through, or undefined if no lock is needed.
  */
 async function judge(
   healer: Healer,
@@ -101,26 +102,27 @@ async function judge(
     guard(
       'noHold',
       spec.hold === undefined,
-      spec.hold === undefined ? 'no operation holds this node' : `operation ${spec.hold.id} holds this node`,
+      spec.hold === undefined ? 'no operation is in progress on this node' : `operation ${spec.hold.id} is in progress on this node`,
     ),
     guard(
       'noRepair',
       journal === undefined,
-      journal === undefined ? 'no repair is under way' : `a repair is under way (${journal.stage})`,
+      journal === undefined ? 'no repair is in progress' : `a repair is in progress (${journal.stage})`,
     ),
-    guard('notFenced', fencedBy === undefined || fencedBy <= spec.generation, 'no newer cluster was seen'),
+    guard('notFenced', fencedBy === undefined || fencedBy <= spec.generation, 'no newer cluster was detected'),
     guard(
       'answers',
       own.kind === 'answers' || version !== undefined || repair === true,
-      own.kind === 'answers' ? 'etcd answers' : 'etcd does not answer: healing sees to it',
+      own.kind === 'answers' ? 'etcd is responding' : 'etcd is not responding; healing will handle it',
     ),
-    // It would be stopped, and not started again.
+    // Without a WAL, etcd could not start again after being stopped.
     guard('data', data.wal.kind === 'present', walWords[data.wal.kind]),
     guard('version', objection === undefined, objection ?? 'the installed etcd can start on this data'),
   ];
-  // A member that has recovered since the request gets the ordinary guards.
+  // If the member has recovered since the request, the normal guards apply.
   const isRepair = repair === true && !('healthy' in own && own.healthy);
-  // A stopped member has no vote to lose, and a cluster without a quorum has no lock. A silent member may still vote.
+  // Skip the lock if the member is stopped or the cluster has no quorum. An unresponsive member does not qualify,
+  // because it may still be voting.
   if (isRepair && (!runs(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
     return { ...seen, voters: undefined, guards };
   if (cluster.kind === 'unknown')
@@ -129,7 +131,7 @@ async function judge(
   const { n, healthy } = countsWithout(cluster, undefined);
   if (stopsService === true && n < 3) {
     const all = guard('quorum', healthy === n, `${healthy} of ${n} voters healthy, all needed`);
-    // A single member keeps the lock itself.
+    // In a single-member cluster, the lock is stored on the member being restarted.
     const voters = votersBut(observation.endpoints, cluster.members, n === 1 ? undefined : id);
     return { ...seen, voters, guards: [...guards, all] };
   }
@@ -141,7 +143,7 @@ async function judge(
       guard(
         'notLeader',
         cluster.leader !== id || isRepair,
-        cluster.leader === id ? 'this member leads' : 'another member leads',
+        cluster.leader === id ? 'this member is the leader' : 'another member is the leader',
       ),
       guardLosing(cluster, id),
     ],
@@ -149,9 +151,9 @@ async function judge(
 }
 
 const walWords = {
-  present: 'its data is on the disk',
-  none: 'its data is gone from the disk: healing replaces the member',
-  unreadable: 'its data cannot be read: healing sees to it',
+  present: "the member's data is present",
+  none: "the member's data is missing; healing will replace the member",
+  unreadable: "the member's data cannot be read; healing will handle it",
 } as const;
 
 function guard(name: string, ok: boolean, reason: string): GuardView {

@@ -1,6 +1,6 @@
 /**
- * What the agent answers, method by method. Thin: each handler checks what only it can check and calls what does the
- * work. Roles were checked before by the method table.
+ * The agent's RPC handlers. Each performs its method-specific checks and delegates the work. Caller roles have already
+ * been checked against the method table.
  */
 import { shareableText, unitLog } from '@etcd-agent/platform';
 import { type AgentMethods, Fault, type Handlers, type MemberSpec, type Waiting } from '@etcd-agent/protocol';
@@ -33,7 +33,7 @@ const agentUnit = 'etcd-agent.service';
 
 const answers: Handlers<AgentMethods, CallContext> = {
   async 'agent.hello'(_params, { host, self, identity }) {
-    // The coordinator speaks to the new identity: the token has done its work on both sides.
+    // The coordinator has connected using the new identity, so the token is no longer needed.
     const token = await host.store.joinToken();
     if (token?.id === identity.tokenId) await host.store.removeJoinToken();
     const spec = await host.store.spec();
@@ -86,7 +86,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
 
   'link.renew': (renewed, { host, identity, reconciler: { mutex }, onRenewed }) =>
     mutex.run(async () => {
-      // The link may be older than a renewal.
+      // Reload the identity, which may have been renewed since this link was opened.
       onRenewed(await renewIdentity(host, (await host.store.identity()) ?? identity, renewed));
       return {};
     }),
@@ -99,7 +99,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
     mutex.run(async () => {
       const isFirst = (await host.store.spec()) === undefined;
       const changed = await applySpec(host, identity, spec);
-      // A reinstalled host is not started by anybody but its healing.
+      // On a reinstalled host, healing starts etcd instead of the coordinator.
       if (isFirst && spec.replaces === undefined) onFirstStart();
       onSpec(spec);
       return { changed };
@@ -123,7 +123,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
     mutex.run(async () => {
       await refuseDuringOperation(host);
       const { movedTo } = await quarantine(host, bootstrapId);
-      host.log.warn({ bootstrapId, movedTo }, 'data dir moved aside');
+      host.log.warn({ bootstrapId, movedTo }, 'data directory moved aside');
       const [spec, record] = await Promise.all([effectiveSpec(host), host.store.dataDirRecord()]);
       const dataDir =
         spec === undefined
@@ -143,8 +143,10 @@ const answers: Handlers<AgentMethods, CallContext> = {
 export const handlers = convertHostErrors<AgentMethods, CallContext>(recordRefusals(answers));
 
 /**
- * Refused: another cluster or node; an older generation; the same generation with other content; a spec of another
- * bootstrap while data of the former one is in place.
+ * Stores and applies a spec. Rejects a spec that:
+ * - is for a different cluster or node
+ * - has an older generation, or the same generation with different content
+ * - belongs to a different bootstrap while the previous bootstrap's data is still in place
  */
 export async function applySpec(
   host: AgentHost,
@@ -154,7 +156,7 @@ export async function applySpec(
   if (spec.cluster.name !== identity.cluster || spec.node !== identity.node) {
     throw new Fault(
       'refused',
-      `the spec is for ${spec.cluster.name}/${spec.node}, this is ${identity.cluster}/${identity.node}`,
+      `the spec is for ${spec.cluster.name}/${spec.node}, but this agent is ${identity.cluster}/${identity.node}`,
     );
   }
   const [known, current] = await Promise.all([host.store.spec(), effectiveSpec(host)]);
@@ -162,14 +164,14 @@ export async function applySpec(
     throw new Fault(
       'staleGeneration',
       `generation ${spec.generation} is older than ${known.generation}, which ${spec.node} already has`,
-      'Another coordinator state is newer: use it, or carry it over: coordinator state export FILE there, coordinator --state NEWDIR state import FILE here.',
+      'Another coordinator has newer state. Use that coordinator, or copy its state: run coordinator state export FILE there, then coordinator --state NEWDIR state import FILE here.',
     );
   }
   const same = known !== undefined && JSON.stringify(known) === JSON.stringify(spec);
   if (known !== undefined && spec.generation === known.generation && !same) {
-    throw new Fault('staleGeneration', `generation ${spec.generation} is already known with other content`);
+    throw new Fault('staleGeneration', `generation ${spec.generation} was already applied with different content`);
   }
-  // An operator has put this cluster in the place of that one: its data is moved aside by the operation, or by a repair.
+  // If the operator replaced the stored cluster with this one, the operation or a repair will move the old data aside.
   const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
   if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isFormer !== true) {
     const record = await host.store.dataDirRecord();
@@ -177,8 +179,8 @@ export async function applySpec(
     if (view.kind === 'ours') {
       throw new Fault(
         'refused',
-        `data of bootstrap ${known.cluster.bootstrapId} is still in ${known.etcd.dataDir}`,
-        `Where the new bootstrap is not finished: coordinator bootstrap --reset moves it aside. Where it is, this host came back from a former one: move that data and ${host.paths.stateDir} away, then coordinator token ${spec.node} --replace, as for a reinstalled host.`,
+        `data from bootstrap ${known.cluster.bootstrapId} is still in ${known.etcd.dataDir}`,
+        `If the new bootstrap is unfinished, run coordinator bootstrap --reset to move the data aside. Otherwise, treat this host as reinstalled: move the old data and ${host.paths.stateDir} aside, then run coordinator token ${spec.node} --replace.`,
       );
     }
   }
@@ -188,16 +190,16 @@ export async function applySpec(
   const record = await host.store.dataDirRecord();
   const view = await judgeDataDir(host.files, spec.etcd, { record, spec: applied });
   const begun = (view.kind === 'ours' && view.wal.kind === 'present') || record?.stage === 'begun';
-  // A repair under way has the list that it joins by in there.
+  // During a repair, etcd.conf contains the member list needed to rejoin and must not be overwritten.
   const joins = (await host.heal.journal())?.bootstrapId === spec.cluster.bootstrapId;
-  // Nobody of a restored cluster begins empty.
+  // Members of a restored cluster never bootstrap from an empty data directory.
   const state = begun || spec.cluster.previous !== undefined ? 'existing' : 'new';
   const confChanged = joins ? false : await installConf(host, applied, state);
   const unit = await host.services.install(await etcdUnit(host, applied));
   return !same || confChanged || unit.changed;
 }
 
-/** What both loops wait for. */
+/** Combines the wait reasons from both loops. */
 function waitingOf({ waiting, healer }: Reconciler): readonly Waiting[] {
   return [...waiting(), ...(healer.lastAssessment()?.plan.waiting ?? [])];
 }

@@ -1,6 +1,6 @@
 /**
- * What the agent answers about healing: its view for peers, its status and events for people, and what an operator may ask
- * for. What is asked goes through the same guards as what the agent does by itself.
+ * RPC handlers for healing: peer views, status, events and operator requests. Operator requests are subject to the same
+ * guards as automatic repairs.
  */
 import { memberId } from '@etcd-agent/etcd';
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
@@ -28,14 +28,14 @@ type HealMethods = Pick<
 >;
 
 const repairSteps = [
-  'hand the leadership over, where this member leads',
+  'transfer leadership if this member is the leader',
   'stop etcd',
-  'remove its entry from the member list',
+  'remove the member from the cluster',
   'move its data aside',
-  'add a new entry',
-  'start etcd on an empty data dir under the new id',
-  'promote it when it has caught up',
-  'verify with a write through it',
+  'add the node as a new member',
+  'start etcd with an empty data directory and the new member ID',
+  'promote the member once it has caught up',
+  'verify the member with a test write',
 ];
 
 export const healHandlers: Handlers<HealMethods, CallContext> = {
@@ -53,10 +53,10 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     if (Date.parse(pause.until) <= host.clock.now().getTime())
       throw new Fault(
         'refused',
-        `a pause until ${pause.until} is over already`,
-        "Compare this host's clock.",
+        `cannot pause until ${pause.until}: that time is in the past`,
+        "Check this host's clock.",
       );
-    // In turn: when it is answered, no step of before is still being done.
+    // Take the mutex so that no healing step is still running when the call returns.
     await mutex.run(() => host.heal.change((memory) => ({ ...memory, pause })));
     await healer.events.record(
       'operator',
@@ -92,20 +92,21 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     const { observed } = seen;
     if (observed.journal !== undefined) throw underWay(observed.journal);
     const guards = [...guardsToBegin(observed, myId(observed), false)];
-    // Of a dry run too: the command looks by one first, and a guard that says no then is all that this agent hears.
+    // Record refused dry runs too. The coordinator sends a dry run first, and never sends the real request if a guard
+    // fails.
     const what = dryRun ? 'would not be replaced' : 'not replaced';
     if (failing(guards).length > 0)
       await recordRefusal(healer.events, { rule: 'replaceMember', what, by, guards });
     const accepted = !dryRun && failing(guards).length === 0;
     if (accepted) {
       const at = host.clock.now().toISOString();
-      // In turn: an order that came after the begin of a repair would have the member replaced a second time.
+      // Check again under the mutex. A request stored after a repair has started would replace the member twice.
       await mutex.run(async () => {
         const begun = await host.heal.journal();
         if (begun?.bootstrapId === observed.me.bootstrapId) throw underWay(begun);
         await host.heal.change((memory) => ({ ...memory, order: { by, at } }));
       });
-      await healer.events.record('operator', 'replaceMember', `asked for by ${by}`);
+      await healer.events.record('operator', 'replaceMember', `requested by ${by}`);
       healer.wake();
     }
     return { guards, steps: repairSteps, accepted };
@@ -127,5 +128,5 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
 };
 
 function underWay({ stage }: Journal): Fault {
-  return new Fault('refused', `a repair is under way already (${stage})`, 'coordinator heal status');
+  return new Fault('refused', `a repair is already in progress (${stage})`, 'coordinator heal status');
 }

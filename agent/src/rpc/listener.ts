@@ -1,6 +1,6 @@
 /**
- * Who may come in: the listener's two doors, and the role that a certificate gives. Everything behind the link door is
- * decided by role and method; nothing is decided by what a message says of its sender.
+ * Admits connections to the link and enrolment endpoints, and derives the caller's role from its certificate. Link
+ * calls are authorized by role and method, never by a sender named in the message.
  */
 import { certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
 import {
@@ -27,10 +27,10 @@ import type { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/store.js';
 import { isCurrent } from './current-certificate.js';
 
-/** Enrolments that may be under way at once; more are turned away at the door. */
+/** Maximum number of concurrent enrolments. Additional connections are rejected. */
 const enrolmentsMax = 4;
 
-/** An admitted caller. */
+/** An authenticated caller. */
 export interface Caller {
   readonly role: CallerRole;
   readonly name: string;
@@ -39,11 +39,11 @@ export interface Caller {
 
 export interface AgentListener {
   readonly port: number;
-  /** Callers that were turned away since start, by reason; for the status and later counters. */
+  /** Number of rejected connections since startup, by reason. */
   readonly refused: ReadonlyMap<string, number>;
-  /** The other agents by the spec; undefined before there is one. */
+  /** Restricts peers to the agents in the spec. `agents` is undefined until there is a spec. */
   trustPeers(agents: readonly SpecAgent[] | undefined): void;
-  /** From the next connection on. */
+  /** Sets the identity presented on new connections. */
   showIdentity(identity: StoredIdentity): void;
   close(): Promise<void>;
 }
@@ -95,7 +95,7 @@ export async function openListener(
 
   function admitToLink(arrival: UpgradeRequest): Admission {
     if (arrival.path !== linkPaths.link)
-      return { kind: 'refuse', status: 404, reason: 'there is nothing here' };
+      return { kind: 'refuse', status: 404, reason: 'not found' };
     if (identity === undefined) {
       return { kind: 'refuse', status: 403, reason: 'this agent is not enrolled yet: it needs a join token' };
     }
@@ -105,8 +105,8 @@ export async function openListener(
         kind: 'refuse',
         status: 401,
         reason: /^CERT_(NOT_YET_VALID|HAS_EXPIRED)$/.test(why)
-          ? `by the clock of this host, ${host.clock.now().toISOString()}, the client certificate is not valid (${why})`
-          : `the client certificate is not of this cluster's agent CA (${why})`,
+          ? `the client certificate is not valid at this host's current time, ${host.clock.now().toISOString()} (${why})`
+          : `the client certificate was not issued by this cluster's agent CA (${why})`,
       };
     }
     const certificate = readCertificate(certificatePem(arrival.certificate));
@@ -116,7 +116,7 @@ export async function openListener(
       return {
         kind: 'refuse',
         status: 403,
-        reason: `the client certificate gives no role in cluster ${identity.cluster}`,
+        reason: `the client certificate grants no role in cluster ${identity.cluster}`,
       };
     }
     const isKnown = (peer: SpecAgent) => peer.name === claimed.name && isCurrent(certificate, peer);
@@ -124,7 +124,7 @@ export async function openListener(
       return {
         kind: 'refuse',
         status: 403,
-        reason: `the certificate of ${claimed.name} is not its current one`,
+        reason: `${claimed.name} presented an outdated certificate`,
       };
     }
     return {
@@ -139,7 +139,7 @@ export async function openListener(
       return {
         kind: 'refuse',
         status: 429,
-        reason: 'too many enrolments are under way: try again in half a minute',
+        reason: 'too many enrolments are in progress; try again in 30 s',
       };
     }
     return {
@@ -169,7 +169,7 @@ export async function openListener(
     refused.set(reason, (refused.get(reason) ?? 0) + 1);
     log.warn(
       { remoteAddress: withoutIpv4Prefix(arrival.remoteAddress), path: arrival.path, reason },
-      'turned away',
+      'connection rejected',
     );
   }
 }
@@ -178,7 +178,10 @@ function serverIdentityOf({ certificate, key, agentCa }: StoredIdentity): Server
   return { certificate, key, trustedCa: agentCa };
 }
 
-/** TLS needs some certificate; until the enrolment this one says nothing and nobody is asked to trust it. */
+/**
+ * Creates a self-signed placeholder, because TLS requires a certificate even before enrolment. No client needs to trust
+ * it.
+ */
 async function temporaryIdentity(host: AgentHost): Promise<ServerIdentity> {
   const authority = await createAuthority({
     subject: { CN: 'etcd-agent without identity', names: [] },

@@ -1,6 +1,6 @@
 /**
- * What makes room in etcd and takes its member out of service for a while: a restart onto a newer spec, under the guards that
- * healing has for it, and the word that a defragmentation explains a silent etcd.
+ * RPC handlers for maintenance that briefly takes a member out of service. Restarts are subject to the healing guards.
+ * Defragmentation is announced in advance so that healing tolerates an unresponsive etcd.
  */
 import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo } from '@etcd-agent/platform';
@@ -73,7 +73,7 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
   async 'defrag.announce'({ forMs, by }, { host, reconciler: { healer } }) {
     const spec = await healer.spec();
     if (spec === undefined) throw noSpec();
-    healer.explainSilence(forMs === 0 ? undefined : { what: `the defragmentation of ${by}`, forMs });
+    healer.explainSilence(forMs === 0 ? undefined : { what: `the defragmentation started by ${by}`, forMs });
     return { freeBytes: await host.files.freeBytes(spec.etcd.dataDir) };
   },
 };

@@ -1,9 +1,9 @@
-/** A coordinator that was killed, or lost its link, asks again while the agent still makes what it was asked for. */
+/** Tests a coordinator that retries after a crash or disconnect while the agent is still processing the first request. */
 import { expect, it } from 'vitest';
 import type { CallContext } from './call-context.js';
 import { operationHandlers } from './operation-handlers.js';
 
-/** An agent whose disk answers when `release` is called, and then names no operation. */
+/** Creates an agent whose spec read blocks until `release` is called, then finds no active operation. */
 function slowAgent() {
   let looks = 0;
   let release = () => {};

@@ -1,4 +1,7 @@
-/** What the agent answers to an operation over the whole cluster: each step in the agent's turn, and only for the one that its spec names. */
+/**
+ * RPC handlers for cluster-wide operations. Each step runs under the agent's mutex, and only for the operation in the
+ * spec.
+ */
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { findChoice, useEtcd } from '../install/use-etcd.js';
@@ -11,7 +14,10 @@ import type { CallContext } from './call-context.js';
 
 type OperationMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `operation.${string}`>>;
 
-/** Data dirs being made: a coordinator that was killed, or whose link broke, asks again and gets the same answer. */
+/**
+ * Restores in progress. A coordinator that retries after a crash or disconnect receives the result of the original
+ * call.
+ */
 const restoresUnderWay = new WeakMap<
   AgentHost,
   { readonly operation: string; readonly end: ReturnType<typeof place> }
@@ -28,7 +34,7 @@ export const operationHandlers: Handlers<OperationMethods, CallContext> = {
     const running = restoresUnderWay.get(host);
     if (running?.operation === operation) return running.end;
     if (running !== undefined)
-      throw new Fault('busy', `this agent is making a data dir for operation ${running.operation}`);
+      throw new Fault('busy', `this agent is restoring a data directory for operation ${running.operation}`);
     const end = place(context, operation);
     restoresUnderWay.set(host, { operation, end });
     try {

@@ -1,6 +1,6 @@
 /**
- * The links of this agent to the others: one per peer, kept open, dialled again when it has ended. What is asked over
- * them is read-only; whether the other side answers is itself something that is seen.
+ * Maintains one persistent link to each peer agent and reconnects on demand. All calls are read-only, and they also
+ * serve as reachability checks.
  */
 import { certificatePem, readCertificate } from '@etcd-agent/pki';
 import { dialLink, type LinkChannel } from '@etcd-agent/platform';
@@ -23,7 +23,7 @@ import { isCurrent } from './current-certificate.js';
 interface OpenLink {
   readonly channel: LinkChannel;
   readonly caller: RpcClient<AgentMethods>;
-  /** Address and certificates of both ends: another one means another link. */
+  /** The peer's address and both certificates. If any of them changes, the link is reopened. */
   readonly key: string;
 }
 
@@ -68,7 +68,7 @@ export function openPeerLinks(): PeerLinks {
       try {
         return await link.caller.call('peer.view', {}, deadlineMs);
       } catch (error) {
-        // A link that does not answer may be half dead: the next question dials anew.
+        // The connection may be half-open, so reconnect on the next call.
         drop(peer.name, link);
         throw error;
       }
@@ -107,6 +107,6 @@ function identityMismatch(pem: string, peer: SpecAgent, cluster: string): string
   const certificate = readCertificate(pem);
   const found = identityOf(certificate.uris);
   if (found?.role !== 'agent' || found.cluster !== cluster || found.name !== peer.name)
-    return `the agent there is ${found?.name ?? 'of no cluster'}, not ${peer.name}`;
-  return isCurrent(certificate, peer) ? undefined : `the certificate of ${peer.name} is not its current one`;
+    return `the agent at that address is ${found?.name ?? 'unidentified'}, not ${peer.name}`;
+  return isCurrent(certificate, peer) ? undefined : `${peer.name} presented an outdated certificate`;
 }

@@ -1,4 +1,4 @@
-/** What an operator asks for and is not given: each refusal is an event with who asked, which guard, and its numbers. */
+/** Tests that each refused operator request produces an event with the requester, the failed guard and its details. */
 import { expect, it } from 'vitest';
 import type { ObservedState } from '../heal/plan/observed-state.js';
 import { cluster, observed } from '../heal/plan/testdata/observed-states.js';
@@ -8,7 +8,10 @@ import { handlers } from './handlers.js';
 
 type Method = keyof typeof handlers;
 
-/** Calls one method of an agent that sees this observed state and has no member spec; what it answers, and its events. */
+/**
+ * Calls a method on an agent with the given observed state and no member spec. Returns the response and the recorded
+ * events.
+ */
 async function call(method: Method, params: object, seen: ObservedState | undefined) {
   const events: unknown[][] = [];
   const healer = {

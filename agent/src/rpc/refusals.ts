@@ -1,13 +1,13 @@
 /**
- * Refusals as events: `coordinator events` tells what somebody asked this agent for and was not given, who that was, and which
- * guard said no with which numbers. What the agent refuses itself is the healer's to tell.
+ * Records refused requests as events, so that `coordinator events` shows the request, the requester and the failed
+ * guards. The healer reports blocked automatic actions separately.
  */
 import { type Evidence, Fault, type GuardView, type Handlers, type MethodTable } from '@etcd-agent/protocol';
 import { failing, sentence } from '../heal/plan/guards.js';
 import type { EventLog } from '../host/events.js';
 import type { CallContext } from './call-context.js';
 
-/** The names under which what an operator asks for stands among the events; a method without one has its own name. */
+/** Maps RPC methods to the rule names used in events. Other methods use the method name. */
 const rules: Readonly<Record<string, string>> = {
   'heal.pause': 'pause',
   'member.remove': 'removeMember',
@@ -15,10 +15,10 @@ const rules: Readonly<Record<string, string>> = {
   'disk.accept': 'acceptDisk',
 };
 
-/** As many characters as a text among the evidence may have. */
+/** Maximum length of a string in event evidence. */
 const textCharsMax = 500;
 
-/** The same handlers; a refusal that one of them throws is an event too. */
+/** Wraps the handlers so that each refusal is also recorded as an event. */
 export function recordRefusals<T extends MethodTable>(
   handlers: Handlers<T, CallContext>,
 ): Handlers<T, CallContext> {
@@ -30,7 +30,7 @@ export function recordRefusals<T extends MethodTable>(
       } catch (error) {
         if (error instanceof Fault && (error.kind === 'refused' || error.kind === 'staleGeneration')) {
           const by = params.by ?? context.caller.name;
-          const text = `refused for ${by}: ${error.message}`;
+          const text = `refused a request from ${by}: ${error.message}`;
           await context.reconciler.healer.events.record('operator', rules[method] ?? method, text, { by });
         }
         throw error;
@@ -40,7 +40,10 @@ export function recordRefusals<T extends MethodTable>(
   return Object.fromEntries(wrapped) as Handlers<T, CallContext>;
 }
 
-/** Guards that said no to what was asked for: `member 8e9e05c52164694d not removed for ann: quorum: 1 of 3 ...`. */
+/**
+ * Records the guards that blocked a request, such as `member 8e9e05c52164694d not removed (requested by ann): quorum: 1
+ * of 3 ...`.
+ */
 export async function recordRefusal(
   events: EventLog,
   { rule, what, by, guards }: { rule: string; what: string; by: string; guards: readonly GuardView[] },
@@ -48,5 +51,5 @@ export async function recordRefusal(
   const failed = failing(guards);
   const reasons = failed.map(({ guard, reason }) => [guard, reason.slice(0, textCharsMax)]);
   const evidence: Evidence = { by, ...Object.fromEntries(reasons) };
-  await events.record('operator', rule, `${what} for ${by}: ${sentence(failed)}`, evidence);
+  await events.record('operator', rule, `${what} (requested by ${by}): ${sentence(failed)}`, evidence);
 }

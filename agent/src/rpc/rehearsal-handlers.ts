@@ -1,4 +1,4 @@
-/** The rehearsal methods. They change nothing on the member, so they do not wait for the reconciler's mutex. */
+/** RPC handlers for rehearsals. They do not modify the member, so they do not take the reconciler's mutex. */
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
 import { findChoice } from '../install/use-etcd.js';
 import { etcdProgram } from '../member/etcd-program.js';

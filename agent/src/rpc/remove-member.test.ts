@@ -1,4 +1,4 @@
-/** Taking a member out for an operator: what is refused, what is tried again, and that all of it is written down. */
+/** Tests operator-requested member removal: refusals, retries and the recorded events. */
 import { EtcdError } from '@etcd-agent/etcd';
 import type { Evidence } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
@@ -13,17 +13,17 @@ const without = cluster([0, 2], [0, 2]);
 const unsettled = new EtcdError('unhealthyCluster', 'https://10.0.0.0:2379', 'unhealthy cluster');
 
 interface World {
-  /** What etcd says to one removal after the other; `ok` where there are no more. */
+  /** Errors returned by successive removal attempts. Later attempts succeed. */
   readonly answers?: readonly EtcdError[];
-  /** Who has the lock, try by try; nobody where there are no more. */
+  /** Lock holders for successive attempts. The lock is free afterward. */
   readonly holders?: readonly string[];
-  /** The cluster, look by look; the last is repeated. */
+  /** Cluster states for successive observations. The last state repeats. */
   readonly looks?: readonly ClusterFacts[];
-  /** After which look the agent sleeps for a minute. */
+  /** The observation after which the agent is suspended for a minute. */
   readonly sleepsAfter?: number;
 }
 
-/** etcd1 is to be removed; the agent of etcd2 is asked. */
+/** Sets up the agent on etcd2 to remove etcd1. */
 function world({ answers = [], holders = [], looks = [whole], sleepsAfter }: World) {
   const told: string[] = [];
   const evidences: Evidence[] = [];
@@ -61,7 +61,7 @@ function world({ answers = [], holders = [], looks = [whole], sleepsAfter }: Wor
   const host = {
     clock: {
       monotonicMs: () => nowMs,
-      /** One with a signal waits for its abort: the lock need not be renewed here. */
+      /** A sleep with a signal blocks until aborted, because these tests need no lock renewal. */
       async sleep(ms: number, signal?: AbortSignal) {
         if (signal === undefined) nowMs += ms;
         else await new Promise((resolve) => signal.addEventListener('abort', resolve));

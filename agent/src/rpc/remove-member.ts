@@ -1,6 +1,6 @@
 /**
- * `member.remove`: takes the member of a host that does not come back out of the list, for an operator, under the guard that
- * a repair has for it and under the cluster's lock. Its data is nobody's business here.
+ * `member.remove` lets an operator remove the member of a permanently lost host. It uses the same quorum guard and
+ * cluster lock as a repair, and does not touch the member's data.
  */
 import { type EtcdAdmin, EtcdError, type MemberId } from '@etcd-agent/etcd';
 import { Fault, type GuardView } from '@etcd-agent/protocol';
@@ -13,8 +13,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { recordRefusal } from './refusals.js';
 
 /**
- * etcd refuses a change within five seconds of a voter's coming back ("unhealthy cluster"), so that a removal right after
- * a repair would be refused: it is sent again for that time and a little more.
+ * etcd rejects membership changes with "unhealthy cluster" for 5 s after a voter reconnects, for example after a
+ * repair. Retry for slightly longer than that.
  */
 const unsettledMsMax = 8_000;
 const againMs = 500;
@@ -30,7 +30,7 @@ export interface RemovalResult {
   readonly removed: boolean;
 }
 
-/** Fails with a `Fault` where nothing can be judged, or the member is not in the list. */
+/** Throws a `Fault` if the cluster state is unknown or the member does not exist. */
 export async function removeMember(
   removal: Removal,
   host: AgentHost,
@@ -39,9 +39,9 @@ export async function removeMember(
   const { id, dryRun, by } = removal;
   const first = await judge(id, healer);
   if (first.kind === 'unknown')
-    throw new Fault('refused', `the members cannot be read: ${first.why}`, 'coordinator status');
+    throw new Fault('refused', `cannot read the member list: ${first.why}`, 'coordinator status');
   if (first.kind === 'gone')
-    throw new Fault('refused', `member ${id} is not in the list`, 'coordinator member list');
+    throw new Fault('refused', `member ${id} is not in the member list`, 'coordinator member list');
   const refused = (guards: readonly GuardView[]) =>
     recordRefusal(healer.events, {
       rule: 'removeMember',
@@ -49,7 +49,8 @@ export async function removeMember(
       by,
       guards,
     });
-  // Of a dry run too: the command looks by one first, and a guard that says no then is all that this agent hears.
+  // Record refused dry runs too. The coordinator sends a dry run first, and never sends the real request if a guard
+  // fails.
   if (failing(first.guards).length > 0) await refused(first.guards);
   if (dryRun || failing(first.guards).length > 0) return { guards: first.guards, removed: false };
   const until = host.clock.monotonicMs() + unsettledMsMax;
@@ -61,7 +62,7 @@ export async function removeMember(
     if (again.kind === 'listed') end = await removeOnce(removal, again, host, healer);
   }
   const { guards, removed } = end;
-  if (removed) await healer.events.record('operator', 'removeMember', `member ${id} removed for ${by}`);
+  if (removed) await healer.events.record('operator', 'removeMember', `member ${id} removed by ${by}`);
   else await refused(guards);
   host.log.warn({ id, by, removed, guards }, 'member.remove');
   return { guards, removed };
@@ -76,7 +77,7 @@ type Judgement =
       readonly voters: readonly EtcdAdmin[];
       readonly guards: GuardView[];
       readonly atMs: number;
-      /** Transfers the leadership, if the member to remove has it. */
+      /** Transfers leadership if the member being removed is the leader. */
       readonly handOver: (() => Promise<void>) | undefined;
     };
 
@@ -105,10 +106,10 @@ function guardRemoval(cluster: Known, id: MemberId): GuardView {
     : guardLosing(cluster, id);
 }
 
-/** `unsettled`: what stands in the way passes by itself within seconds. */
+/** `unsettled` means that the failure is transient and should clear within seconds. */
 type Try = RemovalResult & { readonly unsettled: boolean };
 
-/** Takes the lock, judges again and sends the call. */
+/** Acquires the lock, re-evaluates the guards and removes the member. */
 async function removeOnce(
   { id, by }: Removal,
   { node, voters, guards }: Extract<Judgement, { kind: 'listed' }>,
@@ -121,13 +122,13 @@ async function removeOnce(
     unsettled: true,
   });
   let end: Try = { guards, removed: false, unsettled: false };
-  // The same person may ask twice at a time.
+  // Make the owner unique, because the same operator may send concurrent requests.
   const owner = `${node} for ${by} (${chance.uuid().slice(0, 8)})`;
   const locked = await underLock(membershipLock, clock, voters, owner, async () => {
     const again = await judge(id, healer);
     if (again.kind === 'listed') end = await send(id, again, healer);
     else if (again.kind === 'gone') end = { ...end, removed: true };
-    else end = refused('members', `the members cannot be read: ${again.why}`);
+    else end = refused('members', `cannot read the member list: ${again.why}`);
   });
   return locked.kind === 'done' ? end : refused('lock', whyNotLocked(locked));
 }
@@ -143,7 +144,7 @@ async function send(
   try {
     // A leader that exits on its own removal may do so before the only other voter learns of the commit.
     await judged.handOver?.();
-    // Another voter is asked after one that refuses, and this agent may have slept in between.
+    // Check freshness before trying each voter, because the agent may have been suspended between attempts.
     await throughAny(voters, async (admin) => {
       old = healer.whyOld(judged);
       if (old === undefined) await admin.memberRemove(id);
@@ -157,7 +158,7 @@ async function send(
     return { guards, removed: true, unsettled: false };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // It may have been done all the same: the list tells.
+    // The removal may have succeeded despite the error, so check the member list.
     const removed = (await judge(id, healer)).kind === 'gone';
     return {
       guards: [...guards, { guard: 'etcd', ok: removed, reason: error.message }],

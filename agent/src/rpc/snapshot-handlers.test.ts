@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { CallContext } from './call-context.js';
 import { snapshotHandlers } from './snapshot-handlers.js';
 
-/** Whether a snapshot is removed on a node with this operation in its member spec. */
+/** Tries to remove a snapshot while the given operation is active, and returns whether it was removed. */
 async function removed(hold: object | undefined): Promise<boolean> {
   let gone = false;
   const store = {

@@ -1,4 +1,4 @@
-/** Snapshots that this host keeps: what a coordinator may ask for. */
+/** RPC handlers for the snapshots stored on this host. */
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
 import { findChoice } from '../install/use-etcd.js';
 import { refuseDuringOperation } from '../operation/operation-spec.js';
@@ -19,7 +19,7 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
   'snapshot.read': ({ sha256, offset }, { snapshots }) => snapshots.read(sha256, offset),
   async 'snapshot.forget'({ sha256 }, { host, snapshots }) {
-    // A restore that was cut short goes on from what was sent for it.
+    // An interrupted restore needs its uploaded snapshot to resume.
     await refuseDuringOperation(host);
     return snapshots.forget(sha256);
   },

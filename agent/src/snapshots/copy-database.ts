@@ -1,8 +1,9 @@
 /**
- * A snapshot of an etcd that does not serve: one that was started without a quorum answers no client at all, and is not asked. Its
- * database is copied instead, with the checksum at its end that etcd adds to what it sends.
+ * Creates a snapshot by copying the database file and appending the checksum that etcd would add. This is needed
+ * because an etcd that starts without quorum does not respond to any client.
  *
- * bbolt never overwrites a page of its last transaction: where the copy began and ended with the same one, it is that transaction.
+ * bbolt never overwrites the pages of its latest transaction, so the copy is consistent if the transaction ID is the
+ * same before and after.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -12,12 +13,12 @@ import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
-/** An etcd that was just started writes what its log has left: within seconds, but for very large ones. */
+/** etcd replays its WAL after starting, which takes a few seconds unless the WAL is very large. */
 const triesMax = 5;
 const againMs = 1_000;
 const chunkBytes = 1024 * 1024;
 
-/** Throws a Fault: `busy` while the database goes on changing, `failed` where it is damaged. */
+/** Throws a `busy` Fault if the database keeps changing, or a `failed` Fault if it is corrupt. */
 export async function copyDatabase(
   host: Pick<AgentHost, 'files' | 'clock'>,
   store: SnapshotStore,
@@ -32,7 +33,7 @@ export async function copyDatabase(
     try {
       if (!(await copyOneTransaction(host, path, growing))) continue;
       await growing.sync();
-      // Every page of it, before anything rests on it.
+      // Validate every page before relying on the copy.
       await sumBackend((offset, length) => files.readRange(growing.part, offset, length));
       const { sha256 } = await store.verify(growing.part);
       const known = await store.find(sha256);
@@ -52,7 +53,7 @@ export async function copyDatabase(
   }
   throw new Fault(
     'busy',
-    `${path} goes on changing: its etcd is at work`,
+    `cannot copy ${path}: etcd is still writing to it`,
     'Wait, then run the same command again.',
   );
 }

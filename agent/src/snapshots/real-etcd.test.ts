@@ -1,5 +1,6 @@
 /**
- * Snapshots of real etcds, restored on trial and for good: what comes out is what went in, and what is not whole is refused.
+ * Runs test restores and full restores against real etcd binaries. The restored data must match the source, and damaged
+ * snapshots must be rejected.
  */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -95,7 +96,7 @@ class Source {
     });
   }
 
-  /** By the JSON gateway: bytes of any kind go in, as base64. */
+  /** Uses the JSON gateway, which accepts arbitrary bytes as base64. */
   async call(path: string, body: object): Promise<Record<string, unknown>> {
     const prefix = this.version < '3.4' ? 'v3beta' : 'v3';
     const reply = await fetch(`${this.endpoint}/${prefix}/${path}`, {
@@ -107,7 +108,10 @@ class Source {
     return read;
   }
 
-  /** Everything that clients can see of it, now and at an earlier revision; each key says its lease, and a lease how long it was granted for. */
+  /**
+   * Returns all client-visible data at the current and an earlier revision, including each key's lease and each lease's
+   * granted TTL.
+   */
   async everything(earlier: number): Promise<object> {
     const all = { key: 'AA==', range_end: 'AA==' };
     const [now, before] = [
@@ -120,7 +124,7 @@ class Source {
     return { revision, now: now.kvs, before: before.kvs, leases: told.sort() };
   }
 
-  /** As the member itself has it. */
+  /** Returns the state as reported by the member. */
   state(): { revision: string; keys: number; hash: number } {
     const [{ HashKV }] = JSON.parse(this.ctl('endpoint', 'hashkv', '-w', 'json')) as [
       { HashKV: { header: { revision: number }; hash: number } },
@@ -130,7 +134,7 @@ class Source {
   }
 }
 
-/** Those that the set-up could get. */
+/** Only the versions that the test setup was able to install. */
 const versions = ['3.3.25', '3.4.23', '3.5.30', '3.6.17', '3.7.4'].filter((version) =>
   existsSync(join(programs, version)),
 );
@@ -189,7 +193,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     await source.start();
     for (let each = 0; each < 20; each += 1) await source.call('kv/put', { key: 'bmV3', value: 'bmV3' });
     const now = source.state();
-    // By SIGKILL: nothing is written any more.
+    // Uses SIGKILL, so etcd cannot flush anything.
     await source.stop();
     const store = new SnapshotStore(linuxFiles, join(home, 'store'));
     const made = await snapshotQuarantine(host, store, join(home, 'data'));

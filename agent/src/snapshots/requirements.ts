@@ -1,6 +1,6 @@
 /**
- * Whether snapshots can be kept and tried on this host: there is a program that restores them, and the directory is one that
- * the agent's unit lets it reach. What is written under a /tmp of its own would be gone with the next restart.
+ * Checks that this host can store and restore snapshots. A restore tool must be installed, and the agent's systemd
+ * sandbox must allow access to the directory. For example, files in a private /tmp would be lost on restart.
  */
 import { Fault, type PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -9,14 +9,17 @@ import { findRestoreProgram } from './restore-program.js';
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
-/** Throws a Fault with the remedy: before a large file comes for nothing. */
+/** Throws a Fault with a suggested fix. Call this before transferring a large file. */
 export async function assertRestorable(host: Where, directory: string): Promise<void> {
   const closed = await explainInaccessible(directory, 'snapshots: { dir }');
   if (closed !== undefined) throw new Fault('failed', closed.why, closed.next);
   await findRestoreProgram(host);
 }
 
-/** For a coordinator that asks before the first is due. `dir`: of the topology; left out, the agent's own. */
+/**
+ * Runs the check during preflight, before the first snapshot is due. `dir` comes from the topology and defaults to the
+ * agent's snapshot directory.
+ */
 export async function snapshotFacts(
   host: Where,
   dir = host.paths.snapshotsDir,

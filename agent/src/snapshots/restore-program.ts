@@ -1,6 +1,6 @@
 /**
- * The program that makes a data dir out of a snapshot: etcdutl or etcdctl of the very minor that this host's etcd has, since
- * the data must be laid out for that one.
+ * Finds the etcdutl or etcdctl binary for restoring snapshots. Its minor version must match this host's etcd, because
+ * the data layout depends on the version.
  */
 import { dirname, join } from 'node:path';
 import { type EtcdVersion, featuresOf, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
@@ -9,9 +9,9 @@ import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdFacts } from '../member/etcd-program.js';
 
-/** On a cold page cache of a slow disk. */
+/** Allows for a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
-/** etcdctl of 3.3 knows no `snapshot` without it; later ones and etcdutl take no notice. */
+/** etcdctl 3.3 needs ETCDCTL_API=3 for the `snapshot` command. Later versions and etcdutl ignore it. */
 export const restoreEnvironment = { ...plainEnvironment, ETCDCTL_API: '3' };
 
 export interface RestoreProgram {
@@ -22,12 +22,12 @@ export interface RestoreProgram {
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
-/** Looks beside etcd first, then where programs of this host are. Throws a Fault with the remedy where there is none. */
+/** Searches etcd's directory, then the default PATH. Throws a Fault with a suggested fix if no matching tool is found. */
 export async function findRestoreProgram(host: Where): Promise<RestoreProgram> {
   const etcd = await etcdFacts(host);
   const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;
   if (version === undefined) {
-    const why = etcd.kind === 'broken' ? etcd.why : `there is no ${etcd.path}`;
+    const why = etcd.kind === 'broken' ? etcd.why : `${etcd.path} does not exist`;
     throw new Fault('failed', why, 'coordinator etcd install');
   }
   const { restorePrograms } = featuresOf(version);
@@ -40,13 +40,13 @@ export async function findRestoreProgram(host: Where): Promise<RestoreProgram> {
       const found = await versionOf(path);
       if (found !== undefined && minorOf(found) === minorOf(version))
         return { path, version: found, etcd: { path: etcd.path, version } };
-      others.push(`${path} is ${found === undefined ? 'no program of etcd' : found.text}`);
+      others.push(`${path} is ${found === undefined ? 'not an etcd tool' : found.text}`);
     }
   }
   throw new Fault(
     'failed',
-    `nothing on this host restores snapshots for etcd ${version.text}${others.length === 0 ? '' : ` (${others.join(', ')})`}`,
-    `put ${restorePrograms[0]} ${minorOf(version)} beside ${etcd.path}: coordinator etcd install brings it along with etcd, and distributions have it in the package etcd-client`,
+    `this host has no snapshot restore tool for etcd ${version.text}${others.length === 0 ? '' : ` (${others.join(', ')})`}`,
+    `install ${restorePrograms[0]} ${minorOf(version)} next to ${etcd.path}, using coordinator etcd install or the distribution's etcd-client package`,
   );
 }
 

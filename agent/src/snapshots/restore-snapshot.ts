@@ -1,6 +1,6 @@
 /**
- * A data dir out of a snapshot, by etcd's own program. It grows under another name and is renamed when all of it is on the
- * disk: a directory that has its name is whole.
+ * Restores a snapshot to a data directory with etcdutl or etcdctl. The directory is built under a temporary name and
+ * renamed after syncing, so it is complete if it exists.
  */
 import { featuresOf, type InitialMember, renderInitialCluster } from '@etcd-agent/etcd';
 import {
@@ -14,44 +14,44 @@ import { Fault, sizeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { findRestoreProgram, restoreEnvironment } from './restore-program.js';
 
-/** A disk that writes less than this is waited for no longer; see also the fixed part. */
+/** Slowest tolerated write speed. The timeout is `restoreMsMin` plus the time to write the snapshot at this speed. */
 const bytesPerMsMin = 2_000;
 const restoreMsMin = 60_000;
-/** The WAL's first file is made in full, and what else is on this disk must go on. */
+/** etcd preallocates the first WAL segment. `spareBytes` stays free for other users of the disk. */
 const walBytes = 64 * 1024 ** 2;
 const spareBytes = 64 * 1024 ** 2;
 
 export interface RestoreRequest {
-  /** The snapshot: one with etcd's checksum, unless `checksum` says otherwise. */
+  /** Snapshot path. The file must include etcd's checksum unless `checksum` is `none`. */
   readonly file: string;
-  /** The data dir to be; nothing is there yet. */
+  /** Destination directory, which must not exist yet. */
   readonly dataDir: string;
   readonly name: string;
   readonly initialCluster: readonly InitialMember[];
   readonly token: string;
   readonly peerURLs: readonly string[];
-  /** Who it is for; undefined: the agent's own account. */
+  /** Owner of the restored files. Defaults to the agent's user. */
   readonly owner: Owner | undefined;
-  /** `none`: a copy of a member's `db`. Nothing then vouches for the file. */
+  /** Use `none` for a raw copy of a member's `db` file, which has no checksum to verify. */
   readonly checksum: 'right' | 'none';
-  /** How far the revision is raised, with everything before it marked as compacted; 0: not at all. */
+  /** Amount to add to the revision. All earlier revisions are marked as compacted. 0 disables the bump. */
   readonly bumpRevision: number;
 }
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
-/** Throws a Fault, with nothing at `dataDir`, where the file cannot be restored or there is no room. */
+/** Throws a Fault if the file cannot be restored or there is not enough disk space. `dataDir` is not created on failure. */
 export async function restoreSnapshot(host: Where, order: RestoreRequest): Promise<void> {
   const { files } = host;
   const program = await findRestoreProgram(host);
   if (order.bumpRevision > 0 && !featuresOf(program.version).bumpRevision)
     throw new Fault(
       'refused',
-      `${program.path} ${program.version.text} cannot raise the revision: etcd 3.4.27, 3.5.10 and 3.6 can`,
-      'leave it out; clients that watch then have to list anew by themselves',
+      `${program.path} ${program.version.text} cannot bump the revision: this requires etcd 3.4.27, 3.5.10, 3.6 or later`,
+      'restore without a revision bump; watch clients must then resync on their own',
     );
   if (await files.exists(order.dataDir))
-    throw new Fault('refused', `${order.dataDir} is there: nothing is restored over it`);
+    throw new Fault('refused', `${order.dataDir} already exists; refusing to overwrite it`);
   const part = `${order.dataDir}.part`;
   await files.removeTree(part);
   const bytes = await assertFreeSpace(host, order);
@@ -69,7 +69,7 @@ export async function restoreSnapshot(host: Where, order: RestoreRequest): Promi
   }
 }
 
-/** What its own program finds wrong with a file is so on every host; a full disk and a slow one are not. */
+/** An invalid file is `refused`, because it would fail on every host. A full or slow disk is specific to this host. */
 function restoreFault({ file }: RestoreRequest, program: string, result: ProgramResult): Fault {
   const ofFile = result.kind === 'exited' && !/no space left|input\/output error/i.test(result.stderr);
   return new Fault(
@@ -80,14 +80,14 @@ function restoreFault({ file }: RestoreRequest, program: string, result: Program
 
 async function assertFreeSpace({ files }: Where, { file, dataDir }: RestoreRequest): Promise<number> {
   const status = await files.stat(file);
-  if (status.kind !== 'file') throw new Fault('failed', `there is no file ${file}`);
+  if (status.kind !== 'file') throw new Fault('failed', `${file} is missing or is not a file`);
   const wanted = status.size + walBytes + spareBytes;
   const free = await files.freeBytes(dataDir);
   if (free >= wanted) return status.size;
   throw new Fault(
     'failed',
-    `to restore ${file} takes ${sizeText(wanted)}, and ${dataDir} has ${sizeText(free)} free`,
-    `make room on the file system of ${dataDir}, then run the same command again`,
+    `restoring ${file} requires ${sizeText(wanted)}, but ${dataDir} has ${sizeText(free)} free`,
+    `free up disk space for ${dataDir}, then run the same command again`,
   );
 }
 

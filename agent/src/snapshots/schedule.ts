@@ -1,6 +1,7 @@
 /**
- * Takes snapshots by the policy of the member spec, without a coordinator. Every few seconds it reads what healing has observed
- * anyway; a decision in plan/; a lock in etcd, so that two agents never take one at once; then the decision once more.
+ * Takes snapshots according to the policy in the member spec, without a coordinator. Every few seconds, it passes the
+ * healer's latest observation to `planSnapshot`. If a snapshot is due, it acquires an etcd lock to exclude other agents
+ * and re-evaluates the decision.
  */
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
@@ -24,7 +25,7 @@ export class SnapshotSchedule {
   private readonly startedMs: number;
   private failures = 0;
   private failedMs = 0;
-  private activity = 'this agent has just begun';
+  private activity = 'this agent has just started';
   private reportedWait = '';
   private last: SnapshotScheduleView['last'] = null;
   private newestVerified: StoredSnapshot | undefined;
@@ -46,7 +47,7 @@ export class SnapshotSchedule {
     await this.running;
   }
 
-  /** Of the newest verified snapshot that this agent took; null: it has none. */
+  /** Returns the age of this agent's newest verified snapshot, or null if it has none. */
   ageMs(): number | null {
     if (this.newestVerified === undefined) return null;
     return Math.max(0, this.host.clock.now().getTime() - Date.parse(this.newestVerified.at));
@@ -72,7 +73,7 @@ export class SnapshotSchedule {
           await this.round(spec, spec.snapshots);
         }
       } catch (error) {
-        log.error({ err: error }, 'a round of the snapshot schedule failed');
+        log.error({ err: error }, 'snapshot scheduler iteration failed');
       }
       await clock.sleep(waitMs, this.closing.signal).catch(() => {});
     }
@@ -86,21 +87,21 @@ export class SnapshotSchedule {
     if (decision.kind === 'wait') return;
     const own = seen.observation.endpoints.find(({ node }) => node === spec.node)?.admin;
     if (own === undefined) {
-      this.activity = 'due, and this node has no connection to its etcd';
+      this.activity = 'a snapshot is due, but this node has no connection to its etcd';
       return;
     }
     try {
-      // Where etcd takes no writes, or does not let this node write, ranks alone keep agents apart.
+      // If etcd rejects the write for the lock, only the ranking prevents concurrent snapshots.
       const locked = await underLock(snapshotLock, this.host.clock, [own], spec.node, async () => {
-        // Somebody may have finished one since.
+        // Another agent may have completed a snapshot in the meantime.
         const again = await this.healer.assess();
         const decided = again === undefined ? undefined : await this.decide(policy, again);
         if (decided?.kind === 'take') await this.take(spec, policy, decided.why);
       });
-      if (locked.kind === 'busy') this.activity = `${locked.owner} is taking one`;
+      if (locked.kind === 'busy') this.activity = `${locked.owner} is taking a snapshot`;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      this.activity = `due, and etcd does not answer: ${error.message}`;
+      this.activity = `a snapshot is due, but etcd is not responding: ${error.message}`;
     }
   }
 
@@ -149,7 +150,7 @@ export class SnapshotSchedule {
   private async take(spec: MemberSpec, policy: SnapshotPolicy, why: string): Promise<void> {
     const { clock } = this.host;
     const at = () => clock.now().toISOString();
-    this.activity = `taking one: ${why}`;
+    this.activity = `taking a snapshot: ${why}`;
     await this.healer.events.record('decided', rule, `take a snapshot: ${why}`);
     try {
       const taken = await this.snapshots.takeScheduled(spec);
@@ -162,7 +163,7 @@ export class SnapshotSchedule {
     } catch (error) {
       this.failures += 1;
       this.failedMs = clock.monotonicMs();
-      const text = `no snapshot: ${(error as Error).message}`.slice(0, 1_000);
+      const text = `snapshot failed: ${(error as Error).message}`.slice(0, 1_000);
       this.last = { at: at(), ok: false, text };
       await this.healer.events.record('failed', rule, text, { failures: this.failures });
     }
@@ -177,7 +178,7 @@ export class SnapshotSchedule {
     await this.healer.events.record(
       'done',
       rule,
-      `removed what newer ones have overtaken: ${names}`.slice(0, 1_000),
+      `pruned old snapshots: ${names}`.slice(0, 1_000),
     );
   }
 
@@ -190,7 +191,7 @@ export class SnapshotSchedule {
     return all.filter(({ origin }) => origin === 'scheduled');
   }
 
-  /** A wait that a person should hear of is an event, once. */
+  /** Records an event for a notable wait, without repeating it while the reason stays the same. */
   private async reportDecision(decision: SnapshotDecision): Promise<void> {
     this.activity = decision.why;
     const told = decision.kind === 'wait' && decision.notable ? decision.why.replace(/\d+/g, '#') : '';

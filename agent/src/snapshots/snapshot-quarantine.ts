@@ -1,7 +1,8 @@
 /**
- * A snapshot of a member's data that was moved aside: what its cluster would go on from. Its database may lack the end of its log, and
- * nobody else is there to say what of that was committed. Of a majority's logs the one that goes furthest holds all that was ever
- * acknowledged, so everything in it counts. An etcd is started on a copy of the data, as a cluster of one; the data itself is only read.
+ * Creates a snapshot from a member's quarantined data for cluster recovery. The database may lag behind the WAL, and no
+ * peers are available to confirm which entries were committed. The most up-to-date log in a majority contains every
+ * acknowledged write, so all its entries are treated as committed. A single-member etcd replays them on a copy, leaving
+ * the original data untouched.
  */
 import { constants } from 'node:fs';
 import { cp, open } from 'node:fs/promises';
@@ -18,10 +19,10 @@ import { createCredentials } from './temporary-etcd.js';
 import { quotaBytes, removeTestRestores } from './test-restore.js';
 
 const chunkBytes = 1024 * 1024;
-/** The first file of a new WAL, and what else is on this disk must go on. */
+/** Space for the first segment of a new WAL, plus headroom for other users of the disk. */
 const spareBytes = 128 * 1024 ** 2;
 
-/** `aside`: a directory with what was a data dir. Throws a Fault with nothing left but that. */
+/** `aside` is the quarantined data directory. On failure, throws a Fault and leaves no temporary files behind. */
 export async function snapshotQuarantine(
   host: AgentHost,
   store: SnapshotStore,
@@ -29,7 +30,7 @@ export async function snapshotQuarantine(
 ): Promise<StoredSnapshot> {
   const { files, clock } = host;
   const program = await etcdFacts(host);
-  if (program.kind !== 'found') throw new Fault('failed', `there is no etcd that runs at ${program.path}`);
+  if (program.kind !== 'found') throw new Fault('failed', `no working etcd binary at ${program.path}`);
   await store.prepare();
   const directory = store.testRestoreDir;
   await removeTestRestores(host, directory);
@@ -57,18 +58,18 @@ export async function snapshotQuarantine(
     await files.remove(part).catch(() => {});
     await files
       .removeTree(directory)
-      .catch((error: unknown) => host.log.warn({ err: error }, 'a copy of data is left'));
+      .catch((error: unknown) => host.log.warn({ err: error }, 'cannot remove the temporary copy of the data'));
   }
 }
 
-/** What is behind links is copied too: the log may lie on a disk of its own, and the copy is written to. */
+/** Dereferences symlinks, because the WAL may be linked to a separate disk and writes to the copy must not reach it. */
 export function copyMember(from: string, to: string): Promise<void> {
-  // Without a copy of its bytes where the file system can.
+  // Use reflinks if the file system supports them.
   const mode = constants.COPYFILE_FICLONE;
   return cp(join(from, 'member'), join(to, 'member'), { recursive: true, dereference: true, mode });
 }
 
-/** Everything in this WAL, a copy that nobody else uses, is committed from now on. */
+/** Marks all WAL entries as committed. `walDir` must be a private copy. */
 async function commitAll(files: Files, walDir: string): Promise<void> {
   const segments = (await files.list(walDir)).filter(isWalSegment).slice(-2);
   const reader = new WalTailReader();
@@ -81,7 +82,7 @@ async function commitAll(files: Files, walDir: string): Promise<void> {
     }
   }
   const commit = reader.commitOfAll();
-  if (commit === undefined) throw new Fault('refused', 'the log of that data cannot be read to its end');
+  if (commit === undefined) throw new Fault('refused', 'cannot read the quarantined WAL to the end');
   const newest = await open(join(walDir, segments.at(-1)!), 'r+');
   try {
     await newest.truncate(commit.offset);
@@ -91,7 +92,7 @@ async function commitAll(files: Files, walDir: string): Promise<void> {
   }
 }
 
-/** For the copy, and for the snapshot of it. */
+/** Requires enough space for both the copy and its snapshot. */
 async function assertFreeSpace(files: Files, member: string, directory: string): Promise<void> {
   let copied = 0;
   for (const part of ['snap', 'wal'])
@@ -105,7 +106,7 @@ async function assertFreeSpace(files: Files, member: string, directory: string):
   if (free >= wanted) return;
   throw new Fault(
     'failed',
-    `a snapshot of ${member} takes ${sizeText(wanted)}, and ${directory} has ${sizeText(free)} free`,
-    `make room on the file system of ${directory}, then run the same command again`,
+    `a snapshot of ${member} requires ${sizeText(wanted)}, but ${directory} has ${sizeText(free)} free`,
+    `free up disk space for ${directory}, then run the same command again`,
   );
 }

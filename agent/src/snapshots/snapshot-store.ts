@@ -1,12 +1,12 @@
 /**
- * The snapshots that this host keeps, in one directory:
+ * Stores this host's snapshots in one directory:
  *
- *     NAME.snapshot.db      as etcd sent it, 0600
- *     NAME.snapshot.json    what is known of it; on the disk before the file has its name
- *     incoming/             one that is being received, or taken
- *     trial/                a test restore under way
+ *     NAME.snapshot.db      the snapshot as sent by etcd, mode 0600
+ *     NAME.snapshot.json    metadata, written before the snapshot is renamed into place
+ *     incoming/             a snapshot being uploaded or taken
+ *     trial/                a test restore in progress
  *
- * Files that have no such note were put there by somebody else: they are nobody's here, and stay.
+ * Files without metadata were not created by the agent, so they are ignored and never deleted.
  */
 import { join } from 'node:path';
 import { SnapshotDigest } from '@etcd-agent/etcd';
@@ -35,13 +35,13 @@ export class SnapshotStore {
     return join(this.directory, 'trial');
   }
 
-  /** Makes the directories, for this agent alone. */
+  /** Creates the directories, accessible only to the agent. */
   async prepare(): Promise<void> {
     await this.files.makeDirectory(this.directory, { mode: 0o700 });
     await this.files.makeDirectory(this.uploadDir, { mode: 0o700 });
   }
 
-  /** The oldest first. */
+  /** Returns the snapshots, oldest first. */
   async list(): Promise<StoredSnapshot[]> {
     const { files, directory } = this;
     if (!(await files.exists(directory))) return [];
@@ -62,8 +62,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Takes a file into the store that is whole and on the disk, from a name on the same file system. Its bytes are read and
-   * checked; throws a Fault, with the file as it was, where they are not what `sha256` says or the checksum does not fit.
+   * Verifies a complete, synced file and moves it into the store. `from` must be on the same file system. Throws a
+   * Fault and leaves the file in place if it does not match `sha256` or its embedded checksum.
    */
   async add(
     from: string,
@@ -77,17 +77,17 @@ export class SnapshotStore {
     return snapshot;
   }
 
-  /** Reads all of a file. Throws a Fault where it is not what it should be. */
+  /** Reads the whole file and throws a Fault on a checksum mismatch. */
   async verify(path: string, sha256?: string): Promise<Pick<StoredSnapshot, 'sha256' | 'bytes' | 'seal'>> {
     const digest = new SnapshotDigest();
     await readChunks(path, (chunk) => digest.update(chunk));
     const { seal, ...sum } = digest.sum();
     if (sha256 !== undefined && sum.sha256 !== sha256)
-      throw new Fault('refused', `${path} has the SHA-256 ${sum.sha256}, not ${sha256}`, damaged);
+      throw new Fault('refused', `${path} has SHA-256 ${sum.sha256}, expected ${sha256}`, damaged);
     if (seal === 'wrong')
       throw new Fault(
         'refused',
-        `${path} is damaged or cut short: the SHA-256 at its end does not fit`,
+        `${path} is damaged or truncated: its embedded SHA-256 checksum does not match`,
         damaged,
       );
     return { ...sum, seal };
@@ -103,7 +103,7 @@ export class SnapshotStore {
     return verified;
   }
 
-  /** The file first: what has no file is not listed. */
+  /** Removes the snapshot file first, because leftover metadata is never listed. */
   async remove(snapshot: StoredSnapshot): Promise<void> {
     await this.files.remove(this.pathOf(snapshot));
     await this.files.remove(this.metadataPath(snapshot.name));
@@ -129,4 +129,4 @@ export class SnapshotStore {
   }
 }
 
-const damaged = 'take another snapshot of this cluster, or another copy of this one';
+const damaged = 'use a different snapshot of this cluster, or another copy of this file';

@@ -1,4 +1,4 @@
-/** What a coordinator asks for about snapshots on this host, one long thing at a time. */
+/** Handles snapshot requests on this host, one long-running task at a time. */
 import { Fault, type MemberSpec, type Piece, pieceBytesMax, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { type AnnouncedFile, beginUpload, partialPath, receivePiece } from '../host/file-upload.js';
@@ -13,10 +13,10 @@ import { SnapshotStore } from './snapshot-store.js';
 import { takeScheduledSnapshot } from './take-scheduled-snapshot.js';
 import { removeTestRestores, testRestore } from './test-restore.js';
 
-/** The file itself in a data dir once more, and the first file of a WAL. */
+/** Size of the first WAL segment, which a restore needs in addition to a copy of the database. */
 const walBytes = 64 * 1024 ** 2;
 
-/** What is made of a snapshot that is named by its SHA-256. */
+/** Restore options for a stored snapshot, which is identified separately by its SHA-256. */
 export type DataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 
 export class Snapshots {
@@ -24,12 +24,12 @@ export class Snapshots {
 
   constructor(private readonly host: AgentHost) {}
 
-  /** Ends and removes what a trial has left when its agent ended. Never rejects. */
+  /** Cleans up a test restore left by a previous agent process. Never rejects. */
   async removeInterrupted(): Promise<void> {
     const { testRestoreDir } = await this.store();
     await this.task
-      .run('removing the rest of a test restore', () => removeTestRestores(this.host, testRestoreDir))
-      .catch((error: unknown) => this.host.log.error({ err: error }, 'a test restore is left'));
+      .run('cleaning up an interrupted test restore', () => removeTestRestores(this.host, testRestoreDir))
+      .catch((error: unknown) => this.host.log.error({ err: error }, 'cannot clean up a test restore'));
   }
 
   async list() {
@@ -68,13 +68,13 @@ export class Snapshots {
     return this.task.run('verifying a snapshot', async () => {
       const known = await store.find(sha256);
       const snapshot = known ?? (await this.acceptUpload(store, sha256));
-      // One that has lain here may have been damaged since.
+      // A stored snapshot may have been corrupted since it was added.
       if (known !== undefined) await store.verify(store.pathOf(known), sha256);
       return trial ? this.testRestore(store, snapshot, etcdBinary) : snapshot;
     });
   }
 
-  /** Of the database of this node's own etcd, which does not answer. */
+  /** Creates a snapshot from the local database file, for use when etcd does not respond. */
   async copyDatabase(): Promise<StoredSnapshot> {
     const store = await this.store();
     const spec = await effectiveSpec(this.host);
@@ -83,14 +83,14 @@ export class Snapshots {
     return this.task.run('copying the database', () => copyDatabase(this.host, store, spec.etcd.dataDir));
   }
 
-  /** Of what an operation has moved aside on this node. */
+  /** Creates a snapshot from the data that an operation quarantined on this node. */
   async snapshotQuarantine(operation: string): Promise<StoredSnapshot> {
     const store = await this.store();
     const spec = await effectiveSpec(this.host);
     const kept = spec === undefined ? null : await findQuarantine(this.host, spec, operation);
     if (kept === null)
       throw new Fault('refused', `operation ${operation} has moved no data aside on this node`);
-    return this.task.run('making a snapshot of former data', () =>
+    return this.task.run('creating a snapshot of quarantined data', () =>
       snapshotQuarantine(this.host, store, kept.path),
     );
   }
@@ -114,7 +114,7 @@ export class Snapshots {
       if (snapshot.origin !== 'received')
         throw new Fault(
           'refused',
-          `${snapshot.name} was taken by this agent itself, which prunes it by the rules of snapshots: in the topology`,
+          `${snapshot.name} is a scheduled snapshot; the agent prunes it according to the snapshots section of the topology`,
         );
       await store.remove(snapshot);
       return { removed: true };
@@ -122,8 +122,8 @@ export class Snapshots {
   }
 
   /**
-   * A data dir out of a snapshot that is kept here, and is checked again, byte by byte. Throws a Fault, with nothing at
-   * `dataDir`, where it is not here, or damaged.
+   * Verifies a stored snapshot again and restores it. Throws a Fault without creating `dataDir` if the snapshot is
+   * missing or corrupt.
    */
   async restore(sha256: string, order: DataDirRequest): Promise<void> {
     const store = await this.store();
@@ -133,7 +133,7 @@ export class Snapshots {
     await restoreSnapshot(this.host, { ...order, file, checksum: snapshot.seal });
   }
 
-  /** By itself, for the schedule; see `takeScheduledSnapshot`. */
+  /** Called by the scheduler; see `takeScheduledSnapshot`. */
   async takeScheduled(spec: MemberSpec): Promise<StoredSnapshot> {
     const store = await this.store();
     return this.task.run('taking a snapshot', () => takeScheduledSnapshot(this.host, store, spec));
@@ -148,7 +148,7 @@ export class Snapshots {
     return this.host.files.freeBytes((await this.store()).directory);
   }
 
-  /** Where the topology says, or in the agent's state. */
+  /** Uses the directory set in the topology, which defaults to a subdirectory of the state directory. */
   async store(): Promise<SnapshotStore> {
     const { store, files, paths } = this.host;
     const dir = (await store.spec())?.snapshots?.dir;
@@ -160,17 +160,17 @@ export class Snapshots {
     if (snapshot !== undefined) return snapshot;
     throw new Fault(
       'refused',
-      `there is no snapshot with the SHA-256 ${sha256} in ${store.directory}`,
+      `no snapshot with SHA-256 ${sha256} found in ${store.directory}`,
       'coordinator snapshot list',
     );
   }
 
-  /** What has arrived. A file that is damaged is removed: it would not be another one the next time. */
+  /** Adds an uploaded file to the store. A corrupt file is removed, because a retry with it would also fail. */
   private async acceptUpload(store: SnapshotStore, sha256: string): Promise<StoredSnapshot> {
     const { files, clock } = this.host;
     const part = partialPath(store.uploadDir, sha256);
     if (!(await files.exists(part)))
-      throw new Fault('refused', 'this snapshot was not sent', 'run the same command again');
+      throw new Fault('refused', 'this snapshot has not been uploaded', 'run the same command again');
     const about = {
       name: `received-${sha256.slice(0, 12)}.snapshot.db`,
       at: clock.now().toISOString(),
@@ -192,7 +192,7 @@ export class Snapshots {
     const { host } = this;
     const trial = { file: store.pathOf(snapshot), checksum: snapshot.seal, directory: store.testRestoreDir };
     const content = await testRestore({ ...host, config: { ...host.config, etcdBinary } }, trial);
-    host.log.info({ snapshot: snapshot.name, content }, 'a test restore has succeeded');
+    host.log.info({ snapshot: snapshot.name, content }, 'test restore succeeded');
     return store.markVerified(snapshot, content, host.clock.now().toISOString());
   }
 }

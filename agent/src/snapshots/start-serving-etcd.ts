@@ -1,4 +1,4 @@
-/** A throw-away etcd from its start until it serves. */
+/** Starts a temporary etcd and waits until it serves requests. */
 
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil } from '@etcd-agent/platform';
@@ -11,13 +11,13 @@ import {
   type TemporaryEtcdOptions,
 } from './temporary-etcd.js';
 
-/** A database of 8 GB is read through in that time from a slow disk. */
+/** Long enough to load an 8 GB database from a slow disk. */
 const startMsMax = 5 * 60_000;
 const pollMs = 50;
-/** Somebody took one of its ports between our look and its start. */
+/** Another program can take a free port before etcd binds it. */
 const startsMax = 3;
 
-/** Throws a Fault, with nothing running, where it does not serve from that data. */
+/** If etcd cannot serve the data, kills the process and throws a Fault. */
 export async function startServingEtcd(
   host: Pick<AgentHost, 'clock'>,
   place: TemporaryEtcdOptions,
@@ -35,11 +35,11 @@ export async function startServingEtcd(
     if (end === undefined) return etcd;
     await etcd.kill();
     if (starts < startsMax && /address already in use/.test(end)) continue;
-    throw new Fault('refused', `${place.etcd} does not run on what is in it: ${end}`);
+    throw new Fault('refused', `${place.etcd} failed to start on this data: ${end}`);
   }
 }
 
-/** Undefined once it answers; else how it ended. */
+/** Returns undefined once etcd responds, or the reason for the failure. */
 async function waitUntilServing(
   { clock }: Pick<AgentHost, 'clock'>,
   etcd: TemporaryEtcd,
@@ -52,7 +52,7 @@ async function waitUntilServing(
       (etcdNow) => etcdNow.serves || etcdNow.end !== undefined,
       { clock, everyMs: pollMs, untilMs: clock.monotonicMs() + startMsMax },
     );
-    return serves ? undefined : (end ?? `it does not answer within ${timeText(startMsMax)}`);
+    return serves ? undefined : (end ?? `no response within ${timeText(startMsMax)}`);
   } finally {
     admin.close();
   }

@@ -1,11 +1,11 @@
-/** What one etcd sends of its data, into a file of this host. */
+/** Streams a snapshot from etcd to a local file. */
 import { connectSnapshots, type EtcdConnection } from '@etcd-agent/etcd';
 import { grpcStream, PartialFile } from '@etcd-agent/platform';
 
 const stallMsMax = 30_000;
 const callMsMax = 10_000;
 
-/** All of it is on the disk when it returns; nothing is left where it throws. */
+/** The file is synced on success and removed on failure. */
 export async function streamSnapshot(
   connection: Omit<EtcdConnection, 'deadlineMs'>,
   part: string,

@@ -1,6 +1,6 @@
 /**
- * A snapshot of this node's own member, taken by its agent. It counts once a test restore has succeeded; one that a cluster
- * would not come back from is removed, and what was found wrong with it is told.
+ * Takes a snapshot of the local member and verifies it with a test restore. If the test fails, the snapshot is removed
+ * and the failure is reported.
  */
 import { join } from 'node:path';
 import { BoltError, readBackend } from '@etcd-agent/etcd';
@@ -13,7 +13,7 @@ import type { SnapshotStore } from './snapshot-store.js';
 import { streamSnapshot } from './stream-snapshot.js';
 import { testRestore } from './test-restore.js';
 
-/** Throws a Fault, a FileError or an EtcdError, with nothing left of it. */
+/** On failure, removes the snapshot and throws a Fault, FileError or EtcdError. */
 export async function takeScheduledSnapshot(
   host: AgentHost,
   store: SnapshotStore,
@@ -32,7 +32,7 @@ export async function takeScheduledSnapshot(
     const kept = await store.add(part, { name, at, origin: 'scheduled' });
     try {
       if (kept.seal !== 'right')
-        throw new Fault('failed', `what etcd sent (${kept.bytes} bytes) has no checksum at its end`);
+        throw new Fault('failed', `the snapshot received from etcd (${kept.bytes} bytes) has no checksum`);
       const trial = { file: store.pathOf(kept), checksum: kept.seal, directory: store.testRestoreDir };
       const content = await testRestore(host, trial);
       return await store.markVerified(kept, content, clock.now().toISOString());
@@ -56,7 +56,7 @@ async function revisionOf({ files }: AgentHost, part: string): Promise<string> {
     return (await readBackend((offset, length) => files.readRange(part, offset, length))).revision;
   } catch (error) {
     if (error instanceof BoltError)
-      throw new Fault('failed', `what etcd sent cannot be read: ${error.message}`, undefined, {
+      throw new Fault('failed', `cannot read the snapshot received from etcd: ${error.message}`, undefined, {
         cause: error,
       });
     throw error;

@@ -1,7 +1,6 @@
 /**
- * An etcd of one member on a directory that is thrown away: it serves nobody but this agent, on loopback, behind
- * certificates that are made for it and never leave this process and that directory. Whoever is on this host cannot read in
- * it what the real cluster keeps from them.
+ * Runs a single-member etcd in a temporary directory. It listens on loopback and requires single-use certificates that
+ * exist only in this process and that directory, so other local users cannot read the cluster's data through it.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +17,10 @@ import {
 const key = { algo: 'ecdsa', size: 256 } as const;
 /** Only the temporary etcd trusts this CA, so a long lifetime is harmless and tolerates a clock step. */
 const expiry = '850000h';
-/** The account that etcd's own access control always has, with all rights: the name in the certificate is the user. */
+/**
+ * etcd takes the user name from the certificate's CN. If authentication is enabled, `root` always exists and has full
+ * access.
+ */
 const user = 'root';
 
 export interface TemporaryCredentials {
@@ -27,7 +29,7 @@ export interface TemporaryCredentials {
   readonly key: string;
 }
 
-/** Made anew for every trial; `directory` gets them for etcd to read. */
+/** Generates single-use credentials and writes them to `directory` for etcd. */
 export async function createCredentials(
   files: Files,
   clock: Clock,
@@ -66,26 +68,25 @@ export interface TemporaryEtcdOptions {
   readonly directory: string;
   readonly dataDir: string;
   readonly quotaBytes: number;
-  /** Flags beside the usual ones. */
   readonly extraFlags?: readonly string[];
 }
 
 export interface TemporaryEtcd {
   readonly endpoint: string;
-  /** What it said last, once it has ended by itself. */
+  /** Returns the exit status and last log lines, or undefined while etcd is running. */
   readonly exitReason: () => string | undefined;
   kill(): Promise<void>;
 }
 
-/** The last words that are kept of it. */
+/** Number of trailing output characters to keep. */
 const wordsCharsMax = 4_000;
 
-/** Starts it; it is not ready yet. */
+/** Spawns etcd without waiting for it to become ready. */
 export async function startTemporaryEtcd(place: TemporaryEtcdOptions): Promise<TemporaryEtcd> {
   const [client, peer] = (await freeLoopbackPorts(2)) as [number, number];
   const endpoint = `https://127.0.0.1:${client}`;
   const child = spawn(place.etcd, argumentsOf(place, endpoint, `https://127.0.0.1:${peer}`), {
-    // Nothing of the agent's own settings: etcd takes every ETCD_… for its own.
+    // Do not pass on the agent's environment, because etcd treats every ETCD_* variable as its own setting.
     env: { ...plainEnvironment },
     cwd: place.directory,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -113,7 +114,7 @@ async function kill(child: ChildProcess): Promise<void> {
   await closed;
 }
 
-/** Flags that all versions have had since 3.3. */
+/** Uses only flags that all versions since 3.3 support. */
 function argumentsOf(place: TemporaryEtcdOptions, client: string, peer: string): string[] {
   const paper = (name: string) => join(place.directory, `${name}.pem`);
   const papers = (prefix: string) => [
@@ -128,7 +129,7 @@ function argumentsOf(place: TemporaryEtcdOptions, client: string, peer: string):
     `--listen-client-urls=${client}`,
     `--advertise-client-urls=${client}`,
     `--listen-peer-urls=${peer}`,
-    // Alone it wins its election as soon as it holds one.
+    // A single member always wins its first election, so short timeouts speed up the start.
     '--heartbeat-interval=10',
     '--election-timeout=100',
     `--quota-backend-bytes=${place.quotaBytes}`,

@@ -1,7 +1,6 @@
 /**
- * Whether a snapshot is one that a cluster comes back from: it is restored into a directory that is thrown away, a real etcd is
- * started on it, and what that serves is read. Nothing else proves it; a checksum that fits proves only that the file is as etcd
- * wrote it.
+ * Verifies a snapshot by restoring it to a temporary directory, starting a real etcd on it, and reading the data. A
+ * valid checksum alone proves only that the file is unchanged, not that it can be restored.
  */
 import { join } from 'node:path';
 import { connectEtcd, connectSnapshots, minorOf } from '@etcd-agent/etcd';
@@ -15,10 +14,10 @@ import { createCredentials, type TemporaryCredentials, type TemporaryEtcd } from
 
 const callMsMax = 30_000;
 const pollMs = 50;
-/** Reads only, but an etcd above its quota says so at once; the largest that etcd is meant for is 8 GiB. */
+/** Far above etcd's recommended maximum of 8 GiB, because an exceeded quota raises an alarm even if we only read. */
 export const quotaBytes = 64 * 1024 ** 3;
 const name = 'trial';
-/** It listens on another port; what a restore writes down is never dialled, since there is nobody else. */
+/** A placeholder. etcd listens on a different port, and there are no peers to connect to this URL. */
 const peerURL = 'https://127.0.0.1:2380';
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files' | 'clock' | 'chance' | 'log'>;
@@ -26,11 +25,14 @@ type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files' | 'clock'
 export interface TestRestoreRequest {
   readonly file: string;
   readonly checksum: 'right' | 'none';
-  /** Where it is restored: on a disk with room. Nothing but trials is in there. */
+  /** Scratch directory with enough free space. It must be used only for test restores. */
   readonly directory: string;
 }
 
-/** What is in the snapshot. Throws a Fault where a cluster would not come back from it, or it cannot be tried here. */
+/**
+ * Returns a summary of the snapshot's contents. Throws a Fault if the snapshot is unusable or cannot be tested on this
+ * host.
+ */
 export async function testRestore(
   host: Where,
   { file, checksum, directory }: TestRestoreRequest,
@@ -66,15 +68,15 @@ export async function testRestore(
     await etcd?.kill();
     await files
       .removeTree(directory)
-      .catch((error: unknown) => host.log.warn({ err: error }, 'a test restore is left'));
+      .catch((error: unknown) => host.log.warn({ err: error }, 'cannot clean up a test restore'));
   }
 }
 
-/** Ends and removes what a trial has left that was cut short by the end of its agent. */
+/** Kills the etcd process and removes the files left by an interrupted test restore. */
 export async function removeTestRestores({ files, clock, log }: Where, directory: string): Promise<void> {
   if (!(await files.exists(directory))) return;
   for (const left of await processesWithArgument(`--data-dir=${directory}`)) {
-    log.warn({ pid: left.pid }, 'the etcd of a test restore was left running');
+    log.warn({ pid: left.pid }, 'killing a leftover etcd process from a test restore');
     while ((await signalProcess(left, 'SIGKILL')) === 'sent') await clock.sleep(pollMs);
   }
   await files.removeTree(directory);
@@ -92,7 +94,7 @@ async function readContent(
   try {
     const [{ dbSizeBytes }, newest] = await Promise.all([admin.status(), admin.hashKV('0')]);
     const { revision, hash, compactRevision } = newest;
-    // Of that very revision, though leases run out here as well.
+    // Count at the hashed revision, because expiring leases can delete keys during the test.
     const keys = await reader.countKeys(revision);
     return { revision, keys, hash, compactRevision, dbSizeBytes };
   } finally {

@@ -1,29 +1,29 @@
-/** Which package manager installs etcd on this host, and by which names. Pure. */
+/** Selects the package manager and etcd package names for this host. Performs no I/O. */
 import type { PackageChoice } from '@etcd-agent/protocol';
 
 export interface HostPackages {
-  /** The text of /etc/os-release. */
+  /** Contents of /etc/os-release. */
   readonly osRelease: string;
-  /** Programs that are there, of those that are asked for: absolute paths. */
+  /** The paths in `packagePrograms` that exist on this host. */
   readonly programs: readonly string[];
-  /** It can be asked to run something outside of the agent's own unit. */
+  /** Whether systemd is available to run commands outside the agent's unit. */
   readonly systemd: boolean;
 }
 
-/** Programs whose presence the choice depends on. */
+/** Package manager executables to look for. */
 export const packagePrograms = ['/usr/bin/apt-get', '/usr/bin/dnf', '/usr/bin/yum'] as const;
 
-/** Debian and its children have the server and etcdctl in two packages, everybody else in one. */
+/** Debian and its derivatives ship the server and etcdctl separately. Other distributions use one package. */
 const packagesOf = { apt: ['etcd-server', 'etcd-client'], dnf: ['etcd'], yum: ['etcd'] } as const;
 
 export function packageChoice({ osRelease, programs, systemd }: HostPackages): PackageChoice {
   if (!systemd)
-    return unavailable('systemd does not run here, so nothing can run a package manager for the agent');
+    return unavailable('the agent needs systemd to run a package manager, but systemd is not in use on this host');
   const family = [...valuesOf(osRelease, 'ID'), ...valuesOf(osRelease, 'ID_LIKE')];
   if (family.some((id) => id === 'debian' || id === 'ubuntu')) {
     return programs.includes('/usr/bin/apt-get')
       ? { kind: 'available', manager: 'apt', packages: [...packagesOf.apt] }
-      : unavailable('this Debian has no /usr/bin/apt-get');
+      : unavailable('this Debian-based host has no /usr/bin/apt-get');
   }
   if (family.some((id) => id === 'rhel' || id === 'fedora' || id === 'centos')) {
     if (programs.includes('/usr/bin/dnf'))
@@ -32,11 +32,11 @@ export function packageChoice({ osRelease, programs, systemd }: HostPackages): P
       return { kind: 'available', manager: 'yum', packages: [...packagesOf.yum] };
     return unavailable('this host has neither /usr/bin/dnf nor /usr/bin/yum');
   }
-  // Not by what programs there are: a Debian with a dnf on it would then get an etcd that nothing of it fits.
-  return unavailable(`how ${family[0] ?? 'this system'} installs packages is not known`);
+  // Do not guess from the available executables: a Debian host with dnf would get an incompatible package.
+  return unavailable(`package installation is not supported on ${family[0] ?? 'this system'}`);
 }
 
-/** The words of one key, as os-release(5) writes them. */
+/** Returns the space-separated values of an os-release(5) key. */
 function valuesOf(osRelease: string, key: string): string[] {
   const value = new RegExp(`^${key}=["']?([^"'\\n]*)["']?\\s*$`, 'm').exec(osRelease)?.[1] ?? '';
   return value.toLowerCase().split(/\s+/).filter(Boolean);

@@ -1,34 +1,34 @@
 /**
- * The command lines of each package manager, fixed, and what their complaints mean. Nothing here depends on anything that
- * came over the network. Pure.
+ * Fixed command lines and failure diagnosis for each package manager. No command depends on network input. Performs no
+ * I/O.
  */
 
-/** One program that systemd runs for the agent. */
+/** A command that systemd runs for the agent. */
 export interface PackageStep {
-  /** Of its transient unit: says which command line it is, so that one that outlived an agent is known again. */
+  /** Transient unit name. It is unique per command, so that a restarted agent can find a command that is still running. */
   readonly name: string;
   readonly argv: readonly [string, ...string[]];
   readonly timeoutMs: number;
-  /** It may fail: a mirror that is away, while the package is in the cache. */
+  /** Whether to continue on failure. For example, a mirror may be down while the package is already cached. */
   readonly mayFail: boolean;
 }
 
 export type Manager = 'apt' | 'dnf' | 'yum';
 
 const minute = 60_000;
-/** Mirrors may be slow, and disks: what is killed while it unpacks has to be mended. */
+/** A generous timeout, because mirrors and disks can be slow and an interrupted unpack needs repair. */
 const installMs = 10 * minute;
 
 const aptOptions = [
   '-q',
   '-y',
-  // Configuration that is there stays: whoever wrote it meant it.
+  // Keep existing configuration files.
   ...['-o', 'Dpkg::Options::=--force-confdef', '-o', 'Dpkg::Options::=--force-confold'],
-  // Somebody's unattended upgrade may be running.
+  // Wait for the lock, because an unattended upgrade may be running.
   ...['-o', 'DPkg::Lock::Timeout=120', '-o', 'Acquire::Retries=1', '-o', 'Acquire::http::Timeout=20'],
 ] as const;
 
-/** Finishes what a power cut has left half done. */
+/** Configures all packages left unconfigured by a power failure. */
 const aptConfigureAll: PackageStep = {
   name: 'etcd-agent-dpkg-configure',
   argv: ['/usr/bin/dpkg', '--force-confdef', '--force-confold', '--configure', '-a'],
@@ -36,7 +36,7 @@ const aptConfigureAll: PackageStep = {
   mayFail: true,
 };
 
-/** The same for etcd's own packages, where nobody has asked for anything: the agent has only been started. */
+/** Configures only the etcd packages. Used at agent startup, when the operator has not requested an installation. */
 export const aptConfigureEtcd: PackageStep = {
   ...aptConfigureAll,
   name: 'etcd-agent-dpkg-configure-etcd',
@@ -78,53 +78,53 @@ const installs: Readonly<Record<Manager, PackageStep>> = {
   },
 };
 
-/** In order. `interrupted`: an earlier installation of ours was cut short. */
+/** Returns the steps in execution order. `interrupted` means that the agent's previous installation did not finish. */
 export function packageSteps(manager: Manager, interrupted: boolean): PackageStep[] {
   if (manager !== 'apt') return [installs[manager]];
   return [...(interrupted ? [aptConfigureAll] : []), aptUpdate, installs.apt];
 }
 
-/** What runs without a question on the terminal that is not there. */
+/** Suppresses prompts, because there is no terminal. */
 export const packageEnvironment = { DEBIAN_FRONTEND: 'noninteractive' } as const;
 
-/** The likely cause, and what to do, from what the package manager printed. */
+/** Derives the likely cause and a suggested fix from the package manager's output. */
 export function explainPackageFailure(tail: string): { readonly cause: string; readonly next: string } {
-  const fromFile = 'put etcd: { install: { from: file, ... } } into the topology (coordinator template)';
+  const fromFile = 'add etcd: { install: { from: file, ... } } to the topology (coordinator template)';
   if (
     /Unable to locate package|no installation candidate|No match for argument|Unable to find a match|No package etcd available|Nothing to do/i.test(
       tail,
     )
   ) {
     return {
-      cause: 'the repositories of this host have no etcd (those of EL8 and later do not)',
-      next: `add a repository that has it, or ${fromFile}`,
+      cause: "this host's repositories have no etcd package (EL8 and later do not ship one)",
+      next: `enable a repository that provides etcd, or ${fromFile}`,
     };
   }
   if (/dpkg was interrupted/i.test(tail))
-    return { cause: 'an earlier installation was cut short', next: 'on that host: dpkg --configure -a' };
+    return { cause: 'an earlier installation was interrupted', next: 'on that host: dpkg --configure -a' };
   if (/Could not get lock|waiting for .*lock|another copy is running/i.test(tail))
     return {
-      cause: 'another package manager is at work there',
-      next: 'run the same command again when it has ended',
+      cause: 'another package manager is running on that host',
+      next: 'wait for it to finish, then run the same command again',
     };
-  // Not "GPG key": dnf says that of one that it imports, too.
+  // Do not match "GPG key", because dnf also prints that when it imports a key.
   if (
     /unauthenticated packages|Public key for .* is not installed|GPG check FAILED|do not have any GPG/i.test(
       tail,
     )
   )
     return {
-      cause: 'that host does not have the key that its repository is signed with',
-      next: 'import it there (rpm --import; signed-by of the source, for apt), then run the same command again',
+      cause: 'the repository signing key is missing on that host',
+      next: 'import the key on that host (rpm --import, or signed-by in the apt source), then run the same command again',
     };
   if (
     /not resolve|failure resolving|Could not connect|Network is unreachable|timed out|Failed to (fetch|download)|Cannot download|Curl error/i.test(
       tail,
     )
   )
-    return { cause: 'that host does not reach its repositories', next: `mend its network, or ${fromFile}` };
+    return { cause: 'that host cannot reach its repositories', next: `fix the host's network access, or ${fromFile}` };
   return {
     cause: 'the package manager failed',
-    next: 'read what it printed above, and try its command on that host',
+    next: 'check the output above, and try running the package manager manually on that host',
   };
 }

@@ -85,7 +85,7 @@ describe('what a package manager complains of', () => {
       /does not have the key/,
     ],
     ['Importing GPG key 0x1:\nCurl error (6): Could not resolve host', /does not reach its repositories/],
-    // Of all settings of a repository, which dnf prints where it has no key for it.
+    // An excerpt from the repository settings that dnf prints when the signing key is missing.
     ['Problem repository: [baseos]\nip_resolve: whatever\n', /the package manager failed/],
     ['something else', /failed/],
   ])('%j', (tail, cause) => {

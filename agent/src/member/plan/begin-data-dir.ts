@@ -1,8 +1,9 @@
 /**
- * A data dir with a WAL has begun: its member exists, and an empty start under that member is never right again.
+ * Marks a data directory as `begun` once it has a WAL. From then on, the member must never start with an empty
+ * directory.
  *
- * Preconditions: a WAL of our cluster is there; we do not have `begun` on record, for whatever reason. What began for another
- * cluster is none of ours, whatever its WAL says: see `rejoinMisled`.
+ * Preconditions: a WAL for our cluster exists, and `begun` is not yet recorded. A directory claimed for another cluster
+ * is excluded regardless of its WAL; see `rejoinMisled`.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';

@@ -1,8 +1,8 @@
 /**
- * etcd ignores `initial-*` once it has a WAL. From then on `new` is only a danger: should the data ever be lost, a
- * start with `new` would begin a second cluster of one.
+ * etcd ignores `initial-*` once it has a WAL. Leaving the state at `new` is dangerous: after data loss, etcd would
+ * bootstrap a second, single-member cluster.
  *
- * Preconditions: a WAL of our cluster is there; etcd.conf says `new`.
+ * Preconditions: a WAL for our cluster exists, and the state in etcd.conf is `new`.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';
@@ -10,5 +10,5 @@ import type { RuleOutcome } from './step.js';
 export function flipToExisting({ hasSpec, dataDir, confState }: Local): RuleOutcome {
   if (!hasSpec || confState !== 'new') return { kind: 'nothing' };
   if (dataDir.kind === 'ours' && dataDir.hasWal) return { kind: 'step', step: { kind: 'flipConf' } };
-  return { kind: 'waiting', reason: 'etcd.conf says new until etcd has written its WAL' };
+  return { kind: 'waiting', reason: 'the cluster state in etcd.conf stays "new" until etcd has written its WAL' };
 }

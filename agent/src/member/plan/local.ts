@@ -1,24 +1,24 @@
-/**
- * The part of an observation that the rules read, narrowed to what they may depend on.
- */
+/** The subset of an observation that the rules may depend on. */
 export interface Local {
-  /** There is a member spec. */
   readonly hasSpec: boolean;
-  /** An operation over the whole cluster is under way, which does all that is done here. */
+  /** A cluster-wide operation is in progress and controls this node. */
   readonly isUnderOperation: boolean;
   readonly dataDir: {
     readonly kind: 'missing' | 'empty' | 'ours' | 'foreign' | 'unknown';
-    /** A WAL of the spec's cluster is in it. */
+    /** The directory contains a WAL for the cluster in the spec. */
     readonly hasWal: boolean;
   };
-  /** What is remembered of the data dir. `claimedForOther`: empty, for the first start of a member of another cluster. */
+  /**
+   * Recorded stage of the data directory. `claimedForOther` means that it was claimed for a member of a different
+   * cluster.
+   */
   readonly stage: 'none' | 'claimed' | 'claimedForOther' | 'begun' | 'retired';
-  /** `ETCD_INITIAL_CLUSTER_STATE` as it stands in etcd.conf; undefined where the file is missing or unreadable. */
+  /** Value of `ETCD_INITIAL_CLUSTER_STATE` in etcd.conf. Undefined if the file is missing or unreadable. */
   readonly confState: string | undefined;
   readonly firstStartPermit: boolean;
   /**
-   * etcd runs or is being started, or has died within a minute of its start and is started again: what a permit is for is
-   * still under way.
+   * True if etcd is running, starting, or restarting after a crash within its first minute. The first-start permit may
+   * then still be needed.
    */
   readonly etcdMoves: boolean;
 }

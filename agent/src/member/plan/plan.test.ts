@@ -1,6 +1,6 @@
 /**
- * The rules hold for every observation there is: `Local` has few enough values to try them all, the contradictory ones
- * (a WAL in a missing data dir) included.
+ * Tests the rules exhaustively. `Local` is small enough to enumerate, including contradictory states such as a WAL in a
+ * missing data directory.
  */
 import { describe, expect, it } from 'vitest';
 import type { Local } from './local.js';
@@ -34,17 +34,17 @@ const all: Local[] = flags.flatMap((hasSpec) =>
   ),
 );
 
-/** Every observation with its plan, so that a failure shows both. */
+/** Pairs each observation with its plan, so that a failure shows both. */
 const planned: { local: Local; decided: Plan }[] = all.map((local) => ({ local, decided: plan(local) }));
 const kinds = ({ steps }: Plan) => steps.map((step) => step.kind);
 const does = (decided: Plan, kind: Step['kind']) => kinds(decided).includes(kind);
 const ourWal = ({ dataDir }: Local) => dataDir.kind === 'ours' && dataDir.hasWal;
 
-/** The observations for which a claim does not hold. */
+/** Returns the observations that violate a property. */
 const exceptions = (holds: (local: Local, decided: Plan) => boolean) =>
   planned.filter(({ local, decided }) => !holds(local, decided));
 
-/** What will be observed after a step was carried out. */
+/** Predicts the observation after a step has run. */
 function after(local: Local, step: Step): Local {
   switch (step.kind) {
     case 'recordBegun':

@@ -1,6 +1,6 @@
 /**
- * What this node should do next, decided from what was observed and from nothing else. Steps are plain JSON; a rule that
- * does nothing may say what it waits for.
+ * Plans this node's next steps from the observation alone. Steps are plain JSON. A rule that takes no action can report
+ * what it is waiting for.
  */
 import { beginDataDir } from './begin-data-dir.js';
 import { flipToExisting } from './flip-to-existing.js';
@@ -18,7 +18,7 @@ export interface Plan {
   readonly waiting: readonly Waiting[];
 }
 
-/** Rules in the order in which their steps are carried out: what must be remembered comes before what relies on it. */
+/** Rules in execution order. State is recorded before the steps that rely on it. */
 export const rules: Readonly<Record<string, (local: Local) => RuleOutcome>> = {
   beginDataDir,
   flipToExisting,

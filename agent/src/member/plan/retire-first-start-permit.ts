@@ -1,8 +1,8 @@
 /**
- * The permit is for a first start, and its retries within a minute where etcd dies before it has written anything. It ends as
- * soon as a WAL is there, or when nothing is being started any more.
+ * The permit covers the first start, plus retries within one minute if etcd crashes before writing anything. It is
+ * revoked once a WAL exists or no start is in progress.
  *
- * Preconditions: the permit file is there; a WAL is there, or etcd neither runs nor is on its way.
+ * Preconditions: the permit file exists, and either a WAL exists or etcd is neither running nor starting.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';
@@ -11,6 +11,6 @@ export function retireFirstStartPermit({ firstStartPermit, dataDir, etcdMoves }:
   if (!firstStartPermit) return { kind: 'nothing' };
   if (dataDir.hasWal)
     return { kind: 'step', step: { kind: 'removePermit', why: 'etcd has written its WAL' } };
-  if (!etcdMoves) return { kind: 'step', step: { kind: 'removePermit', why: 'nothing is being started' } };
-  return { kind: 'waiting', reason: 'etcd is starting on an empty data dir and has not written its WAL yet' };
+  if (!etcdMoves) return { kind: 'step', step: { kind: 'removePermit', why: 'no start is in progress' } };
+  return { kind: 'waiting', reason: 'etcd is starting on an empty data directory and has not written its WAL yet' };
 }

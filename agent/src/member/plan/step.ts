@@ -1,12 +1,12 @@
-/** What a rule may come to, as plain JSON: a step can be printed, stored and compared. */
+/** Rule outcomes. They are plain JSON so that steps can be printed, stored and compared. */
 
-/** Everything an agent does by itself. */
+/** Steps that the agent takes automatically. */
 export type Step =
-  /** Remember for good that this data dir has had a WAL. */
+  /** Permanently record that this data directory has contained a WAL. */
   | { readonly kind: 'recordBegun' }
   /** Change the cluster state in etcd.conf from `new` to `existing`. */
   | { readonly kind: 'flipConf' }
-  /** Take back the permit to start on an empty data dir. */
+  /** Revoke the permit to start on an empty data directory. */
   | { readonly kind: 'removePermit'; readonly why: string };
 
 export type RuleOutcome =

@@ -11,7 +11,10 @@ export function isUnixSocket(url: string): boolean {
   return /^unixs?:./.test(url);
 }
 
-/** Undefined unless etcd can bind the URL as a TCP socket: it needs an IP address or localhost, a port and no path. */
+/**
+ * Returns undefined unless etcd can bind the URL as a TCP socket, which requires an IP address or localhost, a port and
+ * no path.
+ */
 export function endpointOf(url: string): EndpointAddress | undefined {
   const [, host, port] = /^https?:\/\/(localhost|\d+(?:\.\d+){3}|\[[\da-fA-F:.]+\]):(\d+)$/.exec(url) ?? [];
   if (host === undefined || !URL.canParse(url)) return undefined;
@@ -19,7 +22,7 @@ export function endpointOf(url: string): EndpointAddress | undefined {
   return { host: host === 'localhost' ? '127.0.0.1' : canonical, port: Number(port) };
 }
 
-/** Whether only one of the two can be bound at a time. Go binds either wildcard for both address families. */
+/** Whether two endpoints conflict. Go binds a wildcard address for both IPv4 and IPv6. */
 export function overlap(a: EndpointAddress, b: EndpointAddress): boolean {
   return a.port !== 0 && a.port === b.port && (a.host === b.host || isWildcard(a) || isWildcard(b));
 }

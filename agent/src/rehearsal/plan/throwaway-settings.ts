@@ -1,4 +1,4 @@
-/** A member's settings, changed so that an etcd running with them can touch neither live data nor real peers. */
+/** Adapts a member's settings so that a throwaway etcd cannot touch live data or real peers. */
 import {
   checkSettings,
   EtcdConfError,
@@ -15,7 +15,7 @@ export interface Isolation extends Pick<EtcdConfSettings, 'name' | 'dataDir' | '
   readonly peerPort: number;
 }
 
-/** The throwaway's etcd.conf. Throws EtcdConfError if the settings are invalid. */
+/** Renders the throwaway's etcd.conf. Throws EtcdConfError if the settings are invalid. */
 export function throwawayConf(
   real: RehearsedSettings,
   { clientPort, peerPort, ...own }: Isolation,
@@ -34,7 +34,7 @@ export function throwawayConf(
     initialClusterState: 'new',
     options: isolatedOptions(real.options ?? {}, peerPort),
   } as EtcdConfSettings;
-  // etcd never sees the real timing, so it is validated before it is shortened.
+  // The throwaway runs with shorter timeouts, so validate the real values here.
   const problems = checkSettings(settings);
   if (problems.length > 0) throw new EtcdConfError(problems);
   const conf = renderEtcdConf({ ...settings, heartbeatInterval: 10, electionTimeout: 50 }, version);

@@ -1,44 +1,43 @@
 /**
- * Whether this agent takes a snapshot now. The cluster takes one every so often, one agent at a time and not always the same:
- * copies on one host only are lost with it. Nobody is elected for it: every agent ranks itself by what all of them see, and whoever
- * ranks lower waits longer, so that it steps in where the one before does nothing. A lock in etcd keeps two from doing it at once.
- * Pure.
+ * Decides whether this agent should take a scheduled snapshot now. Agents take turns, so that losing one host does not
+ * lose all snapshots. There is no election: each agent computes its rank from shared observations, and lower-ranked
+ * agents wait longer before taking over. An etcd lock prevents concurrent snapshots. Performs no I/O.
  */
 import { type SnapshotPolicy, sizeText, timeText } from '@etcd-agent/protocol';
 
-/** An agent that could take one. `ageMs`: of the newest verified one that it took; null: it has none. */
+/** An agent that could take a snapshot. `ageMs` is the age of its newest verified snapshot, or null if it has none. */
 export interface Candidate {
   readonly node: string;
   readonly ageMs: number | null;
-  /** What reading a whole database costs should not be the leader's. */
+  /** The leader ranks last, to spare it the load of reading the whole database. */
   readonly leads: boolean;
-  /** Reads go through its etcd, and no repair is under way there. */
+  /** The node's etcd serves reads and is not being repaired. */
   readonly eligible: boolean;
 }
 
 export interface SnapshotSituation {
   readonly policy: SnapshotPolicy;
   readonly me: Candidate;
-  /** Those that answer. */
+  /** Reachable peers only. */
   readonly peers: readonly Candidate[];
   readonly freeBytes: number;
-  /** Of the database, as etcd says. */
+  /** Database size as reported by etcd. */
   readonly dbSizeBytes: number;
-  /** How long all of this has been seen: an agent that has just begun has not heard of the others yet. */
+  /** Time spent observing the cluster. A newly started agent has no information about its peers yet. */
   readonly watchedMs: number;
-  /** Attempts in a row that failed here, and how long ago the last one did. */
+  /** Number of consecutive failed attempts on this node. */
   readonly failures: number;
   readonly failedAgoMs: number;
 }
 
 export type SnapshotDecision =
   | { readonly kind: 'take'; readonly why: string }
-  /** `notable`: a person should hear of it. */
+  /** `notable` means that the operator should be notified. */
   | { readonly kind: 'wait'; readonly why: string; readonly notable: boolean };
 
-/** The WALs that a test restore makes, and what etcd adds to a database that it opens. */
+/** Space for the WAL segments of a test restore, and for database growth when etcd opens it. */
 const testRestoreBytes = 192 * 1024 ** 2;
-/** The next in rank waits so much of the period, within these bounds. */
+/** Each rank waits an additional 1/20 of the snapshot interval, clamped to the bounds below. */
 const precedenceShare = 20;
 const precedenceMsMin = 3_000;
 const precedenceMsMax = 5 * 60_000;
@@ -54,42 +53,42 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
   const dueMs = newest === undefined ? Number.POSITIVE_INFINITY : newest.ageMs! - policy.everyMs;
   if (dueMs < 0)
     return wait(
-      `the newest is ${timeText(newest!.ageMs!)} old (${newest!.node}), the next is due in ${timeText(-dueMs)}`,
+      `the latest snapshot is ${timeText(newest!.ageMs!)} old (${newest!.node}); the next is due in ${timeText(-dueMs)}`,
     );
   if (!me.eligible)
-    return wait('no linearizable read goes through the etcd of this node, or it is being repaired or held');
+    return wait('this node cannot serve linearizable reads, or a repair or operation is in progress');
   if (situation.watchedMs < watchMsMin)
     return wait(
-      `this agent has watched for ${timeText(situation.watchedMs)}, ${timeText(watchMsMin)} are needed`,
+      `this agent has observed the cluster for ${timeText(situation.watchedMs)} of the required ${timeText(watchMsMin)}`,
     );
   const retryMs = Math.min(retryMsMin * 2 ** situation.failures, retryMsMax, policy.everyMs);
   if (situation.failures > 0 && situation.failedAgoMs < retryMs)
     return wait(
-      `the last attempt failed ${timeText(situation.failedAgoMs)} ago; the next is made ${timeText(retryMs)} after it`,
+      `the last attempt failed ${timeText(situation.failedAgoMs)} ago; the retry delay is ${timeText(retryMs)}`,
     );
   const wanted = 2 * dbSizeBytes + testRestoreBytes + policy.minFreeBytes;
   if (freeBytes < wanted)
     return wait(
-      `${sizeText(freeBytes)} are free where snapshots are kept: a snapshot with its test restore, and what is to stay free (minFreeBytes), take ${sizeText(wanted)}`,
+      `the snapshot directory has ${sizeText(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${sizeText(wanted)}`,
       true,
     );
   const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, me));
   const turnMs =
     Math.min(Math.max(policy.everyMs / precedenceShare, precedenceMsMin), precedenceMsMax) * before.length;
-  // The very first is nobody's to wait for by its age.
+  // The first snapshot has no due time, so count from the end of the initial observation period.
   const lateMs = newest === undefined ? situation.watchedMs - watchMsMin : dueMs;
   if (lateMs < turnMs)
     return wait(
-      `it is the turn of ${before.map(({ node }) => node).join(', ')}; this node steps in after ${timeText(turnMs - lateMs)}`,
+      `waiting for ${before.map(({ node }) => node).join(', ')} to take the snapshot; this node takes over in ${timeText(turnMs - lateMs)}`,
     );
   const age =
     newest === undefined
-      ? 'there is none yet'
-      : `the newest is ${timeText(newest.ageMs!)} old (${newest.node})`;
-  return { kind: 'take', why: `${age}, one is due every ${timeText(policy.everyMs)}` };
+      ? 'no snapshot exists yet'
+      : `the latest snapshot is ${timeText(newest.ageMs!)} old (${newest.node})`;
+  return { kind: 'take', why: `${age}; the interval is ${timeText(policy.everyMs)}` };
 }
 
-/** Followers before the leader, then whoever has the oldest or none, then by name. */
+/** Ranks followers before the leader, then by snapshot age (missing or oldest first), then by name. */
 function ranksBefore(a: Candidate, b: Candidate): boolean {
   if (a.leads !== b.leads) return b.leads;
   const [ageA, ageB] = [a.ageMs ?? Number.POSITIVE_INFINITY, b.ageMs ?? Number.POSITIVE_INFINITY];
