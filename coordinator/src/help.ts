@@ -1,13 +1,13 @@
 /**
- * What the command line says of itself: help, the version, and why a line that asks for them cannot be used. This is a bundle of its
- * own, without the commands: loading them takes several times as long as Node's own start. bin/ and the packages run it for lines
- * with such a word in them.
+ * Entry point for help, the version and related usage errors. It is bundled without the command implementations, which
+ * take several times longer to load than Node takes to start. The launchers in bin/ and the packages use it if the
+ * arguments ask for help or the version.
  */
 import { exitCodeOf, program } from './cli/program/whole-program.js';
 
 class IsCommand extends Error {}
 
-// `data get -- --help` asks for a key.
+// In `data get -- --help`, the last argument is a key, so the command must run.
 program.hook('preAction', () => {
   throw new IsCommand();
 });
@@ -20,7 +20,7 @@ try {
   program.parse();
 } catch (error) {
   if (error instanceof IsCommand) {
-    // In its bundle that is another program, with a command line of its own.
+    // When bundled, main.js is a separate program with its own argument parser.
     void import('./main.js');
   } else {
     process.stderr.on('error', () => {});

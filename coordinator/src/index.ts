@@ -1,12 +1,12 @@
 /**
- * What tests use of the coordinator besides its program: commands that prepare a cluster and talk to nobody. Whoever sets up many
- * clusters saves the start of a process for each.
+ * Exports for tests, including the offline commands that prepare a cluster. Calling them in-process avoids spawning a
+ * process for every test cluster.
  */
 
-/** Loaded when asked for. */
+/** Loaded on demand. */
 export const offlineCommands = () => import('./cli/commands/offline-commands.js');
 
-/** The code that changes a running cluster, for the simulation. Loaded when asked for. */
+/** Exposes the rolling-change code to the simulation. Loaded on demand. */
 export const rolling = () => import('./operations/rolling/core.js');
 
 export { silentContext } from './base/context.js';

@@ -1,26 +1,24 @@
-/**
- * The program `coordinator`. What it can do is registered by the files in cli/; here it is run, and ends.
- */
+/** Entry point for `coordinator`. Runs one of the commands registered in cli/ and exits. */
 import { config } from 'zod';
 import { runAgain } from './base/advice/again.js';
 import { exitCodes } from './base/failure.js';
 import { exitCodeOf, program } from './cli/program/whole-program.js';
 
-// Compiling the checks of a few messages takes longer than the checks do.
+// With so few messages to validate, compiling the validators costs more than it saves.
 config({ jitless: true });
-// `coordinator status | head` closes the pipe early: that is no error.
+// `coordinator status | head` closes the pipe early, which is not an error.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   process.exit();
 });
-// Progress that nobody can read: no reason to leave a cluster half way.
+// A closed stderr must not abort a cluster change halfway through.
 process.stderr.on('error', () => {});
-// A promise that nobody keeps any more: the command has not done its work, and a script must not take it for done.
+// The event loop drained while a promise was still pending. Fail, so that scripts do not mistake this for success.
 process.once('beforeExit', () => {
-  process.stderr.write(`error: ended before its work was done\n  next:  ${runAgain}\n`);
+  process.stderr.write(`error: the command exited before completing\n  next:  ${runAgain}\n`);
   process.exitCode = exitCodes.failed;
 });
-// No module of a bundle can wait for itself.
+// Avoid top-level await, which would make the bundled module wait on itself.
 void run();
 
 async function run(): Promise<never> {
@@ -29,8 +27,8 @@ async function run(): Promise<never> {
   } catch (error) {
     process.exitCode = exitCodeOf(error);
   }
-  // A gRPC dial to an etcd that listens and does not serve (a member without quorum does that) cannot be taken back: it would
-  // keep this process for as long as etcd waits, with its answer given long ago.
+  // Flush the output and exit explicitly. A gRPC dial to an etcd that is listening but not serving, such as a member
+  // without quorum, cannot be canceled and would keep the process alive.
   for (const stream of [process.stdout, process.stderr]) {
     await new Promise<void>((resolve) => void stream.write('', () => resolve()));
   }

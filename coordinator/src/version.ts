@@ -1,4 +1,4 @@
-/** This program's own version, from its package. */
+/** The program version, read from package.json. */
 import { readFileSync } from 'node:fs';
 
 export const version = (

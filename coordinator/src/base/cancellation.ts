@@ -28,7 +28,7 @@ export class Cancellation {
     }
   }
 
-  /** Ignores all further requests, because a second run would refuse what this one has done. */
+  /** Ignores further cancellation requests, because the command cannot be rerun after this point. */
   beginLastStep(): void {
     this.isLastStep = true;
   }

@@ -1,4 +1,4 @@
-/** The ports through which an operation reaches its operator. Operations never use stdin, stdout or signals themselves. */
+/** Interfaces for interacting with the operator. Operations never use stdin, stdout or signals directly. */
 import { Cancellation } from './cancellation.js';
 import type { Progress } from './progress.js';
 
@@ -13,7 +13,7 @@ export interface CommandContext {
 export interface Terminal {
   /** Prints a line on stderr. */
   show(text: string): void;
-  /** Returns the typed answer, or throws Failure at Ctrl-C. Undefined if the command runs unattended. */
+  /** Returns the user's answer, or throws Failure on Ctrl-C. Undefined if the command runs unattended. */
   readonly ask: ((question: string) => Promise<string>) | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** Durations read back as they were meant. */
+/** Tests duration parsing and formatting. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ageText, durationText, parseDuration } from './durations.js';

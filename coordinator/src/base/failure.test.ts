@@ -1,4 +1,4 @@
-/** Exit codes that scripts rely on, and how an error looks. */
+/** Tests error formatting and the exit codes that scripts rely on. */
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';

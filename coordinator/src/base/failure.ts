@@ -1,8 +1,6 @@
-/**
- * What a command ends with: exit codes that scripts may rely on, and the one error that a person sees.
- */
+/** Stable exit codes and the error type shown to users. */
 
-/** Documented in docs/commands.md; a number never changes its meaning. */
+/** Documented in docs/commands.md. Never change the meaning of an existing code. */
 export const exitCodes = {
   ok: 0,
   failed: 1,
@@ -17,18 +15,18 @@ export const exitCodes = {
 } as const;
 export type ExitName = keyof typeof exitCodes;
 
-/** The parts of an error that help: what failed, where, why probably, and what to do now. */
+/** The parts of an error message: what failed, where, the likely cause and the next step. */
 export interface FailureParts {
   readonly exit: ExitName;
   readonly what: string;
-  /** Files, lines, hosts: one entry each. */
+  /** One entry per affected file, line or host. */
   readonly where?: readonly string[];
   readonly cause?: string;
-  /** The next command, or the next thing to do by hand; several, one a line. */
+  /** Commands or manual steps to try next, one per line. */
   readonly next?: string;
 }
 
-/** An error with its exit code, printed once at the top. */
+/** An error with an exit code. The top-level handler prints it once. */
 export class Failure extends Error {
   override readonly name = 'Failure';
   constructor(

@@ -1,17 +1,17 @@
-/** The port that reports work of more than a second. */
+/** Progress reporting for work that takes more than a second. */
 export interface PhaseReport {
-  /** What the phase waits for right now; replaces the former note. */
+  /** Shows what the phase is waiting for, replacing the previous note. */
   note(text: string): void;
 }
 
 export interface Progress {
-  /** Runs one phase under a title; its outcome is shown when it ends. */
+  /** Runs a titled phase and shows its outcome when it finishes. */
   phase<T>(title: string, run: (report: PhaseReport) => Promise<T>): Promise<T>;
 }
 
 /**
- * Tells each time that `step` percent more of `total` are done, the first time at zero. For work that reports every piece, where
- * plain progress writes a line a note.
+ * Throttles progress updates to one every `step` percent, starting at zero. Plain output prints a line per note, so
+ * reporting every chunk would flood it.
  */
 export function byPercent(
   step: number,

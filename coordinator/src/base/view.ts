@@ -1,17 +1,15 @@
-/**
- * What a command returns: its data, how the data looks as a table, how it ends, and what to run next. Commands do not print.
- */
+/** The result of a command: its data, table output, exit code and next steps. Commands return this instead of printing. */
 import type { ExitName } from './failure.js';
 
 export const apiVersion = 'etcd-agent/v1';
 
 export interface View {
-  /** The data, for json and yaml. Ids are hex strings, 64-bit numbers are strings. Undefined: it was printed already. */
+  /** Data for JSON and YAML output. IDs are hex strings and 64-bit numbers are strings. Undefined if already printed. */
   readonly document: ({ readonly kind: string } & Readonly<Record<string, unknown>>) | undefined;
-  /** The same for people, without a final line feed. Undefined: nothing goes to stdout in table form. */
+  /** Human-readable output with no trailing newline. If undefined, the table format prints nothing to stdout. */
   readonly table: string | undefined;
   readonly exit?: ExitName;
-  /** Remarks and next commands, for stderr; not in json and yaml output. */
+  /** Notes and suggested commands for stderr. Not included in the JSON or YAML document. */
   readonly notes?: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** Links to agents that are functions, and a cluster in a state directory of its own: commands without a network. */
+/** Fake agent connections and a temporary state directory for testing commands without a network. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,7 +24,7 @@ type Answers = {
   ) => ResultOf<AgentMethods, M> | Promise<ResultOf<AgentMethods, M>>;
 };
 
-/** A method without an answer is one that this agent does not know. */
+/** The fake agent treats any method missing from `answers` as unsupported. */
 export function fakeLink(nodeAddress: NodeAddress, answers: Answers, generation = 3): NodeLink {
   return {
     nodeAddress,
@@ -47,7 +47,7 @@ export function fakeLink(nodeAddress: NodeAddress, answers: Answers, generation 
   };
 }
 
-/** Some agents answer; the others are down. */
+/** Builds a connection result in which `links` are reachable and the `down` nodes are not. */
 export function reachedOf(links: readonly NodeLink[], down: readonly NodeAddress[] = []): Reached {
   return {
     links,
@@ -58,7 +58,10 @@ export function reachedOf(links: readonly NodeLink[], down: readonly NodeAddress
   };
 }
 
-/** Three nodes, enrolled, bootstrapped to the end; everything that was to be sent was sent in generation 3. For one test. */
+/**
+ * Creates a fully bootstrapped three-node cluster with all agents at generation 3. It is removed when the test
+ * finishes.
+ */
 export async function finishedCluster(): Promise<{ cluster: Cluster; record: ClusterRecord }> {
   const dir = mkdtempSync(join(tmpdir(), 'coordinator-'));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));

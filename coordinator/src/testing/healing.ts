@@ -1,8 +1,8 @@
-/** What agents say of their healing, as values to start a test from. */
+/** Test fixtures for agent healing status. */
 import { type HealStatus, healingPolicySchema, type PeerView } from '@etcd-agent/protocol';
 import { ourBootstrap } from './situations.js';
 
-/** A node that is well and sees nobody. */
+/** A healthy node with no peer observations. */
 export function peerView(node: string, change: Partial<PeerView> = {}): PeerView {
   return {
     node,
@@ -21,7 +21,7 @@ export function peerView(node: string, change: Partial<PeerView> = {}): PeerView
   };
 }
 
-/** A node that heals and has nothing to do. */
+/** A node with healing enabled and nothing to repair. */
 export function healStatusOf(node: string, change: Partial<HealStatus> = {}): HealStatus {
   return {
     node,

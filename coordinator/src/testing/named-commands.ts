@@ -1,11 +1,14 @@
-/** Whether a command that a text names can be typed: by the command line's own definitions, options too. */
+/** Validates commands and options mentioned in text against the CLI definitions. */
 import type { Command } from 'commander';
 import { program } from '../cli/program/whole-program.js';
 
-/** From the word `coordinator` to what ends a command: a quote, a bracket, a comment, the next command. */
+/** Matches from `coordinator` up to the next quote, parenthesis, comment or command separator. */
 export const commandWords = /coordinator((?: +[^\s`'"();,#|]+)+)/g;
 
-/** Why this cannot be typed; undefined: it can. Upper case, `…`, `${…}`, `N*` and `<…>` stand for what a person puts there. */
+/**
+ * Returns why the command is invalid, or undefined if it is valid. Uppercase words, `…`, `${…}`, `N*` and `<…>` are
+ * placeholders.
+ */
 export function objection(line: string): string | undefined {
   const words = line.split(/ +/).slice(1);
   let at: Command = program;

@@ -1,4 +1,4 @@
-/** Situations of a bootstrap, random and exact: what agents may report and what the coordinator may have on record. */
+/** Fixed and random bootstrap scenarios, consisting of agent reports and the cluster record. */
 import type { NodeObservation } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import type { NodeSituation, Situation } from '../operations/bootstrap/plan/situation.js';
@@ -11,7 +11,7 @@ export const otherBootstrap = 'c0ffee00-6b6b-4f4e-9c0f-3a6b0b6f2d11';
 const token = 'c1-0123456789abcdef';
 const sha = 'a'.repeat(64);
 
-/** `count` nodes n0, n1, ... with addresses of their own. */
+/** Returns `count` nodes named n0, n1, ... with distinct addresses. */
 export function nodeAddresses(count: number): NodeAddress[] {
   const nodes = Array.from({ length: count }, (_, index) => ({
     name: `n${index}`,
@@ -20,7 +20,7 @@ export function nodeAddresses(count: number): NodeAddress[] {
   return nodeAddressesOf(topologySchema.parse({ name: 'c1', nodes }));
 }
 
-/** The record of a bootstrap of `nodes`, in generation 3. */
+/** Builds the cluster record for `nodes` at generation 3. */
 export function recordOf(nodes: readonly NodeAddress[], completed: boolean): ClusterRecord {
   return {
     bootstrapId: ourBootstrap,
@@ -38,7 +38,7 @@ export function recordOf(nodes: readonly NodeAddress[], completed: boolean): Clu
   };
 }
 
-/** A snapshot of a node of `record` that runs and is well, with `change` laid over it. */
+/** Builds a snapshot of a healthy, running node in `record`, with overrides from `change`. */
 export function snapshotOf(
   nodeAddress: NodeAddress,
   record: ClusterRecord,
@@ -88,7 +88,7 @@ export function linked(snapshot: NodeObservation, nodeAddress: NodeAddress): Nod
   return { nodeAddress, kind: 'linked', snapshot, generation };
 }
 
-/** Every node linked, running and well. */
+/** A scenario in which every node is connected, running and healthy. */
 export function healthy(count: number, change: Partial<Situation> = {}): Situation {
   const all = nodeAddresses(count);
   const record = recordOf(all, true);
@@ -172,9 +172,9 @@ function node(nodeAddress: NodeAddress, record: ClusterRecord): fc.Arbitrary<Nod
   );
 }
 
-/** Nodes are removed or reinstalled on purpose once a bootstrap has ended. */
+/** Randomly marks nodes as removed or reinstalled, which only happens after bootstrap completes. */
 function afterwards(record: ClusterRecord): fc.Arbitrary<ClusterRecord> {
-  // Fewer than three cannot lose one: the agents refuse it.
+  // Agents refuse to remove a member from a cluster with fewer than three.
   if (record.completedAt === undefined || record.members.length < 3) return fc.constant(record);
   const some = fc.oneof(
     { weight: 3, arbitrary: fc.constant([]) },
@@ -187,7 +187,7 @@ function afterwards(record: ClusterRecord): fc.Arbitrary<ClusterRecord> {
   }));
 }
 
-/** Anything that a bootstrap may find, the impossible included. */
+/** Generates arbitrary bootstrap scenarios, including impossible ones. */
 export const anySituation: fc.Arbitrary<Situation> = fc.integer({ min: 1, max: 5 }).chain((count) => {
   const all = nodeAddresses(count);
   return fc

@@ -1,9 +1,9 @@
-/** Random topologies that are valid, and their text: what the property tests of topology, specs and plan begin with. */
+/** Generates valid topologies and their YAML for the topology, spec and plan property tests. */
 import fc from 'fast-check';
 import { stringify } from 'yaml';
 import type { TopologyFile } from '../store/topology/schema.js';
 
-/** A topology as an operator would write it: only some of the keys, the others by default. */
+/** A topology as an operator would write it, with some keys omitted to use their defaults. */
 export interface WrittenTopology {
   name: string;
   nodes: Record<string, unknown>[];
@@ -28,7 +28,7 @@ const key = fc.constantFrom(
   { algo: 'ecdsa', size: 256 },
   { algo: 'ecdsa', size: 384 },
 );
-// Each from a range of its own, so that no two ports of one node can meet.
+// Separate ranges prevent port collisions within a node.
 const ports = {
   agent: fc.integer({ min: 2400, max: 2499 }),
   client: fc.integer({ min: 2300, max: 2379 }),
@@ -36,7 +36,7 @@ const ports = {
 };
 const optional: { requiredKeys: [] } = { requiredKeys: [] };
 
-/** Valid topologies of one to nine nodes, with warnings perhaps, without errors. */
+/** Valid topologies with one to nine nodes. They may produce warnings, but never errors. */
 export const validTopology: fc.Arbitrary<WrittenTopology> = fc
   .record(
     {
@@ -122,12 +122,12 @@ export const validTopology: fc.Arbitrary<WrittenTopology> = fc
   )
   .map((written) => written as unknown as WrittenTopology);
 
-/** As a file, in block or flow style. */
+/** Serializes a topology as block-style or flow-style YAML. */
 export function topologyText(written: unknown, style: 'block' | 'flow' = 'block'): string {
   return stringify(written, { collectionStyle: style, lineWidth: 0 });
 }
 
-/** Three nodes on fixed addresses, P-256: a topology for tests that need just one. */
+/** A default test topology: three nodes with fixed addresses and P-256 keys. */
 export const threeNodes = `name: c1
 nodes:
   - { name: n0, address: 10.0.0.10, dns: [n0.example] }

@@ -1,4 +1,4 @@
-/** Every situation has a cause and a command to go on with, and each command is one that there is. */
+/** Checks that every situation has a cause and a next step, and that every suggested command exists. */
 import { type Evidence, waitCauses, waitRules } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { program } from '../../cli/program/whole-program.js';
@@ -30,12 +30,12 @@ describe('a situation has a cause, and commands that can be typed', () => {
     const commands = next.flatMap((line) => [...line.matchAll(commandWords)].map(([words]) => words));
     expect(commands.map(objection).filter((why) => why !== undefined)).toEqual([]);
     expect(next.join('\n')).toMatch(/coordinator |on etcd1: /);
-    // `explain` says more than that `explain` says more.
+    // `explain` must offer more than a pointer to itself.
     expect(withoutCommand(next, 'explain etcd1')).not.toEqual([]);
   });
 });
 
-/** One of everything that a refusal's row may name. */
+/** A sample value for every parameter that a refusal can take. */
 const sample: UnionToIntersection<RowFacts> = {
   action: 'rotate',
   locked: [

@@ -1,14 +1,16 @@
 /**
- * The one table of advice: situation → cause → next commands. `status`, `explain`, `check`, `bootstrap`, `events` and refusals print
- * what it says, so that all of them say the same.
+ * Maps each situation to its cause and next commands. `status`, `explain`, `check`, `bootstrap`, `events` and refusals
+ * all use this table, so their advice is consistent.
  *
  * To add a row:
- *  1. Name the situation. Where healing waits, the name goes into packages/protocol/src/schemas/waits.ts, and the rule in the agent's
- *     `heal/plan` says it: `hold('startEtcd/masked', ...)`. Anything else goes into `ClusterSituation` of situations.ts.
- *  2. Write its row in waits.ts or situations.ts beside this file: it does not compile before that. Begin commands with
- *     `${coordinator()}`, which adds the `--state` that the user gave.
- *  3. Where it is to be printed: `adviceOn('quorumLost', { node })`, or `adviceOnWait(waiting, { node })` for what an agent waits for.
- * A situation is a typed fact, never a sentence that is searched for words.
+ * 1. Name the situation. If it blocks healing, add the name to packages/protocol/src/schemas/waits.ts and report it
+ *    from the rule in the agent's `heal/plan`: `hold('startEtcd/masked', ...)`. Otherwise, add it to
+ *    `ClusterSituation` in situations.ts.
+ * 2. Add the row to waits.ts or situations.ts in this directory; the compiler enforces this. Start commands with
+ *    `${coordinator()}`, which preserves the user's `--state`.
+ * 3. Look it up with `adviceOn('quorumLost', { node })`, or `adviceOnWait(waiting, { node })` for a waiting agent.
+ *
+ * Always identify a situation by its typed name, never by matching message text.
  */
 import { type WaitCause, type Waiting, type WaitRule, waitCauses, waitRules } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
@@ -31,7 +33,7 @@ export function adviceOn(situation: Situation, about: About): Advice {
   return { situation, cause, next: next(about) };
 }
 
-/** By what it waits for, else by its rule. Undefined: a newer agent has a rule that this program does not know. */
+/** Looks up advice by cause, falling back to the rule. Returns undefined for an unknown rule from a newer agent. */
 export function adviceOnWait(
   { rule, cause, evidence }: Pick<Waiting, 'rule' | 'cause' | 'evidence'>,
   where: Omit<About, 'evidence'>,
@@ -40,13 +42,13 @@ export function adviceOnWait(
   const byRule = waitRules.includes(rule as WaitRule) ? adviceOn(rule as WaitRule, about) : undefined;
   if (!waitCauses.includes(cause as WaitCause)) return byRule;
   const byCause = adviceOn(cause as WaitCause, about);
-  // A repair: why there is to be one, and what holds it back.
+  // For a repair, report both why it is needed and why it is blocked.
   return rule.startsWith('rejoin') && byRule !== undefined
     ? { ...byCause, cause: `${byRule.cause}; ${byCause.cause}` }
     : byCause;
 }
 
-/** For the command that runs now, such as `explain etcd1`: without the lines that only lead to it. */
+/** Drops advice that only points back to the running command, such as `explain etcd1`. */
 export function withoutCommand(next: readonly string[], running: string): readonly string[] {
   return next.filter((line) => !line.endsWith(`${coordinator()} ${running}`));
 }

@@ -1,3 +1,3 @@
-/** What helps after most failures: every command can be repeated. Without imports, for the frame of the program. */
+/** Generic retry advice: every command is safe to rerun. Has no imports, so the CLI entry point can load it cheaply. */
 export const runAgain = 'run the same command again';
-export const runAgainToResume = `${runAgain}: it continues where it stopped`;
+export const runAgainToResume = `${runAgain} to resume`;

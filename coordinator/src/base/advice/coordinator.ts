@@ -1,32 +1,32 @@
 /**
- * The word that begins every command this program prints. It carries the `--state` that the user gave, so that the command acts on
- * the same cluster when it is pasted: `${coordinator()} explain ${node}`. A test finds commands that are spelled without it.
+ * Builds the prefix of every printed command: `${coordinator()} explain ${node}`. The prefix includes the user's
+ * `--state`, so a pasted command targets the same cluster. A test catches commands that omit it.
  */
 import { shellWord } from './shell-word.js';
 import { ownCommand } from './user-shell.js';
 
-/** As it was typed; undefined: the environment or the default names the state, and does so for what is pasted too. */
+/** The `--state` value as typed. If undefined, the environment or default applies to pasted commands too. */
 let stateFlag: string | undefined;
 
-/** What runs now, without the program's own name. */
+/** Arguments of the running command, excluding the program name. */
 let typedWords: readonly string[] = [];
 
-/** Said once, before anything is printed. */
+/** Call once, before printing anything. */
 export function setStateFlag(flag: string | undefined): void {
   stateFlag = flag;
 }
 
-/** Said once too: the arguments of this process. */
+/** Call once with the process arguments. */
 export function setTypedWords(words: readonly string[]): void {
   typedWords = words;
 }
 
-/** What is replaced by `coordinator()`, or by what is printed with the command. */
+/** Options that `sameCommand` drops. `coordinator()` or the caller adds them back as needed. */
 const omittedOptions = /^(--state=.*|--confirm=.*|--dry-run|--yes|-y)$/s;
 
 /**
- * The command that runs now, to be typed again with `more`: all other options are in it, since a pasted `snapshot prune --yes` that has
- * lost its `--keep 20` removes what was to stay.
+ * Returns the running command with `more` appended. Other options are preserved: a pasted `snapshot prune --yes`
+ * without its `--keep 20` would delete snapshots that the user meant to keep.
  */
 export function sameCommand(...more: readonly string[]): string {
   const end = typedWords.includes('--') ? typedWords.indexOf('--') : typedWords.length;
@@ -38,13 +38,13 @@ export function sameCommand(...more: readonly string[]): string {
   return [coordinator(), ...options.map(shellWord), ...more, ...rest.map(shellWord)].join(' ');
 }
 
-/** `coordinator`, or `coordinator --state DIR`; in a checkout its path. */
+/** Returns `coordinator` or `coordinator --state DIR`. Uses the executable's path in a source checkout. */
 export function coordinator(): string {
   return stateFlag === undefined ? ownCommand : `${ownCommand} --state ${shellWord(stateFlag)}`;
 }
 
 /**
- * Text that an agent sent, or that was stored: each command in it as `coordinator()` would begin it. Not for users' own text, such as
+ * Rewrites commands in stored text or agent messages to start with `coordinator()`. Do not use on user data such as
  * keys and values.
  */
 export function withState(text: string): string {
@@ -53,7 +53,7 @@ export function withState(text: string): string {
     : text.replace(spelled, (_, before: string) => before + coordinator());
 }
 
-/** Commands that act on the state of a cluster. `state import` and `playground` name their own. */
+/** Commands that use a cluster's state directory. `state import` and `playground` specify their own directories. */
 export const commandsOnState = [
   'alarm',
   'apply',
@@ -87,16 +87,16 @@ export const commandsOnState = [
   'upgrade',
 ] as const;
 
-/** A whole command as it is stored: the next one who reads it may know the state by another path. */
+/** Strips `--state` before a command is stored, because the next user may access the state through a different path. */
 export function commandToStore(command: string): string {
   const start = `${coordinator()} `;
   return command.startsWith(start) ? `coordinator ${command.slice(start.length)}` : command;
 }
 
-/** The same, to be printed. Its arguments may be users' own text, and stay as they are. */
+/** Formats a stored command for display. Its arguments may contain user data and are left unchanged. */
 export function storedCommand(command: string): string {
   return command.replace(/^coordinator(?= )/, coordinator);
 }
 
-/** Where a command begins: at the start, or after what introduces one. A word after it that only begins like a command is none. */
+/** Matches `coordinator` at the start of the text or after a delimiter, when followed by a complete command name. */
 const spelled = new RegExp(`(^|[\\s\`'"(;:])coordinator(?= (?:${commandsOnState.join('|')})(?![\\w-]))`, 'g');

@@ -1,11 +1,11 @@
 /**
- * The part of the table of advice that refusals print: situation → cause → next command, a file for each topic in refusals/.
+ * Causes and next commands for refused operations, with one file per topic in refusals/.
  *
  *     throw new Failure({ exit: 'refused', what: `${path} is damaged`, ...refusals.stateDamaged() });
  *
- * A row is a function of what it names. It leaves `cause` out where only the place that refuses knows it. To add one: write it in the
- * file of its topic; where it names something new, advice.test.ts does not compile until it has a sample of that. A test finds commands
- * that do not exist, and refusals whose next command is written anywhere else.
+ * Each row is a function of the values that it prints, and omits `cause` if the caller has to supply it. Add new rows
+ * to the matching topic file. A new parameter also needs a sample value in advice.test.ts, or that file will not
+ * compile. Tests catch nonexistent commands and next steps defined outside this table.
  */
 import { askingRefusals } from './refusals/asking.js';
 import { bootstrapRefusals } from './refusals/bootstrap.js';

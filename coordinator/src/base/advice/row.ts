@@ -1,18 +1,18 @@
 import type { Evidence } from '@etcd-agent/protocol';
 
-/** One row of advice: what is probably so in a situation, and what a person types next. */
+/** The likely cause of a situation and the commands to run next. */
 export interface Row {
-  /** A sentence without its full stop. It says what is so, not what to do. */
+  /** One sentence with no trailing period. Describes the problem, not the fix. */
   readonly cause: string;
-  /** A line each: `when this holds: command`, or the command alone. The first is the likeliest. Never empty. */
+  /** Returns one or more lines, most likely fix first. Each is a command, optionally prefixed with `condition: `. */
   readonly next: (about: About) => readonly string[];
 }
 
-/** What rows may name. */
+/** Values that advice text can refer to. */
 export interface About {
   readonly node: string;
-  /** Where its etcd has its data; left out: where packages put it. */
+  /** The node's etcd data directory. Defaults to /var/lib/etcd. */
   readonly dataDir?: string | undefined;
-  /** What the agent has told with its reason to wait. */
+  /** Details that the agent reported with its wait reason. */
   readonly evidence?: Evidence | undefined;
 }

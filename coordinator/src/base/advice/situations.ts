@@ -1,4 +1,4 @@
-/** Advice for what is not a wait of one agent: the cluster as a whole, and nodes whose agents say nothing. */
+/** Advice for situations other than a waiting agent, such as cluster-wide problems and unreachable agents. */
 import { coordinator } from './coordinator.js';
 import { bootstrapRefusals } from './refusals/bootstrap.js';
 import type { Row } from './row.js';
@@ -7,7 +7,7 @@ export type ClusterSituation = 'notBootstrapped' | 'agentSilent' | 'tlsFailure';
 
 export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
   notBootstrapped: {
-    cause: 'this state has no running cluster yet',
+    cause: 'the cluster has not been bootstrapped yet',
     next: () => [`${coordinator()} bootstrap`],
   },
   tlsFailure: {
@@ -15,7 +15,7 @@ export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
     next: () => [`${coordinator()} certs renew`],
   },
   agentSilent: {
-    cause: 'its host is off, cut off from the network, or its agent does not run',
+    cause: 'the host is down or unreachable, or its agent is not running',
     next: ({ node }) => [
       `on ${node}: systemctl status etcd-agent`,
       bootstrapRefusals.hostReinstalled({ node }).next,

@@ -1,7 +1,7 @@
 /**
- * What the user's shell finds: `coordinator` itself, etcd, etcdctl. In a checkout, which nobody has installed, the shell finds
- * neither this program nor the etcd that the set-up has unpacked; the start of its programs names the checkout in
- * `COORDINATOR_CHECKOUT` (scripts/setup/run-program.mjs).
+ * Locates `coordinator`, etcd and etcdctl as the user's shell would. In a source checkout, neither this program nor the
+ * etcd unpacked by setup is on the PATH, so the launcher (scripts/setup/run-program.mjs) passes the checkout's location
+ * in `COORDINATOR_CHECKOUT`.
  */
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -10,7 +10,7 @@ import { shellWord } from './shell-word.js';
 const { COORDINATOR_CHECKOUT: named, PATH: path = '', npm_lifecycle_event: npmScript } = process.env;
 const checkout = named === '' ? undefined : named;
 const ownPrograms = checkout === undefined ? undefined : join(checkout, 'node_modules', '.bin');
-/** npm puts a checkout's own programs on the PATH of its scripts, and of nothing else. */
+/** Excludes the directory that npm adds to the PATH for scripts, because the user's shell does not have it. */
 const directories = path
   .split(delimiter)
   .filter((directory) => directory !== '' && !(npmScript !== undefined && directory === ownPrograms));
@@ -19,7 +19,7 @@ export function findOnPath(program: string): string | undefined {
   return directories.map((directory) => join(directory, program)).find(isExecutable);
 }
 
-/** What the set-up of a checkout has unpacked: etcd, etcdctl. */
+/** Finds the etcd or etcdctl binary that setup unpacked into the checkout. */
 export function findUnpacked(program: string): string | undefined {
   if (checkout === undefined) return undefined;
   const file = join(checkout, '.cache', 'etcd', 'bin', program);
@@ -35,7 +35,7 @@ export function isExecutable(file: string): boolean {
   }
 }
 
-/** This program as a shell takes it: its name, or its path where the name leads nowhere. */
+/** The command that runs this program: its name, or its full path if it is not on the PATH. */
 export const ownCommand: string =
   ownPrograms === undefined || findOnPath('coordinator') !== undefined
     ? 'coordinator'

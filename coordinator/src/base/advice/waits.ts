@@ -1,4 +1,4 @@
-/** Advice for everything that healing waits for: a row for each name in packages/protocol/src/schemas/waits.ts. */
+/** Advice for every reason that healing can wait, with one row per name in packages/protocol/src/schemas/waits.ts. */
 import { upgradeFloors } from '@etcd-agent/etcd';
 import type { WaitCause, WaitRule } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
@@ -6,32 +6,35 @@ import { readdressAdvice } from './refusals/recovery.js';
 import type { About, Row } from './row.js';
 import { shellWord } from './shell-word.js';
 
-/** Where nobody needs to do anything. */
-export const watchCommand = (node: string) => `to watch it: ${coordinator()} events --node ${node} --follow`;
+/** Advice for situations that need no operator action. */
+export const watchCommand = (node: string) => `to watch progress: ${coordinator()} events --node ${node} --follow`;
 const watch = ({ node }: About) => [watchCommand(node)];
 const onItsHost = (command: string | ((dataDir: string) => string)) => (about: About) => [
   `on ${about.node}: ${typeof command === 'string' ? command : command(dirOf(about))}`,
 ];
-/** Agents tell the command where it is another one: an etcd without systemd writes to a file. */
+/** Without systemd, etcd logs to a file and the agent reports the command for reading it. */
 const etcdSays = ({ node, evidence }: About) =>
-  `what etcd says: on ${node}: ${evidence?.log ?? 'journalctl -u etcd -n 50'}`;
+  `check the etcd log on ${node}: ${evidence?.log ?? 'journalctl -u etcd -n 50'}`;
 const dirOf = ({ dataDir = '/var/lib/etcd' }: About) => shellWord(dataDir);
 const movedAway = (about: About) => `on ${about.node}: mv ${dirOf(about)} ${dirOf(about)}.old`;
 const applied = (change: string) => `${change} in the topology, then ${coordinator()} apply -f FILE`;
 const newCertificates = () => [`${coordinator()} bootstrap   # issues new certificates, and keeps the data`];
 const restoreGoesOn = () => [
-  `to go on with the operation: ${coordinator()} restore --resume`,
-  `to take a restore back: ${coordinator()} restore undo`,
+  `to resume the operation: ${coordinator()} restore --resume`,
+  `to roll back a restore: ${coordinator()} restore undo`,
 ];
 const lostQuorum = () => [
-  'where hosts or disks are missing: bring them back; the agents do the rest',
+  'if hosts or disks are offline, bring them back; the agents do the rest',
   readdressAdvice(),
-  `where their data is lost: ${coordinator()} recover --dry-run   # shows what can be saved, and changes nothing`,
+  `if their data is lost: ${coordinator()} recover --dry-run   # shows what can be recovered without making changes`,
 ];
 
 const accessCause =
-  "etcd's access control is on and does not know the agents, so they repair nothing; etcd itself serves";
-/** An agent without a client certificate of its own shows that of its node's etcd, with the name that the topology gives it. */
+  'etcd authentication is rejecting the agents, so they cannot run repairs; etcd is still serving clients';
+/**
+ * An agent without its own client certificate presents the node's etcd certificate, whose common name comes from the
+ * topology.
+ */
 const giveRole = ({ evidence }: About) => {
   const user = shellWord(String(evidence?.user ?? 'etcd'));
   const add =
@@ -39,75 +42,75 @@ const giveRole = ({ evidence }: About) => {
       ? `etcdctl user add ${user}:"$(openssl rand -hex 20)"`
       : `etcdctl user add ${user} --no-password`;
   return [
-    `${coordinator()} certs renew   # gives every agent a certificate that etcd knows`,
+    `${coordinator()} certs renew   # issues every agent a certificate that etcd accepts`,
     `with an older etcd-agent: eval "$(${coordinator()} env)"; ${add}; etcdctl user grant-role ${user} root`,
   ];
 };
 
-/** For a reason whose rule says enough, and for agents that tell no cause. */
+/** Advice by rule, used if the rule is specific enough or the agent reports no cause. */
 export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   fence: {
-    cause: 'the other nodes were told of a newer cluster, and this one was not reached then',
-    next: () => [`to tell it what the others were told: ${coordinator()} restore --resume`],
+    cause: 'this node was unreachable when the other nodes switched to a newer cluster',
+    next: () => [`to update this node: ${coordinator()} restore --resume`],
   },
   operation: {
-    cause: 'a restore or a recovery has begun and has not ended',
+    cause: 'a restore or recovery has not finished',
     next: restoreGoesOn,
   },
-  stopFormer: { cause: 'etcd still runs on data that a restore has replaced', next: watch },
+  stopFormer: { cause: 'etcd is still running on data from before a restore', next: watch },
   wrongAddress: {
     cause:
-      'this host does not have the address that the topology gives it: it may be a clone of another host',
+      'this host does not have the address listed in the topology; it may be a clone of another host',
     next: ({ node }) => [
-      `which addresses it has: on ${node}: ip address`,
-      `where its address has changed: ${applied('the new one')}`,
+      `list the addresses on ${node}: ip address`,
+      `if its address has changed: ${applied('set the new address')}`,
     ],
   },
   accessDenied: { cause: accessCause, next: giveRole },
-  resumeRepair: { cause: 'a repair is under way and waits for its next step', next: watch },
+  resumeRepair: { cause: 'a repair is in progress and waiting to run its next step', next: watch },
   foreignData: {
-    cause: 'the data directory holds the data of another cluster',
+    cause: 'the data directory contains data from another cluster',
     next: (about) => [
-      `where nobody needs it there: ${movedAway(about)}   # the member then joins anew`,
-      `what the agent sees: ${coordinator()} explain ${about.node}`,
+      `if that data is not needed, ${movedAway(about)}   # the member then rejoins`,
+      `for details: ${coordinator()} explain ${about.node}`,
     ],
   },
   adoptMember: {
-    cause: 'the data directory holds the data of another member than this node is known by',
+    cause: "the member ID in the data directory does not match this node's member ID",
     next: (about) => [
-      `which members there are: ${coordinator()} member list`,
-      `where it is a copy of another node's data: ${movedAway(about)}   # the member then joins anew`,
+      `to list the members: ${coordinator()} member list`,
+      `if the data was copied from another node, ${movedAway(about)}   # the member then rejoins`,
     ],
   },
   restoreFiles: {
-    cause: 'files that etcd needs are lost, and the agent has no copy of them',
+    cause: 'files that etcd needs are missing, and the agent has no copy of them',
     next: newCertificates,
   },
   rejoinFormer: {
     cause: 'its data is from before a restore',
     next: watch,
   },
-  rejoinMisled: { cause: 'its etcd joined the wrong cluster when it first started', next: watch },
+  rejoinMisled: { cause: 'etcd joined the wrong cluster when it first started', next: watch },
   rejoinReplaced: {
-    cause: 'this host takes the place of a member that may still be alive',
-    next: () => [`who answers under its name: ${coordinator()} member list`],
+    cause: 'this host replaces a member that may still be running',
+    next: () => [`to see which member has its name: ${coordinator()} member list`],
   },
   rejoinDataGone: { cause: 'its data is gone', next: watch },
   newDisk: {
     cause:
-      'the data directory is on another file system than before, and empty: its volume may not be mounted',
+      'the data directory is empty and its file system has changed; the volume may not be mounted',
     next: ({ node }) => [
-      `where the volume is missing: mount it on ${node}`,
-      `if the new disk is the right one: ${coordinator()} node accept-disk ${node}`,
+      `if the volume is missing, mount it on ${node}`,
+      `if the disk was replaced intentionally: ${coordinator()} node accept-disk ${node}`,
     ],
   },
   rejoinCorrupt: {
-    cause: 'etcd ends with a message of damaged data',
+    cause: 'etcd exits with a data corruption error',
     next: watch,
   },
   rejoinRolledBack: {
     cause:
-      'its disk is older than what the other members remember: a snapshot of the machine or a copy was put back',
+      'its data is older than the other members last observed; the disk was restored from a VM snapshot or a copy',
     next: lostQuorum,
   },
   rejoinRemoved: {
@@ -116,36 +119,36 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   rejoinHashDiffers: { cause: 'its keys differ from those of the other members', next: watch },
   corruptAlarm: {
-    cause: "another member's keys differ from those of the majority; that member's own agent replaces it",
-    next: () => [`to watch it: ${coordinator()} heal status`],
+    cause: "another member's keys differ from the majority; that member's agent will replace it",
+    next: () => [`to watch progress: ${coordinator()} heal status`],
   },
-  replaceMember: { cause: 'an operator has asked for a new member on this node', next: watch },
-  startEtcd: { cause: 'etcd does not run, and something must be so before it is started', next: watch },
+  replaceMember: { cause: 'an operator requested replacement of this member', next: watch },
+  startEtcd: { cause: 'etcd is not running, and a precondition for starting it is not met', next: watch },
   unhang: {
-    cause: 'etcd runs and does not answer',
+    cause: 'etcd is running but not responding',
     next: (about) => [etcdSays(about), ...watch(about)],
   },
   etcdCrashes: {
-    cause: 'etcd ends soon after each start',
+    cause: 'etcd keeps exiting shortly after startup',
     next: (about) => [etcdSays(about)],
   },
-  promoteLearner: { cause: 'its member does not vote yet', next: watch },
+  promoteLearner: { cause: 'the member is still a learner', next: watch },
   disarmCorrupt: {
     cause: 'a CORRUPT alarm is active, and not all members could be compared',
-    next: () => [`which member does not answer: ${coordinator()} status`],
+    next: () => [`to find the unresponsive member: ${coordinator()} status`],
   },
   removeOrphan: {
-    cause: 'the member list has an entry of an unreachable node',
-    next: () => [`whose it is: ${coordinator()} member list`],
+    cause: 'the member list has an entry for an unreachable node',
+    next: () => [`to identify the entry: ${coordinator()} member list`],
   },
-  quorumLost: { cause: 'fewer members answer than a majority, so etcd takes no writes', next: lostQuorum },
+  quorumLost: { cause: 'too few members are responding to form a quorum, so etcd cannot accept writes', next: lostQuorum },
   noSpace: {
-    cause: 'the database has reached its quota, so etcd takes no writes',
-    next: () => [`the way out, step by step: ${coordinator()} alarm list`],
+    cause: 'the database has reached its quota, so etcd is rejecting writes',
+    next: () => [`for recovery steps: ${coordinator()} alarm list`],
   },
   hostSilent: {
-    cause: 'a host is off, or cut off from the network',
-    next: () => [`which one, and what to do: ${coordinator()} status`],
+    cause: 'a host is down or unreachable',
+    next: () => [`to identify the host and see next steps: ${coordinator()} status`],
   },
   rolledBack: {
     cause: 'etcd failed with its new configuration, so its agent restored the previous one',
@@ -155,207 +158,207 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   memberRows: {
     cause:
-      'etcd keeps a second member list in its database, and this etcd keeps it wrongly; etcd 3.6 would not start on it, or list members that are gone',
+      'the copy of the member list in the etcd database is incorrect; etcd 3.6 would fail to start or would list removed members',
     next: () => [
-      `before an upgrade to etcd 3.6: install etcd ${upgradeFloors['3.5']} or newer of 3.5 with ${coordinator()} upgrade; the agents then correct the list, and ${coordinator()} check says when`,
+      `before upgrading to etcd 3.6, install etcd ${upgradeFloors['3.5']} or a later 3.5 release with ${coordinator()} upgrade; the agents then correct the list, which you can confirm with ${coordinator()} check`,
     ],
   },
 };
 
 export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   mode: {
-    cause: 'the topology tells agents to watch only',
-    next: () => [`to let it heal: ${applied('set mode: heal under healing:')}`],
+    cause: 'the topology configures the agents to monitor without repairing',
+    next: () => [`to enable healing: ${applied('set mode: heal under healing:')}`],
   },
   notPaused: {
     cause: 'healing is paused',
-    next: () => [`to end the pause now: ${coordinator()} heal resume`],
+    next: () => [`to resume healing now: ${coordinator()} heal resume`],
   },
   wanted: {
-    cause: 'an operator has taken this node out of the cluster',
+    cause: 'an operator removed this node from the cluster',
     next: ({ node }) => [`to bring it back: ${coordinator()} member replace ${node}`],
   },
-  watched: { cause: 'its agent has just started, and watches for a moment before it acts', next: watch },
+  watched: { cause: 'the agent has just started and is observing the cluster before acting', next: watch },
   notFlapping: {
-    cause: 'its repairs do not hold: something breaks it again each time',
+    cause: 'the member keeps failing after each repair',
     next: ({ node }) => [
-      `what breaks it: ${coordinator()} events --node ${node} --since 24h`,
-      `when that is mended: ${applied('shorten hold, or raise repairsPerDayMax, under healing:')}; or wait until a day has passed`,
+      `to find the cause: ${coordinator()} events --node ${node} --since 24h`,
+      `after fixing it: ${applied('lower healing.hold or raise healing.repairsPerDayMax')}; or wait 24 hours`,
     ],
   },
-  coolDown: { cause: 'its last repair did not hold; the next one waits a little', next: watch },
+  coolDown: { cause: 'the member failed again after its last repair, so the next repair is delayed', next: watch },
   certificate: { cause: 'its certificates are missing, expired or not valid yet', next: newCertificates },
   access: { cause: accessCause, next: giveRole },
   address: {
-    cause: 'this host does not have the address that the topology gives it',
-    next: ({ node }) => [`which addresses it has: on ${node}: ip address`],
+    cause: 'this host does not have the address listed in the topology',
+    next: ({ node }) => [`list the addresses on ${node}: ip address`],
   },
   service: {
     cause: 'etcd.service is missing or masked',
     next: ({ node }) => [
-      `where it is masked: on ${node}: systemctl unmask etcd`,
-      `where it is missing: ${coordinator()} etcd install ${node}`,
+      `if it is masked, on ${node}: systemctl unmask etcd`,
+      `if it is missing: ${coordinator()} etcd install ${node}`,
     ],
   },
   files: {
-    cause: 'files that etcd needs are lost, and the agent has no copy of them',
+    cause: 'files that etcd needs are missing, and the agent has no copy of them',
     next: newCertificates,
   },
   journalRoom: {
-    cause: "the disk with the agent's own state is full",
+    cause: "the disk that holds the agent's state directory is full",
     next: onItsHost('df -h /var/lib/etcd-agent'),
   },
-  quorum: { cause: 'too few other members answer to go on safely', next: lostQuorum },
+  quorum: { cause: 'too few other members are responding to continue safely', next: lostQuorum },
   room: {
-    cause: 'the disk has no room for the new data beside the old',
+    cause: 'there is not enough disk space for both the old and the new data',
     next: (about) => [
-      `what fills it: on ${about.node}: df -h ${dirOf(about)}`,
-      `to make the database that it receives smaller: ${coordinator()} defrag --yes   # etcd may take no writes for seconds`,
+      `check disk usage on ${about.node}: df -h ${dirOf(about)}`,
+      `to shrink the database that it will receive: ${coordinator()} defrag --yes   # may block writes for several seconds`,
     ],
   },
   nothingInFlight: {
-    cause: 'another member is joining; one joins at a time',
-    next: () => [`which one: ${coordinator()} member list`],
+    cause: 'another member is joining, and only one can join at a time',
+    next: () => [`to see which member is joining: ${coordinator()} member list`],
   },
   forecast: {
-    cause: 'this version of etcd takes no new member while another one is away',
+    cause: 'this etcd version cannot add a member while another member is down',
     next: () => [
-      `which one is away: ${coordinator()} status`,
+      `to see which member is down: ${coordinator()} status`,
       `if it does not come back: ${coordinator()} member remove NODE`,
     ],
   },
-  oldEntryGone: { cause: 'its former entry is still in the member list', next: watch },
-  turn: { cause: 'another member may be about to stop; one stops at a time', next: watch },
+  oldEntryGone: { cause: 'its old entry is still in the member list', next: watch },
+  turn: { cause: 'another member may be about to stop, and only one can stop at a time', next: watch },
   otherDisk: {
     cause:
-      'the data directory is on another file system than when the repair began: its volume may not be mounted',
+      "the data directory's file system has changed since the repair began; the volume may not be mounted",
     next: ({ node }) => [
-      `where the volume is missing: mount it on ${node}`,
-      `if the new disk is the right one: ${coordinator()} node accept-disk ${node}`,
+      `if the volume is missing, mount it on ${node}`,
+      `if the disk was replaced intentionally: ${coordinator()} node accept-disk ${node}`,
     ],
   },
   twoHosts: {
-    cause: 'another etcd runs under the address of this node: there may be two hosts with one name',
-    next: () => [`who answers: ${coordinator()} member list`],
+    cause: "another etcd is running at this node's address; two hosts may have the same name",
+    next: () => [`to identify that member: ${coordinator()} member list`],
   },
   masked: {
     cause: 'etcd.service is masked or disabled on this host, so the agent leaves it stopped',
-    next: ({ node }) => [`to let it run: on ${node}: systemctl unmask etcd; systemctl enable etcd`],
+    next: ({ node }) => [`to allow etcd to start, on ${node}: systemctl unmask etcd; systemctl enable etcd`],
   },
   versionSkipped: {
-    cause: 'the etcd that is installed skips a minor version, so the agent leaves it stopped',
-    next: ({ node }) => [`on ${node}: install the next minor version after the one that ran here`],
+    cause: 'the installed etcd skips a minor version, so the agent leaves it stopped',
+    next: ({ node }) => [`on ${node}: install the next minor version after the one that it last ran`],
   },
   noService: {
-    cause: 'etcd is not installed on this host, or its service is gone',
+    cause: 'etcd is not installed on this host, or its service unit is missing',
     next: ({ node }) => [
       `${coordinator()} etcd install ${node}`,
-      `where the topology has no etcd.install: install etcd on ${node} as you did before`,
+      `if the topology does not set etcd.install, reinstall etcd on ${node} manually`,
     ],
   },
   stoppedByHand: {
-    cause: 'etcd was stopped by hand; its agent starts it again after a while',
+    cause: 'etcd was stopped manually; the agent will restart it after a delay',
     next: ({ node }) => [
-      `to start it now: on ${node}: systemctl start etcd`,
+      `to start it now, on ${node}: systemctl start etcd`,
       `to keep it stopped: ${coordinator()} heal pause --for 2h --reason TEXT`,
     ],
   },
   dataDirUnseen: {
-    cause: 'the agent cannot look into the data directory: a disk or a mount may have failed',
+    cause: 'the agent cannot read the data directory; a disk or mount may have failed',
     next: onItsHost((dataDir) => `ls -la ${dataDir}; dmesg | tail`),
   },
   diskBehind: {
     cause:
-      'its disk is older than what is remembered of it, or its log is damaged, so its etcd is not started',
+      'its data is older than last recorded or its WAL is corrupt, so the agent will not start etcd',
     next: ({ node }) => [
       ...lostQuorum(),
-      `where nobody else has more: keep a copy of its data directory, then start etcd on what is left: on ${node}: echo >/run/etcd-agent/cleared && systemctl start etcd`,
+      `if no other node has newer data, back up the data directory, then start etcd anyway on ${node}: echo >/run/etcd-agent/cleared && systemctl start etcd`,
     ],
   },
   askingOthers: {
-    cause: 'its agent first asks the others how far this member was, and they do not answer yet',
-    next: () => [`which agents are silent: ${coordinator()} status`],
+    cause: "the agent is waiting for the other agents to report this member's last known log position",
+    next: () => [`to see which agents are unreachable: ${coordinator()} status`],
   },
   diskFails: {
-    cause: 'the disk under the data directory reports errors, so etcd cannot run on it',
+    cause: 'the data disk is reporting errors, so etcd cannot run',
     next: ({ node }) => [
-      `which disk: on ${node}: dmesg | grep -i error`,
-      `with a new disk in its place: ${coordinator()} node accept-disk ${node}`,
+      `identify the disk on ${node}: dmesg | grep -i error`,
+      `after replacing the disk: ${coordinator()} node accept-disk ${node}`,
     ],
   },
   diskFull: {
-    cause: 'the disk under the data directory is full, so etcd ends soon after each start',
+    cause: 'the data disk is full, so etcd keeps exiting shortly after startup',
     next: (about) => [
-      `make room there, outside of etcd's data; how full it is: on ${about.node}: df -h ${dirOf(about)}`,
-      'etcd is started again by itself then',
+      `free up disk space without deleting etcd data; check usage on ${about.node}: df -h ${dirOf(about)}`,
+      'etcd then restarts automatically',
     ],
   },
   diskReadOnly: {
-    cause: 'the file system under the data directory is read-only, often after a disk error',
+    cause: 'the data directory is on a read-only file system, which often indicates a disk error',
     next: onItsHost((dataDir) => `dmesg | tail -50; findmnt -T ${dataDir}`),
   },
   forbidden: {
     cause:
-      "etcd's account may not write its data directory: owner, mode or an attribute of the files has changed",
+      'the etcd user cannot write to the data directory; file ownership, permissions or attributes have changed',
     next: (about) => [
-      `whose it is: on ${about.node}: ls -la ${dirOf(about)}; lsattr -d ${dirOf(about)}`,
-      `where it is root's: on ${about.node}: chown -R etcd: ${dirOf(about)}`,
-      `where lsattr shows an i: on ${about.node}: chattr -R -i ${dirOf(about)}`,
+      `check ownership and attributes on ${about.node}: ls -la ${dirOf(about)}; lsattr -d ${dirOf(about)}`,
+      `if root owns the files, on ${about.node}: chown -R etcd: ${dirOf(about)}`,
+      `if lsattr shows the immutable flag (i), on ${about.node}: chattr -R -i ${dirOf(about)}`,
     ],
   },
   dataDirInUse: {
-    cause: 'another etcd runs on the same data directory',
-    next: onItsHost('ps -C etcd -o pid,user,lstart,args   # stop the one that you did not want'),
+    cause: 'another etcd process is using the same data directory',
+    next: onItsHost('ps -C etcd -o pid,user,lstart,args   # stop the extra process'),
   },
   portInUse: {
-    cause: "another program listens on one of etcd's ports",
-    next: onItsHost('ss -ltnp   # stop the program that has a port of etcd and is not etcd'),
+    cause: "another program is listening on one of etcd's ports",
+    next: onItsHost("ss -ltnp   # stop the program that is using etcd's port"),
   },
   settings: {
-    cause: 'etcd does not understand its settings, or they contradict each other',
+    cause: 'the etcd settings are invalid or conflict with each other',
     next: ({ node }) => [
-      `what somebody has added: on ${node}: systemctl cat etcd; cat /etc/etcd/etcd.conf`,
-      `what it says of them: ${coordinator()} explain ${node}`,
+      `check for local overrides on ${node}: systemctl cat etcd; cat /etc/etcd/etcd.conf`,
+      `to see the etcd error: ${coordinator()} explain ${node}`,
     ],
   },
   otherMembers: {
-    cause: 'the cluster knows this node by another entry than etcd was started with',
+    cause: "this node's entry in the member list does not match etcd's startup configuration",
     next: ({ node }) => [
-      `which entries there are: ${coordinator()} member list`,
-      `to take this node out and in again: ${coordinator()} member replace ${node}`,
+      `to list the members: ${coordinator()} member list`,
+      `to remove and re-add this member: ${coordinator()} member replace ${node}`,
     ],
   },
   noPeer: {
-    cause: 'etcd reaches no other member, and needs one to join',
-    next: () => [`who can reach whom: ${coordinator()} status`],
+    cause: 'etcd cannot join because it cannot reach any other member',
+    next: () => [`to check connectivity between nodes: ${coordinator()} status`],
   },
   differs: {
     cause:
-      'its data differs from that of its peers, and etcd does not start before it is known whose is right',
-    next: () => [`what the agents have found: ${coordinator()} heal status`],
+      "its data differs from its peers' data, and etcd will not start until the correct copy is identified",
+    next: () => [`to see the agents' findings: ${coordinator()} heal status`],
   },
   otherVersion: {
-    cause: 'its data was written by another version of etcd than the one that is installed now',
+    cause: 'the installed etcd version differs from the version that wrote the data',
     next: ({ node }) => [
-      `install the etcd that the other members run, which ${coordinator()} status shows, on ${node}`,
+      `on ${node}: install the etcd version that the other members run (see ${coordinator()} status)`,
     ],
   },
   tooManyLearners: {
-    cause: 'its database still lists voters as learners, and etcd 3.6 refuses that',
+    cause: 'its database still lists voters as learners, which etcd 3.6 rejects',
     next: ({ node }) => [
-      `install etcd ${upgradeFloors['3.5']} or newer of 3.5 on ${node} again, restart all members one after the other, twice, and upgrade then`,
-      `which versions run where: ${coordinator()} check`,
+      `reinstall etcd ${upgradeFloors['3.5']} or a later 3.5 release on ${node}, run two rolling restarts of all members, then upgrade`,
+      `to see each node's version: ${coordinator()} check`,
     ],
   },
   program: {
-    cause: "etcd's program is missing on this host, or cannot be run there",
+    cause: 'the etcd binary on this host is missing or cannot be executed',
     next: ({ node }) => [
-      `to install the one that the topology names: ${coordinator()} etcd install ${node}`,
-      `else install etcd on ${node} as you did before; its agent starts it then`,
+      `to install the version specified in the topology: ${coordinator()} etcd install ${node}`,
+      `otherwise, reinstall etcd on ${node} manually; the agent will then start it`,
     ],
   },
   startsFail: {
-    cause: 'etcd ends soon after each start',
+    cause: 'etcd keeps exiting shortly after startup',
     next: (about) => [etcdSays(about), ...watch(about)],
   },
 };

@@ -37,18 +37,18 @@ export async function alarmDisarm(context: CommandContext, type: string | undefi
       alarms: lines,
       left: alarmLines(left, observed.state.members),
     },
-    table: `${plan[0]!.type} is disarmed, and every member has taken a write`,
+    table: `${plan[0]!.type} is disarmed, and a test write succeeded on every member`,
     exit: left.length === 0 ? 'ok' : 'degraded',
     notes:
       left.length === 0
         ? []
-        : [`${left.map((alarm) => alarm.type).join(', ')} is active still: ${refusals.alarmActive().next}`],
+        : [`${left.map((alarm) => alarm.type).join(', ')} is still active: ${refusals.alarmActive().next}`],
   };
 }
 
 function noActiveAlarm(type: string | undefined): View {
   return {
     document: { kind: 'AlarmDisarm', outcome: 'nothing', alarms: [], left: [] },
-    table: type === undefined ? 'no alarm is active' : `no alarm ${type.toUpperCase()} is active`,
+    table: type === undefined ? 'no alarm is active' : `no ${type.toUpperCase()} alarm is active`,
   };
 }

@@ -15,7 +15,7 @@ import { resumeRestore } from './restore.js';
 
 export interface ApplyFlags extends Pick<ApplyRequest, 'file' | 'remove' | 'noRestart'> {
   readonly dryRun: boolean;
-  /** With `dryRun`: the exit code says whether there is anything to do. */
+  /** With `dryRun`, report pending changes through the exit code. */
   readonly exitCode: boolean;
   readonly yes: boolean;
   readonly confirm?: string | undefined;

@@ -1,4 +1,4 @@
-/** `coordinator audit list|show`: what was done with this state, and what was begun and never ended. */
+/** `coordinator audit list|show`: shows the finished and unfinished operations recorded in the state directory. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -12,7 +12,7 @@ import {
 import { StateDir } from '../../store/state/state-dir.js';
 import { auditDetails, auditTable, shortId } from '../output/audit.js';
 
-/** About a screen. */
+/** Roughly one screen of output. */
 const limitDefault = 30;
 
 export interface AuditListFlags {
@@ -32,8 +32,8 @@ export async function auditList({ stateDir }: CommandContext, flags: AuditListFl
     document: { kind: 'AuditList', operations: shown, unreadableLines: log.unreadable },
     table: shown.length === 0 ? '' : auditTable(shown),
     notes: [
-      ...(shown.length === 0 ? ['nothing was recorded that fits'] : []),
-      ...(shown.length < wanted.length ? [`${wanted.length - shown.length} older ones: --limit N`] : []),
+      ...(shown.length === 0 ? ['no matching operations'] : []),
+      ...(shown.length < wanted.length ? [`${wanted.length - shown.length} older not shown; use --limit N to see more`] : []),
       ...unreadableNotes(state, log),
       ...(await openNotes(state, log.records)),
     ],
@@ -57,7 +57,7 @@ function isWanted(record: AuditRecord, { action, node, sinceMs }: AuditListFlags
   return sinceMs === undefined || Date.parse(record.endedAt ?? record.beganAt) >= Date.now() - sinceMs;
 }
 
-/** By its whole id, or as many letters as name one only. */
+/** Finds an operation by its full ID or a unique prefix. */
 function find(records: readonly AuditRecord[], id: string): AuditRecord {
   const exact = records.find((record) => record.id === id);
   const alike = id.length < 4 ? [] : records.filter((record) => record.id.startsWith(id));
@@ -65,13 +65,13 @@ function find(records: readonly AuditRecord[], id: string): AuditRecord {
   if (alike.length === 1) return alike[0]!;
   throw new Failure({
     exit: 'usage',
-    what: alike.length === 0 ? `no operation ${id} is recorded` : `${id} is the beginning of several ids`,
+    what: alike.length === 0 ? `no operation ${id} in the audit log` : `${id} matches several operation IDs`,
     where: alike.map((record) => `${record.id}  ${record.action}`),
     ...refusals.noSuchOperation(),
   });
 }
 
-/** What did not come to its end, and the command that goes on with it. */
+/** Lists unfinished operations and the commands that resume them. */
 async function openNotes(state: StateDir, records: readonly AuditRecord[]): Promise<string[]> {
   const open = records.filter(
     ({ outcome, resume, settledBy }) =>
@@ -80,10 +80,10 @@ async function openNotes(state: StateDir, records: readonly AuditRecord[]): Prom
   if (open.length === 0) return [];
   const running = await runningCommand(state);
   return [
-    ...(running === undefined ? [] : [`at work at this moment: ${running}`]),
+    ...(running === undefined ? [] : [`currently running: ${running}`]),
     ...open.map(
       ({ id, action, outcome, resume }) =>
-        `${action} (${shortId(id)}) ${outcome === 'failed' ? 'failed' : 'was begun and did not end'}` +
+        `${action} (${shortId(id)}) ${outcome === 'failed' ? 'failed' : 'has not finished'}` +
         (resume === undefined ? '' : `; next: ${resume}`),
     ),
   ];
@@ -93,6 +93,6 @@ function unreadableNotes(state: StateDir, { unreadable }: AuditLog): string[] {
   if (unreadable.length === 0) return [];
   const lines = unreadable.slice(0, 5).join(', ');
   return [
-    `${unreadable.length} lines of ${state.file('audit.jsonl')} cannot be read and are left out (${lines}${unreadable.length > 5 ? ', …' : ''})`,
+    `skipped ${unreadable.length} unreadable lines in ${state.file('audit.jsonl')} (${lines}${unreadable.length > 5 ? ', …' : ''})`,
   ];
 }

@@ -1,4 +1,4 @@
-/** `coordinator bootstrap`: from agents to a healthy cluster, or on from wherever it was interrupted. */
+/** `coordinator bootstrap`: creates the cluster, or resumes an interrupted bootstrap. */
 import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
@@ -75,7 +75,7 @@ function summary(
   };
 }
 
-/** The plan in words, a line a step. */
+/** Formats the plan with one line per step. */
 function describeSteps(steps: readonly BootstrapStep[], { cluster, record }: Observed): string {
   const { topology, nodeAddresses } = cluster;
   const { leaving = [] } = record ?? {};
@@ -90,22 +90,22 @@ function describe(step: BootstrapStep): string {
     case 'enrol':
       return `enrol ${nodes} with their join tokens`;
     case 'quarantine':
-      return `stop etcd on ${nodes} and move the data of bootstrap ${step.bootstrapId} aside`;
+      return `stop etcd on ${nodes} and move aside the data from bootstrap ${step.bootstrapId}`;
     case 'install':
-      return `install etcd on ${nodes}, where it is missing or not the one of the topology`;
+      return `install etcd on ${nodes} if it is missing or does not match the topology`;
     case 'preflight':
       return `check ${nodes} and rehearse the etcd settings; continue only if nothing fails`;
     case 'certify':
-      return `make keys on ${nodes}, certify and install them`;
+      return `generate keys on ${nodes}, then issue and install certificates`;
     case 'record':
       return step.what === 'new'
-        ? 'write down a new bootstrap with a fresh random token'
-        : 'write down the next generation';
+        ? 'record a new bootstrap with a fresh random token'
+        : 'record the next generation';
     case 'configure':
       return `write etcd.conf on ${nodes}`;
     case 'start':
       return `start etcd on ${nodes}`;
     case 'verify':
-      return `wait until a write succeeds through ${nodes}, and compare members and ids`;
+      return `wait until a write succeeds through ${nodes}, then verify the member list and IDs`;
   }
 }

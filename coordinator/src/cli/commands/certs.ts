@@ -22,7 +22,7 @@ export async function certsCheck({ stateDir }: CommandContext): Promise<View> {
     table: certificateTable(rows),
     exit: exit === 'ok' && silent.length > 0 ? 'degraded' : exit,
     notes: [
-      ...silent.map(({ node, why }) => `${node} does not tell of its own: ${why}`),
+      ...silent.map(({ node, why }) => `cannot read certificates from ${node}: ${why}`),
       ...renewals(rows).map((command) => `next: ${coordinator()} ${command}`),
     ],
   };
@@ -53,16 +53,16 @@ export async function certsRenew(
   };
 }
 
-/** What is left to do after a renewal. */
+/** Lists the follow-up steps after a renewal. */
 export function renewalNotes({ missed, agentsWait, authorities }: Omit<Renewed, 'certificates'>): string[] {
   const restarts = authorities.filter((name) => name !== 'agent');
   return [
-    ...silentNotes(missed, 'has former certificates'),
-    ...(agentsWait === undefined ? [] : [`the agents keep their certificates for now: ${agentsWait}`]),
+    ...silentNotes(missed, 'still has its previous certificates'),
+    ...(agentsWait === undefined ? [] : [`agent certificates were not renewed yet: ${agentsWait}`]),
     ...(restarts.length === 0
       ? []
       : [
-          `the ${restarts.join(' and the ')} CA has a new certificate for its key: members and clients need it before the former one ends`,
+          `the ${restarts.join(' and the ')} CA certificate was renewed with the same key; members and clients need it before the previous one expires`,
           `next: ${refusals.restartPending().next}`,
           `then: ${coordinator()} state export FILE`,
         ]),

@@ -57,14 +57,14 @@ export async function certsList({ stateDir }: CommandContext): Promise<View> {
     document: { kind: 'ClientCertificates', certificates: rows },
     table:
       rows.length === 0
-        ? 'no certificate was issued to an application'
+        ? 'no application certificates have been issued'
         : table(
-            ['NAME', 'CN', 'SERIAL', 'ISSUED', 'EXPIRES', 'STANDING'],
+            ['NAME', 'CN', 'SERIAL', 'ISSUED', 'EXPIRES', 'STATUS'],
             rows.map((row) => [
               ...[row.name, row.commonName ?? '', row.serial, row.issuedAt.slice(0, 10)],
               ...[
                 row.notAfter.slice(0, 10),
-                row.ca === 'former' ? `${row.standing}, former CA` : row.standing,
+                row.ca === 'former' ? `${row.standing}, previous CA` : row.standing,
               ],
             ]),
           ),

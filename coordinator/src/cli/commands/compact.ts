@@ -22,7 +22,7 @@ export async function compact(
       newest: String(run.observed.newest),
       members: memberSizes(members),
     },
-    table: `${outcome === 'already' ? 'compacted there before' : 'compacted'} at revision ${run.plan}\n\n${memberSizeTable(members)}`,
-    notes: [`the files are as large as before; next: ${coordinator()} defrag`],
+    table: `${outcome === 'already' ? 'already compacted' : 'compacted'} at revision ${run.plan}\n\n${memberSizeTable(members)}`,
+    notes: [`compaction does not shrink the database files; next: ${coordinator()} defrag`],
   };
 }

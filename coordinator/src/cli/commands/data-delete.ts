@@ -10,7 +10,7 @@ import { countTable, deletedView } from '../output/deletion.js';
 export interface DeleteFlags {
   readonly prefixes: readonly string[];
   readonly preset: Preset | undefined;
-  /** Where the snapshot goes; undefined: a name that says what it is, in the current directory. */
+  /** Snapshot path. Defaults to a generated name in the current directory. */
   readonly snapshot: string | undefined;
   readonly dryRun: boolean;
   readonly yes: boolean;

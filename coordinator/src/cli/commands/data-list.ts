@@ -12,7 +12,7 @@ import { table } from '../output/table.js';
 
 export interface ListFlags {
   readonly depth: number | undefined;
-  /** The keys themselves, printed as they come. */
+  /** Stream the key names instead of counting them. */
   readonly keys: boolean;
   readonly format: OutputFormat;
 }
@@ -33,7 +33,7 @@ export async function dataList(
 
 function compactionNotes({ changed }: KeyListing): string[] {
   return changed
-    ? ['history was compacted while the keys were read: later ones are as of a later moment']
+    ? ['history was compacted during the listing, so later keys were read at a newer revision']
     : [];
 }
 
@@ -49,7 +49,7 @@ function countsView(
   return {
     document: { kind: 'KeyCounts', prefix, revision, total, groups: rows, keysBeyondGroups: beyond },
     table: table(
-      ['KEYS', 'BELOW'],
+      ['KEYS', 'PREFIX'],
       [...rows.map(({ group, keys }) => [String(keys), group]), [String(total), '(all)']],
     ),
     notes: [
@@ -57,12 +57,12 @@ function countsView(
       ...notes,
       ...(beyond === 0
         ? []
-        : [`${beyond} keys are of groups beyond the first ${rows.length}: a lower --depth makes fewer`]),
+        : [`${beyond} more keys are outside the first ${rows.length} groups; lower --depth to get fewer groups`]),
     ],
   };
 }
 
-/** A line each; waits where nobody reads as fast. */
+/** Prints one key per line, respecting backpressure on stdout. */
 async function print(keys: readonly KeyFacts[], format: OutputFormat): Promise<void> {
   const lines = keys.map((facts) => {
     if (format === 'table') return keyText(facts.key);

@@ -52,9 +52,9 @@ function planView(nodes: readonly string[], members: readonly MemberState[], not
         node,
         size(fileBytes),
         size(usedBytes),
-        isLeader === true ? 'hands over before' : '',
+        isLeader === true ? 'yes (transfers first)' : '',
       ]),
     ),
-    notes: ['in this order, one at a time', ...notes, `next: ${sameCommand()}`],
+    notes: ['members are defragmented in this order, one at a time', ...notes, `next: ${sameCommand()}`],
   };
 }

@@ -1,4 +1,4 @@
-/** What only looks changes nothing: an operation that is under way does not go on by it. */
+/** Checks that a dry run changes nothing and never resumes an unfinished operation. */
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { silentContext } from '../../base/context.js';

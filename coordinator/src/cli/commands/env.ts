@@ -1,4 +1,4 @@
-/** `coordinator env`: what the real etcdctl needs, as shell exports. */
+/** `coordinator env`: prints shell exports that configure etcdctl. */
 import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
 import { isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
@@ -16,7 +16,7 @@ const etcdctlMsMax = 2_000;
 
 export async function env({ stateDir }: CommandContext): Promise<View> {
   const { state, nodeAddresses } = await openCluster(stateDir);
-  // Checked now, so that etcdctl does not fail over a missing file later.
+  // Report missing credentials now instead of letting etcdctl fail later.
   await readAdminCredentials(state);
   const variables = {
     ETCDCTL_API: '3',
@@ -32,7 +32,7 @@ export async function env({ stateDir }: CommandContext): Promise<View> {
   const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${shellWord(value)}`);
   if (await knowsOneApi(onPath ?? unpacked)) lines[0] = 'unset ETCDCTL_API';
   if (unpacked !== undefined) lines.push(`export PATH="$PATH":${shellWord(dirname(unpacked))}`);
-  // etcdctl would ask the proxy for the members.
+  // Otherwise etcdctl would connect to the members through the proxy.
   const addresses = nodeAddresses.map(({ address }) => address).join(',');
   if (proxyVariablesIn(process.env).length > 0) lines.push(...withoutProxy(addresses));
   return {
@@ -42,12 +42,12 @@ export async function env({ stateDir }: CommandContext): Promise<View> {
   };
 }
 
-/** The first line is for a shell that refuses variables that are not set (`set -u`). */
+/** The first line prevents an unset-variable error under `set -u`. */
 export function withoutProxy(addresses: string): readonly string[] {
   return [`no_proxy="\${no_proxy-}"`, `export NO_PROXY="\${NO_PROXY:-$no_proxy}",${shellWord(addresses)}`];
 }
 
-/** Up to 3.3 etcdctl speaks API 2 unless told; from 3.6 on it complains of the variable at each call. */
+/** etcdctl 3.3 and earlier default to API v2, whereas 3.6 and later warn on every call if ETCDCTL_API is set. */
 async function knowsOneApi(etcdctl: string | undefined): Promise<boolean> {
   if (etcdctl === undefined) return false;
   const told = await new Promise<string>((resolve) => {

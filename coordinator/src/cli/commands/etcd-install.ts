@@ -1,4 +1,7 @@
-/** `coordinator etcd install [NODE...]`: the etcd that the topology names, on hosts that do not have it. Starts nothing. */
+/**
+ * `coordinator etcd install [NODE...]`: installs the topology's etcd version on hosts that lack it, without starting
+ * it.
+ */
 import { resolve } from 'node:path';
 import type { CommandContext } from '../../base/context.js';
 import type { ExitName } from '../../base/failure.js';
@@ -11,10 +14,10 @@ import { runChange } from '../../operations/runner/run-change.js';
 import { table } from '../output/table.js';
 
 export interface EtcdInstallFlags {
-  /** None: all. */
+  /** An empty list selects all nodes. */
   readonly nodes: readonly string[];
   readonly dryRun: boolean;
-  /** The file of the topology, for a state that came from an export. */
+  /** The file referenced by `etcd.install`. Needed after a state import, because exports omit it. */
   readonly file: string | undefined;
 }
 

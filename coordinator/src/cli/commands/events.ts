@@ -28,8 +28,8 @@ export async function events({ stateDir }: CommandContext, query: EventQuery): P
 }
 
 /**
- * A node whose newest event is a reason to wait: what that means, and where there is more about it. It must wait for it still: that a
- * reason has passed is no event.
+ * Returns advice if a node's latest event is a wait. Also checks that the node is still waiting, because no event is
+ * logged when a wait clears.
  */
 export function waitingNotes(
   node: string,
@@ -43,10 +43,10 @@ export function waitingNotes(
   const advice = wait === undefined ? undefined : adviceOnWait(wait, { node });
   return advice === undefined
     ? []
-    : [`${node} waits: ${advice.cause}; next: ${refusals.memberUnhealthy({ node }).next}`];
+    : [`${node} is waiting: ${advice.cause}; next: ${refusals.memberUnhealthy({ node }).next}`];
 }
 
-/** Prints as events come, until Ctrl-C; that is how it ends well. */
+/** Streams events until Ctrl-C, which counts as a successful exit. */
 export async function followEvents(
   { stateDir }: CommandContext,
   query: EventQuery,
@@ -54,7 +54,7 @@ export async function followEvents(
 ): Promise<View> {
   const ended = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, () => ended.abort());
-  // `coordinator events --follow | head`: nobody reads any more.
+  // Stop when the reader closes the pipe, as in `coordinator events --follow | head`.
   process.stdout.once('close', () => ended.abort());
   await streamEvents(stateDir, query, {
     emit: (batch) => {

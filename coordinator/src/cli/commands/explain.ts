@@ -1,4 +1,4 @@
-/** `coordinator explain NODE`: what is seen of a node, what happens next, what that waits for, what a person can do. */
+/** `coordinator explain NODE`: shows a node's state, the agent's next step, any blockers and suggested actions. */
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import { askAgents, withAgents } from '../../cluster/core/ask-agents.js';
@@ -33,7 +33,7 @@ export async function explain({ stateDir }: CommandContext, node: string): Promi
             kind: 'silent',
             why:
               silent.find((each) => each.nodeAddress === nodeAddress)?.failure.parts.what ??
-              'its agent was not asked',
+              'its agent was not queried',
           }
         : { kind: 'answers', status },
     views,

@@ -42,8 +42,8 @@ export async function healPause(context: CommandContext, request: PauseRequest):
     table: `paused until ${pause.until}: ${named(answers)}`,
     exit: exitOfAnswers(answers),
     notes: [
-      ...silentNotes(answers.silent, 'was not notified and still heals'),
-      `a repair that has removed its old entry goes on to its end; ${coordinator()} heal status shows it`,
+      ...silentNotes(answers.silent, 'was not notified and is not paused'),
+      `any repair that has already removed the old member will run to completion; see ${coordinator()} heal status`,
     ],
   };
 }
@@ -56,12 +56,12 @@ export async function healResume(context: CommandContext): Promise<View> {
     .map(({ nodeAddress }) => nodeAddress.name);
   return {
     document: { kind: 'HealResume', by, wasPaused, ...notifiedAgents(answers) },
-    table: `healing: ${named(answers)}${wasPaused.length === 0 ? ' (no agent was paused)' : ''}`,
+    table: `healing resumed: ${named(answers)}${wasPaused.length === 0 ? ' (no agent was paused)' : ''}`,
     exit: exitOfAnswers(answers),
     notes: silentNotes(answers.silent, 'was not notified and stays paused until the pause expires'),
   };
 }
 
 function named({ answered }: Answers<unknown>): string {
-  return answered.map(({ nodeAddress }) => nodeAddress.name).join(', ') || 'nobody';
+  return answered.map(({ nodeAddress }) => nodeAddress.name).join(', ') || 'no agents';
 }

@@ -75,7 +75,7 @@ async function sourceOf({ packages, repository }: InstallFlags): Promise<Desired
   if (repository === packages.length > 0) {
     throw new Failure({
       exit: 'usage',
-      what: repository ? '--package and --repo exclude each other' : 'there is nothing to install',
+      what: repository ? '--package and --repo are mutually exclusive' : 'either --package or --repo is required',
       ...refusals.noPackages(),
     });
   }
@@ -94,6 +94,6 @@ function manual(targets: readonly Target[], source: DesiredState['source']): Vie
       commands: text,
     },
     table: text,
-    notes: [`next: run these on the hosts, then here: ${coordinator()} check`],
+    notes: [`next: run these commands on the hosts, then on this machine: ${coordinator()} check`],
   };
 }

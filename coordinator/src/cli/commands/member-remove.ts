@@ -1,4 +1,4 @@
-/** `coordinator member remove NODE`: asks, removes, and says what is so then. */
+/** `coordinator member remove NODE`: removes a member after confirmation and reports the outcome. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -47,20 +47,20 @@ export async function memberRemove(
   };
 }
 
-/** What is so now, as far as it is known, and the next command. */
+/** Formats the outcome of the removal, if known, and the next command. */
 export function removalView(outcome: RemovalOutcome): View {
   const { kind, facts } = outcome;
   const { node, memberId, voter, guards } = facts;
   const published = 'published' in outcome ? outcome.published : undefined;
   const nowId = outcome.kind === 'changed' ? outcome.nowId : undefined;
   const heads: Record<RemovalOutcome['kind'], string> = {
-    planned: `${named(facts)} would be removed, through ${voter ?? 'nobody: it is not in the list'}`,
-    declined: `${named(facts)} stays`,
-    refused: `${named(facts)} may not be removed now`,
-    removed: memberId === null ? `${node} is not in the member list` : `${named(facts)} is removed`,
-    stillThere: `${named(facts)} is still there`,
-    changed: `${node} has another member than the one that was asked for: ${nowId}, not ${memberId ?? 'none'}`,
-    unknown: `whether ${named(facts)} is removed is not known`,
+    planned: `${named(facts)} would be removed ${voter ? `through ${voter}` : '(already absent from the member list)'}`,
+    declined: `${named(facts)} was not removed`,
+    refused: `${named(facts)} cannot be removed now`,
+    removed: memberId === null ? `${node} is not in the member list` : `${named(facts)} was removed`,
+    stillThere: `${named(facts)} is still in the member list`,
+    changed: `the member ID of ${node} has changed: found ${nowId}, expected ${memberId ?? 'none'}`,
+    unknown: `cannot determine whether ${named(facts)} was removed`,
   };
   return {
     document: {
@@ -96,24 +96,24 @@ function notesOf(outcome: RemovalOutcome): string[] {
       return [`next: ${refusals.removalRefused({ node }).next}`];
     case 'changed':
       return [
-        'its own repair gave it that member meanwhile',
+        'an automatic repair replaced the member in the meantime',
         `next: ${refusals.replacedMeanwhile({ node }).next}`,
       ];
     case 'removed':
       return [
         ...notNotified(node, outcome.published),
-        `${node} is not wanted in the cluster any more, until: ${coordinator()} member replace ${node}`,
+        `${node} will stay out of the cluster until you run: ${coordinator()} member replace ${node}`,
       ];
     case 'stillThere':
       return [
         ...notNotified(node, outcome.published),
-        `${node} is marked as removed, and its member is still listed: it is not repaired`,
+        `${node} is still in the member list, but is marked as removed and will not be repaired`,
         `next: ${refusals.notRemoved({ node }).next}`,
       ];
     case 'unknown':
       return [
         ...notNotified(node, outcome.published),
-        `${node} is marked as not wanted; its member may be removed, or be removed in a moment, or still be there`,
+        `${node} is marked as removed, but the removal from etcd may have succeeded, failed or still be pending`,
         `next: ${refusals.removalUnknown({ node }).next}`,
       ];
   }
@@ -134,10 +134,10 @@ function notified(published: Published | undefined) {
   };
 }
 
-/** Agents hear of it from each other too; that the removed host is silent is the rule. */
+/** Skips the removed host, which is usually unreachable. Agents also learn of the removal from each other. */
 function notNotified(node: string, { missed }: Published): string[] {
   return silentNotes(
     missed.filter(({ nodeAddress }) => nodeAddress.name !== node),
-    'was not told',
+    'was not notified',
   );
 }

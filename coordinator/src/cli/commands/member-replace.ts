@@ -15,7 +15,7 @@ import { guardTable } from '../output/healing.js';
 export interface ReplaceFlags {
   readonly dryRun: boolean;
   readonly yes: boolean;
-  /** How long the repair may be watched; it goes on without a watcher. */
+  /** How long to watch the repair. The agent continues after this timeout. */
   readonly timeoutMs: number;
 }
 
@@ -30,16 +30,16 @@ export async function memberReplace(
   });
   const { preview, isWanted, status } = outcome.observed;
   if (outcome.kind !== 'done') {
-    const unwanted = isWanted ? [] : [`${node} was removed on purpose: it would be wanted again first`];
+    const unwanted = isWanted ? [] : [`${node} was removed by an operator; replacing it would add it back to the cluster`];
     const view = plannedView(node, preview, outcome.plan.length > 0, [...unwanted, ...outcome.notes]);
     return outcome.kind === 'declined' ? { ...view, exit: 'failed' } : view;
   }
   const { answer, before } = outcome.result;
   if (answer !== 'begun' && !answer.accepted) {
-    const wanted = `${node} is wanted again: its agent brings it back by itself as soon as the guards hold`;
+    const wanted = `${node} is no longer marked as removed; it will rejoin automatically once the safety checks pass`;
     return plannedView(node, answer, true, isWanted ? [] : [wanted]);
   }
-  const end = await context.progress.phase(`Replace the member of ${node}`, (report) =>
+  const end = await context.progress.phase(`Replace the member on ${node}`, (report) =>
     followRepair({
       ask: status,
       before,
@@ -88,8 +88,8 @@ function endView(node: string, end: RepairResult): View {
     exit: 'failed',
     what:
       end.kind === 'failed'
-        ? `the repair of ${node} did not come to its end`
-        : `the repair of ${node} is not over yet; it goes on without being watched`,
+        ? `the repair of ${node} did not complete`
+        : `timed out waiting for the repair of ${node}; it continues in the background`,
     cause: end.why,
     ...refusals.repairNotEnded({ node }),
   });

@@ -32,7 +32,10 @@ export async function memberList({ stateDir }: CommandContext): Promise<View> {
   };
 }
 
-/** Every endpoint in etcdctl's line format; exit 0, 3, 4 or 5 by how many are healthy, 3 where only an alarm is active. */
+/**
+ * Reports each endpoint in etcdctl's format. Exits with 0, 3, 4 or 5 depending on how many are healthy, or with 3 if an
+ * alarm is the only problem.
+ */
 export async function health({ stateDir }: CommandContext): Promise<View> {
   const { judged, exit } = await readHealth(stateDir);
   return {

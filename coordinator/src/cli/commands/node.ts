@@ -10,7 +10,7 @@ export async function acceptDisk(context: CommandContext, node: string): Promise
   const { fileSystem } = resultOfChange(outcome);
   return {
     document: { kind: 'AcceptDisk', node, fileSystem },
-    table: `${node}: file system ${fileSystem} under ${outcome.observed.nodeAddress.dataDir} is accepted`,
+    table: `${node}: accepted file system ${fileSystem} for ${outcome.observed.nodeAddress.dataDir}`,
     notes: [`next: ${coordinator()} explain ${node}`],
   };
 }

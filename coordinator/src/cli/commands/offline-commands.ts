@@ -1,4 +1,4 @@
-/** Commands that work on the state directory only; `token` does without `replace`. */
+/** Commands that need only the state directory. For `token`, this applies only without `replace`. */
 export { env } from './env.js';
 export { init } from './init.js';
 export { token } from './token.js';

@@ -1,4 +1,4 @@
-/** The passphrase of an exported state: from a file, or typed without echo on a terminal. Never an argument: ps shows those. */
+/** Reads the export passphrase from a file or a hidden prompt. It is never passed as an argument, which ps would expose. */
 import { readFile } from 'node:fs/promises';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -20,13 +20,13 @@ export async function readPassphrase(
   if (processTerminal().ask === undefined) {
     throw new Failure({
       exit: 'usage',
-      what: 'a passphrase is needed, and there is no terminal to ask on',
+      what: 'a passphrase is required, but there is no terminal to prompt for it',
       ...refusals.needsPassphrase(),
     });
   }
   const first = await askHidden('Passphrase: ');
-  if (options.confirm && (await askHidden('Again: ')) !== first) {
-    throw new Failure({ exit: 'usage', what: 'the two passphrases differ' });
+  if (options.confirm && (await askHidden('Confirm passphrase: ')) !== first) {
+    throw new Failure({ exit: 'usage', what: 'the passphrases do not match' });
   }
   return first;
 }

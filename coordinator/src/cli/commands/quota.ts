@@ -1,4 +1,4 @@
-/** `coordinator quota` and `quota set SIZE`: how full every member's database is, and another limit for a running cluster. */
+/** `coordinator quota` and `quota set SIZE`: show database usage per member and change the quota of a running cluster. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
@@ -9,7 +9,7 @@ import { quotaChange } from '../../operations/apply/quota-change.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
 import { memberSizeTable, size, sizeNotes } from '../output/maintenance.js';
 
-/** etcd's own warning at its start says so. */
+/** etcd logs a startup warning for quotas above this size. */
 const advisedBytesMax = 8 * 1024 ** 3;
 
 export async function quota({ stateDir }: CommandContext): Promise<View> {
@@ -31,7 +31,7 @@ export async function quota({ stateDir }: CommandContext): Promise<View> {
       ...(configured === undefined || waits.length === 0
         ? []
         : [
-            `${waits.join(', ')} ${waits.length === 1 ? 'runs' : 'run'} with another quota than the configured ${size(configured)}: ${refusals.otherQuotaRuns({ bytes: configured }).next}`,
+            `${waits.join(', ')} ${waits.length === 1 ? 'is' : 'are'} not using the configured quota of ${size(configured)}: ${refusals.otherQuotaRuns({ bytes: configured }).next}`,
           ]),
     ],
   };
@@ -56,16 +56,16 @@ export async function quotaSet(context: CommandContext, { bytes, yes }: QuotaFla
     },
     table: memberSizeTable(after.members),
     notes: [
-      `in your own topology file too: etcd: { quotaBackendBytes: ${bytes} }`,
+      `also set this in your topology file: etcd: { quotaBackendBytes: ${bytes} }`,
       ...(bytes > advisedBytesMax
-        ? [`etcd's authors advise no more than ${size(advisedBytesMax)}: snapshots and repairs take long`]
+        ? [`the recommended maximum for etcd is ${size(advisedBytesMax)}; a larger database slows down snapshots and repairs`]
         : []),
       ...(after.alarms.some(({ type }) => type === 'NOSPACE') ? [`next: ${refusals.spaceFreed().next}`] : []),
     ],
   };
 }
 
-/** Nodes whose etcd does not run with it. */
+/** Returns the nodes that are not yet running with this quota. */
 function waitingFor({ members }: ClusterState, bytes: number): string[] {
   return members.filter(({ quotaBytes }) => quotaBytes !== bytes).map(({ node }) => node);
 }

@@ -1,4 +1,4 @@
-/** `coordinator apply` for a cluster that has lost its quorum together with its addresses. */
+/** `coordinator apply` for a cluster that lost quorum because its addresses changed. */
 import { resolve } from 'node:path';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';

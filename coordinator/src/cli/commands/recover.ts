@@ -1,4 +1,4 @@
-/** `coordinator recover`: when no quorum is left, goes on from the data of one survivor; or says what is to be done instead. */
+/** `coordinator recover`: rebuilds the cluster from one survivor after quorum loss, or suggests a safer alternative. */
 import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
@@ -42,11 +42,11 @@ export async function recover(context: CommandContext, flags: RecoverFlags): Pro
   const files = outcome.result.saved.map((each) => each.file).join(', ');
   return {
     ...view,
-    notes: [`what every survivor had, for ${coordinator()} restore FILE: ${files}`, ...notes],
+    notes: [`saved each survivor's data for use with ${coordinator()} restore FILE: ${files}`, ...notes],
   };
 }
 
-/** Goes on with the recovery that is under way; where none is, tells nodes that were given up of the last one. */
+/** Resumes an unfinished recovery. If there is none, updates the nodes that were excluded from the last recovery. */
 export function resumeRecovery(context: CommandContext, timeoutMs: number): Promise<View> {
   return resumeRestore(context, timeoutMs, `${coordinator()} recover`);
 }

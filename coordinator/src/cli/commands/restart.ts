@@ -27,7 +27,7 @@ export async function restart(context: CommandContext, flags: RestartFlags): Pro
   if (nodes.length === 0)
     return {
       document: { kind: 'Restart', outcome: 'nothingToDo', members: [] },
-      table: 'no member waits for a restart',
+      table: 'no member has a pending restart',
     };
   const order = leaderLast(state.members, nodes).sort(
     (a, b) => Number(b.node === flags.canary) - Number(a.node === flags.canary),
@@ -41,10 +41,10 @@ export async function restart(context: CommandContext, flags: RestartFlags): Pro
       ['NODE', 'PENDING', 'LEADER'],
       members.map(({ node, pending }, at) => [
         node,
-        pending === null ? 'not known' : pendingText(pending),
-        order[at]!.isLeader === true && state.members.length > 1 ? 'hands over before' : '',
+        pending === null ? 'unknown' : pendingText(pending),
+        order[at]!.isLeader === true && state.members.length > 1 ? 'yes (transfers first)' : '',
       ]),
     ),
-    notes: ['in this order, one at a time', ...notes, `next: ${sameCommand()}`],
+    notes: ['members are restarted in this order, one at a time', ...notes, `next: ${sameCommand()}`],
   };
 }

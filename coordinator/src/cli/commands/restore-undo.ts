@@ -1,4 +1,4 @@
-/** `coordinator restore undo`: the cluster that there was before the newest restore, from what that has moved aside. */
+/** `coordinator restore undo`: rolls back the latest restore using the data that it moved aside. */
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import { bootstrappedRecord } from '../../operations/restore/record.js';

@@ -1,4 +1,4 @@
-/** `coordinator restore FILE`: a snapshot in the place of the cluster's data. `restore --resume` goes on with what was cut short. */
+/** `coordinator restore FILE`: replaces the cluster's data with a snapshot. `--resume` continues an interrupted restore. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -76,7 +76,7 @@ export async function resumeRestore(
 export function noFileNamed(): Failure {
   return new Failure({
     exit: 'usage',
-    what: 'which snapshot is not said',
+    what: 'no snapshot file specified',
     ...refusals.noSnapshotNamed(),
   });
 }

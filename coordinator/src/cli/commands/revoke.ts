@@ -16,7 +16,7 @@ export async function certsRevoke(
   if (operator === (which !== undefined))
     throw new Failure({
       exit: 'usage',
-      what: 'certs revoke needs exactly one of an application name, a serial number and --operator',
+      what: 'certs revoke needs exactly one of: an application name, a serial number, or --operator',
       ...refusals.noSuchClient(),
     });
   const change = revokeChange(

@@ -39,7 +39,7 @@ export async function rotateCa(
     notes: [
       ...(record.stolen && !authorities.includes('etcd')
         ? [
-            'the etcd CA was kept; if it is compromised too, name another one in the topology and rotate again',
+            'the etcd CA was kept; if it is compromised too, configure a new one in the topology and rotate again',
           ]
         : []),
       ...(behind.length > 0

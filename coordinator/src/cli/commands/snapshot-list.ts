@@ -1,4 +1,4 @@
-/** `coordinator snapshot list`: what this coordinator has saved, and what every agent keeps. */
+/** `coordinator snapshot list`: lists snapshots saved locally and on each agent. */
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
@@ -32,8 +32,8 @@ export async function snapshotList({ stateDir }: CommandContext): Promise<View> 
     ].join('\n'),
     exit: exitOfAnswers({ answered, silent }),
     notes: [
-      ...silentNotes(silent, 'was not asked'),
-      ...(here.length + onNodes.length === 0 ? [`there are none; next: ${coordinator()} snapshot save`] : []),
+      ...silentNotes(silent, 'could not be queried'),
+      ...(here.length + onNodes.length === 0 ? [`no snapshots found; next: ${coordinator()} snapshot save`] : []),
     ],
   };
 }

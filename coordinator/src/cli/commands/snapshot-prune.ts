@@ -20,7 +20,7 @@ export async function snapshotPrune(
     document: { kind: 'SnapshotPrune', snapshots: plan, removed: kind === 'done' },
     table: plan.length === 0 || kind === 'declined' ? undefined : pruneTable(plan),
     notes: [
-      ...silentNotes(observed.silent, 'was not asked'),
+      ...silentNotes(observed.silent, 'could not be queried'),
       ...(plan.length === 0 ? ['no snapshot is superseded by newer verified ones'] : []),
       ...(kind === 'done' ? ['removed'] : notes),
     ],

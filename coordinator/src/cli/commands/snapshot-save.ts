@@ -22,11 +22,11 @@ export async function snapshotSave(context: CommandContext, flags: SaveFlags): P
     exit: outOfTouch ? 'degraded' : 'ok',
     notes: [
       ...(outOfTouch
-        ? [`warning: ${source.name} has lost touch with the others: writes since then are not in it`]
+        ? [`warning: ${source.name} has lost contact with the other members, so the snapshot may be missing recent writes`]
         : []),
       ...(unlisted === undefined
         ? []
-        : [`warning: the file is whole, and ${coordinator()} snapshot list does not have it: ${unlisted}`]),
+        : [`warning: the snapshot was saved but will not appear in ${coordinator()} snapshot list: ${unlisted}`]),
       ...(flags.verify ? [] : [`next: ${coordinator()} snapshot verify ${shellWord(taken.file)}`]),
     ],
   };

@@ -8,7 +8,7 @@ import { isOfCluster } from '../../operations/snapshots/snapshot-file.js';
 import { verifySnapshotFile, verifySnapshotOnNode } from '../../operations/snapshots/verify-snapshot.js';
 import { verifiedLines } from '../output/snapshots.js';
 
-/** `what`: a file of this host, or NODE:NAME as `snapshot list` shows it. */
+/** `what` is a local file, or NODE:NAME as shown by `snapshot list`. */
 export async function snapshotVerify(
   { stateDir, progress }: CommandContext,
   what: string,
@@ -42,16 +42,16 @@ async function ofFile(
       ...(unlisted === undefined
         ? []
         : [
-            `warning: the test restore succeeded, and ${coordinator()} snapshot list does not have it: ${unlisted}`,
+            `warning: the test restore succeeded but will not appear in ${coordinator()} snapshot list: ${unlisted}`,
           ]),
       ...(ours
         ? []
         : [
-            `warning: it is of another cluster (${backend.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).join('; ')})`,
+            `warning: the snapshot is from another cluster (${backend.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).join('; ')})`,
           ]),
       ...(file.seal === 'none'
         ? [
-            "warning: it is a copy of a member's db: nothing vouches for its bytes, and the end of the WAL is not in it",
+            "warning: this is a copy of a member's db file: it has no checksum and lacks the latest WAL entries",
           ]
         : []),
     ],

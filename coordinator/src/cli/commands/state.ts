@@ -16,10 +16,10 @@ export async function exportState(
   const cluster = await writeExport(context, file, () => readPassphrase(passphraseFile, { confirm: true }));
   return {
     document: { kind: 'StateExport', cluster, file },
-    table: `State of ${cluster} exported to ${file}. Keep the passphrase elsewhere.`,
+    table: `State of ${cluster} exported to ${file}. Store the passphrase separately.`,
     notes: [
       `next: on the other host: coordinator state import ${shellWord(file)}`,
-      'only one of the two copies should act from now on: agents refuse the older generation',
+      'use only one copy of the state from now on: agents reject changes from a copy with an older generation',
     ],
   };
 }
@@ -31,7 +31,7 @@ export async function importState(
 ): Promise<View> {
   await unpackExport(context, file, () => readPassphrase(passphraseFile, { confirm: false }));
   const result = await refreshState(context, {});
-  const source = result.newer ? ', read back from the agents (the copy was older)' : '';
+  const source = result.newer ? ', refreshed from the agents (the export was older)' : '';
   const headline = `State imported to ${context.stateDir}; generation ${result.generation}${source}.`;
   return viewOf('StateImport', context, headline, { ...result, notes: [] });
 }

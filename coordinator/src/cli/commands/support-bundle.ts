@@ -1,4 +1,4 @@
-/** `coordinator support-bundle`: one file for a bug report. */
+/** `coordinator support-bundle`: collects diagnostics into an archive for a bug report. */
 import { statSync } from 'node:fs';
 import { sizeText } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
@@ -16,7 +16,7 @@ export async function supportBundle(
   const cluster = await openCluster(stateDir);
   const folder = `${cluster.topology.name}-support-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}`;
   const path = file ?? `${folder}.tar.gz`;
-  const { files, silent } = await progress.phase('Ask every agent', () => collect(cluster));
+  const { files, silent } = await progress.phase('Collect diagnostics from the agents', () => collect(cluster));
   await writeBundle(path, folder, files);
   const { size: bytes } = statSync(path);
   const contents = files.map(({ path: name, what, text }) => ({
@@ -37,8 +37,8 @@ export async function supportBundle(
       contents.map((each) => [each.path, sizeText(each.bytes), each.what]),
     ),
     notes: [
-      ...silentNotes(silent, 'is not in it'),
-      `${path} (${sizeText(bytes)}) has names and addresses of the hosts, and no keys, tokens or data of etcd. Look through it before you send it.`,
+      ...silentNotes(silent, 'is not included'),
+      `${path} (${sizeText(bytes)}) contains host names and addresses, but no keys, tokens or etcd data. Review it before sharing.`,
     ],
   };
 }

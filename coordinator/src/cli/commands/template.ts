@@ -1,4 +1,4 @@
-/** `coordinator template`: a commented topology, or the JSON schema of one. */
+/** `coordinator template`: prints a commented topology file or its JSON schema. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { View } from '../../base/view.js';
 import { topologyTemplate } from '../../store/topology/template.js';

@@ -17,11 +17,11 @@ export async function token(context: CommandContext, node: string, request: Toke
       ...(enrolledAt === undefined
         ? []
         : [
-            `note: ${node} is enrolled since ${enrolledAt}; this token replaces its identity when it is used`,
+            `note: ${node} was enrolled at ${enrolledAt}; using this token replaces its identity`,
           ]),
       ...(replaced === undefined ? [] : replacementNotes(node, replaced)),
-      `one use, for ${node} only, until ${issued.expiresAt}; earlier tokens of ${node} are void. It is a secret.`,
-      `next: copy it to ${node} and there: etcd-agent enrol --token-file FILE${request.replace ? `; then here: ${coordinator()} bootstrap` : ''}`,
+      `Keep this token secret. It can be used once, by ${node} only, until ${issued.expiresAt}. Earlier tokens for ${node} are now invalid.`,
+      `next: copy it to ${node} and run: etcd-agent enrol --token-file FILE${request.replace ? `; then on this machine: ${coordinator()} bootstrap` : ''}`,
     ],
   };
 }
@@ -29,10 +29,10 @@ export async function token(context: CommandContext, node: string, request: Toke
 function replacementNotes(node: string, { memberId, isListed, answers }: ReplacedMember): string[] {
   return [
     !isListed
-      ? `note: ${node} has no entry in the member list any more: it only joins`
-      : `note: ${node} takes the place of member ${memberId}, once that has been silent for a while`,
+      ? `note: ${node} is no longer in the member list and will join as a new member`
+      : `note: ${node} will replace member ${memberId} once that member has been unreachable for a while`,
     ...(answers
-      ? [`warning: etcd of ${node} still answers: while it does, its place is not free, and nothing happens`]
+      ? [`warning: etcd on ${node} is still responding; the member will not be replaced until it stops`]
       : []),
   ];
 }

@@ -1,4 +1,7 @@
-/** `coordinator topology`: the topology in force, as it was last applied. An edited copy of an older one would take changes back. */
+/**
+ * `coordinator topology`: prints the last applied topology. Applying an edit of an older copy would revert later
+ * changes.
+ */
 import { parse } from 'yaml';
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';

@@ -13,7 +13,7 @@ export interface UpgradeFlags {
   /** Defaults to a new file in the current directory. */
   readonly snapshot: string | undefined;
   readonly dryRun: boolean;
-  /** With `dryRun`: the exit code says whether a member is left. */
+  /** With `dryRun`, report through the exit code whether any member still needs upgrading. */
   readonly exitCode: boolean;
   readonly yes: boolean;
 }

@@ -1,4 +1,4 @@
-/** What an edited topology means for the quorum, before it is applied. */
+/** Tests the preview of how a topology change affects quorum. */
 import { expect, it } from 'vitest';
 import { quorumNotes } from './apply.js';
 

@@ -1,4 +1,4 @@
-/** What `apply` would do, and what it has done. */
+/** Formats the plan and result of `apply`. */
 import { tolerates } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -31,7 +31,7 @@ export function plannedView(
   };
 }
 
-/** The plan above the confirmation prompt. */
+/** Formats the plan shown above the confirmation prompt. */
 export function applyPreview(plan: ApplyPlan, observed: ApplyObserved, request: ApplyRequest): string {
   return [
     changeLines(plan.changes),
@@ -47,9 +47,9 @@ function impactOf(plan: ApplyPlan, { live, record }: ApplyObserved): string[] {
   const reasons = plan.waiting.flatMap((node) => {
     const pending = live?.agents.get(node)?.pending;
     if (pending !== undefined && isPending(pending))
-      return [`${node} still runs without ${pendingText(pending)}`];
+      return [`${node} has a pending restart: ${pendingText(pending)}`];
     return record?.rollout?.some((each) => each.node === node)
-      ? [`${node} has the configuration of an unfinished apply`]
+      ? [`${node} has configuration from an unfinished apply`]
       : [];
   });
   return [...reasons, ...quorumNotes(plan.voters, plan.restarts)];
@@ -62,21 +62,21 @@ function remarksOf(plan: ApplyPlan, { reading, clientNotes, revocationNotes = []
     ...clientNotes,
     ...revocationNotes,
     ...(plan.kind === 'live' && plan.leaving.length > 0
-      ? [`${plan.leaving.join(', ')} stays until the new nodes have joined, and leaves then`]
+      ? [`${plan.leaving.join(', ')} will be removed after the new nodes have joined`]
       : []),
     ...(plan.kind === 'live' && plan.changes.some(({ path }) => path.startsWith('pki.defaultHosts'))
-      ? [`the names in the server certificates change after: ${coordinator()} certs renew`]
+      ? [`to update the names in the server certificates: ${coordinator()} certs renew`]
       : []),
     ...(plan.kind === 'live' && isOtherCa
       ? [
-          `the CA of the topology signs after: ${coordinator()} certs rotate-ca`,
+          `to start signing with the CA in the topology: ${coordinator()} certs rotate-ca`,
           `if members already trust its root: ${coordinator()} certs renew`,
         ]
       : []),
   ];
 }
 
-/** What the changes mean for how many members may fail. `voters`: before and after them. */
+/** Describes how the changes affect fault tolerance. */
 export function quorumNotes(
   voters: { readonly before: number; readonly after: number },
   restarts: readonly string[],
@@ -85,10 +85,10 @@ export function quorumNotes(
   return [
     ...(restarts.length === 0 || before < 3
       ? []
-      : [`while one member restarts, ${tolerates(before) - 1 || 'no'} other may fail`]),
+      : [`additional member failures tolerated during each restart: ${tolerates(before) - 1}`]),
     ...(before === after
       ? []
-      : [`members: ${before} -> ${after}; then ${tolerates(after) || 'none'} of them may fail`]),
+      : [`members: ${before} -> ${after}; member failures tolerated afterwards: ${tolerates(after)}`]),
   ];
 }
 
@@ -97,11 +97,11 @@ export function keptView(plan: ApplyPlan, observed: ApplyObserved): View {
   const { record } = observed;
   const next =
     record !== undefined && changesMembers(changes)
-      ? `${coordinator()} bootstrap --reset   # gives up the members that the last bootstrap began with`
-      : `${coordinator()} bootstrap   # sends it`;
+      ? `${coordinator()} bootstrap --reset   # discards the members of the unfinished bootstrap`
+      : `${coordinator()} bootstrap   # sends the topology to the agents`;
   return {
     document: { kind: 'Apply', outcome: 'kept', changes },
-    table: changes.length === 0 ? 'the topology is as it was' : changeLines(changes),
+    table: changes.length === 0 ? 'the topology is unchanged' : changeLines(changes),
     notes: [...remarksOf(plan, observed), `next: ${next}`],
   };
 }
@@ -128,15 +128,15 @@ export function appliedView(
     },
     table: [
       changeLines(changes),
-      `generation ${record.generation}: ${told.join(', ') || 'nobody'}`,
+      `generation ${record.generation}: ${told.join(', ') || 'no agents updated'}`,
       ...(restarted.length === 0 ? [] : [`restarted: ${restarted.join(', ')}`]),
     ].join('\n'),
     exit: exitOfAnswers({ answered: told, silent: missed }),
     notes: [
       ...remarksOf(plan, observed),
-      ...silentNotes(missed, 'still goes by the former policies'),
+      ...silentNotes(missed, 'still uses the previous policies'),
       ...(changes.some(isInstall)
-        ? [`next: ${coordinator()} upgrade   # where members are to run the etcd named there`]
+        ? [`next: ${coordinator()} upgrade   # switches members to the version in etcd.install`]
         : []),
       ...addedNodes(changes).map((node) => `next: ${refusals.nodeAdded({ node }).next}`),
       ...plan.rebuilt.map(
@@ -147,7 +147,7 @@ export function appliedView(
       ...(waiting.length === 0
         ? []
         : [
-            `${waiting.join(', ')} still ${waiting.length === 1 ? 'runs' : 'run'} without it`,
+            `${waiting.join(', ')} still ${waiting.length === 1 ? 'runs' : 'run'} with the previous configuration`,
             `next: ${refusals.restartPending().next}`,
           ]),
     ],
@@ -155,5 +155,5 @@ export function appliedView(
 }
 
 function changeLines(changes: readonly Difference[]): string {
-  return changes.length === 0 ? 'the topology is as it was' : changes.map(changeLine).join('\n');
+  return changes.length === 0 ? 'the topology is unchanged' : changes.map(changeLine).join('\n');
 }

@@ -1,8 +1,8 @@
-/** The audit log for people: a table of what was done, and one operation with its steps. */
+/** Formats the audit log as a table of operations, or one operation with its steps. */
 import type { AuditRecord } from '../../store/audit/audit-log.js';
 import { table } from './table.js';
 
-/** As many letters of an operation's id as are shown, and suffice to name it. */
+/** Number of ID characters to display, enough to identify an operation. */
 const shortIdLength = 8;
 
 export function shortId(id: string): string {
@@ -30,8 +30,8 @@ export function auditDetails(record: AuditRecord): string {
     ['action', action],
     ['nodes', nodes.length === 0 ? undefined : nodes.join(', ')],
     ['by', by],
-    ['began', beganAt],
-    ['ended', endedAt ?? 'not'],
+    ['started', beganAt],
+    ['ended', endedAt ?? '-'],
     ['outcome', why === undefined ? outcome : `${outcome}: ${why}`],
     ['runs', runs === 1 ? undefined : String(runs)],
     ['before', json(before)],

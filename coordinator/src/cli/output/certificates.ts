@@ -4,7 +4,7 @@ import { table } from './table.js';
 
 export function certificateTable(rows: readonly CertificateView[]): string {
   return table(
-    ['NODE', 'CERTIFICATE', 'CA', 'EXPIRES', 'DAYS LEFT', 'STANDING', 'RENEWED BY'],
+    ['NODE', 'CERTIFICATE', 'CA', 'EXPIRES', 'DAYS LEFT', 'STATUS', 'RENEWED BY'],
     rows.map((row) => [
       ...[row.node, row.name, row.ca, `${row.notAfter.slice(0, 16)}Z`],
       ...[String(row.daysLeft), row.standing, row.renewedBy],

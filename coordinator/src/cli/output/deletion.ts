@@ -1,4 +1,4 @@
-/** How a deletion of keys is shown: what it is about to do, how it goes, how it ended. */
+/** Formats the plan and result of a key deletion. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
@@ -9,7 +9,7 @@ import { table } from './table.js';
 
 export function countTable(counts: readonly PrefixCount[]): string {
   const rows = counts.map(({ prefix, keys }) => [String(keys), prefix]);
-  return table(['KEYS', 'BELOW'], rows);
+  return table(['KEYS', 'PREFIX'], rows);
 }
 
 export function deletedView(
@@ -32,17 +32,17 @@ export function deletedView(
       seconds,
       snapshot: saved,
     },
-    table: `${head}${deleted} keys deleted in ${seconds.toFixed(1)} s, by ${transactions} transactions, the longest of ${Math.round(longestMs)} ms; ${left} left`,
+    table: `${head}${deleted} keys deleted in ${seconds.toFixed(1)} s (${transactions} transactions, longest ${Math.round(longestMs)} ms); ${left} left`,
     exit: interrupted ? 'interrupted' : left === 0 ? 'ok' : 'failed',
     notes: [
       ...(left === 0 || interrupted
         ? []
-        : [`${left} keys were written while it went on: ${refusals.keysWrittenMeanwhile({ command }).next}`]),
+        : [`${left} keys were written during the deletion: ${refusals.keysWrittenMeanwhile({ command }).next}`]),
       ...(interrupted ? [`next: ${refusals.deletionCutShort({ command }).next}`] : []),
       ...undoNotes(saved),
       ...(left === 0
         ? [
-            `the file on disk is as large as before: ${coordinator()} compact, then ${coordinator()} defrag give the room back`,
+            `deleting keys does not shrink the database file; to reclaim disk space: ${coordinator()} compact, then ${coordinator()} defrag`,
           ]
         : []),
     ],

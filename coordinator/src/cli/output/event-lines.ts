@@ -1,4 +1,4 @@
-/** Events as lines: for people, and one document each for what follows them. */
+/** Formats events as a table, or individually for streaming. */
 import { stringify } from 'yaml';
 import { apiVersion, type OutputFormat } from '../../base/view.js';
 import type { NodeEvent } from '../../cluster/events/read-events.js';
@@ -11,7 +11,7 @@ export function eventTable(events: readonly NodeEvent[]): string {
   );
 }
 
-/** One event as it is printed while following, ending in a line feed. */
+/** Formats one event for `--follow`, including the trailing newline. */
 export function eventLine(event: NodeEvent, format: OutputFormat): string {
   const document = { apiVersion, kind: 'Event', event };
   switch (format) {

@@ -1,4 +1,4 @@
-/** What a person reads about one node: what is seen, what comes next, what it waits for, and what to do. */
+/** Tests the output of `explain`: node state, next step, blockers and advice. */
 import type { Evidence, HealStatus, Reachability } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { reachedOf } from '../../testing/fake-agents.js';

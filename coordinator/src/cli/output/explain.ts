@@ -1,4 +1,4 @@
-/** What is known of one node, what its agent will do, what that waits for, and what a person can do: in words. Pure. */
+/** Pure functions that describe a node's state, the agent's next step, any blockers and suggested actions. */
 import type { HealStatus, PeerView } from '@etcd-agent/protocol';
 import { type Advice, adviceOn, withoutCommand } from '../../base/advice/advice.js';
 import { watchCommand } from '../../base/advice/waits.js';
@@ -14,24 +14,23 @@ import { reachabilityTable } from './reachability.js';
 
 export interface ExplainInputs {
   readonly node: string;
-  /** Where its etcd has its data. */
   readonly dataDir: string;
-  /** All nodes, in the order of the topology. */
+  /** All node names, in topology order. */
   readonly names: readonly string[];
-  /** What its own agent says, or why it says nothing. */
+  /** The status from the node's own agent, or the reason it is unavailable. */
   readonly own:
     | { readonly kind: 'answers'; readonly status: HealStatus }
     | { readonly kind: 'silent'; readonly why: string };
-  /** Of the other agents that answer. */
+  /** Views from the other reachable agents. */
   readonly views: readonly PeerView[];
-  /** The coordinator's own record says that the node is not wanted. */
+  /** True if the cluster record marks the node as removed. */
   readonly isUnwanted: boolean;
   /** Set if a TLS failure explains why the agent sees no quorum. */
   readonly tlsRemedy?: readonly string[] | undefined;
   readonly now: Date;
 }
 
-/** Paragraphs, each under its head. */
+/** Returns the non-empty sections with their headings. */
 export function explanation(inputs: ExplainInputs): readonly { head: string; lines: readonly string[] }[] {
   const { own, now } = inputs;
   const status = own.kind === 'answers' ? own.status : undefined;
@@ -41,11 +40,11 @@ export function explanation(inputs: ExplainInputs): readonly { head: string; lin
   return [
     {
       head: 'Seen by its own agent',
-      lines: own.kind === 'silent' ? [`no answer: ${own.why}`] : ownWords(own.status),
+      lines: own.kind === 'silent' ? [`no response: ${own.why}`] : ownWords(own.status),
     },
-    { head: 'Seen by the others', lines: othersWords(inputs, others, troubles) },
+    { head: 'Seen by other agents', lines: othersWords(inputs, others, troubles) },
     { head: 'Next', lines: nextWords(inputs, now, advice.length + troubles.length === 0) },
-    { head: 'Waits for', lines: (status?.waiting ?? []).map(waitingText) },
+    { head: 'Waiting for', lines: (status?.waiting ?? []).map(waitingText) },
     { head: 'Likely cause', lines: advice.map(({ cause }) => cause) },
     { head: 'What you can do', lines: adviceLines(inputs) },
   ].filter(({ lines }) => lines.length > 0);
@@ -54,11 +53,11 @@ export function explanation(inputs: ExplainInputs): readonly { head: string; lin
 function ownWords({ view, seen, history }: HealStatus): string[] {
   const last = history.at(-1);
   return [
-    `etcd is ${view.etcd} for ${ageText(view.etcdForMs)}; member ${view.memberId ?? 'none'}, generation ${view.generation}`,
+    `etcd state: ${view.etcd} for ${ageText(view.etcdForMs)}; member ${view.memberId ?? 'none'}, generation ${view.generation}`,
     ...seen.map(({ text }) => text),
     ...(last === undefined
       ? []
-      : [`last repair (${last.rule}) ended ${last.endedAt}: ${last.oldMemberId} -> ${last.newMemberId}`]),
+      : [`last repair (${last.rule}) finished at ${last.endedAt}: ${last.oldMemberId} -> ${last.newMemberId}`]),
   ];
 }
 
@@ -73,23 +72,23 @@ function othersWords(
   troubles: readonly string[],
 ): string[] {
   return views.length === 0
-    ? ['no other agent answers']
+    ? ['no other agent is responding']
     : [...reachabilityTable([node], rows, names).split('\n'), ...troubles];
 }
 
-/** `isWell`: there is nothing to advise, and no other agent sees any trouble. */
+/** `isWell` is true if there is no advice and no other agent reports a problem. */
 function nextWords({ own, isUnwanted }: ExplainInputs, now: Date, isWell: boolean): string[] {
-  if (own.kind === 'silent') return ['no automatic action: the agent of this node is unreachable'];
+  if (own.kind === 'silent') return ["no automatic action: this node's agent is unreachable"];
   const { repair, next, waiting, view } = own.status;
-  if (repair !== null) return [`repair under way (${repair.rule}): ${repairText(repair, now)}`];
+  if (repair !== null) return [`repair in progress (${repair.rule}): ${repairText(repair, now)}`];
   if (next !== null) return [`${next.step} (${next.rule}): ${next.why}`];
-  if (isUnwanted) return ['nothing: it is not wanted in the cluster'];
-  if (waiting.length > 0) return ['blocked: see "Waits for"'];
+  if (isUnwanted) return ['no action: an operator removed this node from the cluster'];
+  if (waiting.length > 0) return ['blocked: see "Waiting for"'];
   if (view.etcd !== 'healthy')
     return [
-      `nothing yet: etcd is ${view.etcd} for ${ageText(view.etcdForMs)}, and its agent looks again within seconds`,
+      `no action yet: etcd has been ${view.etcd} for ${ageText(view.etcdForMs)}; the agent will check again in a few seconds`,
     ];
-  return [isWell ? 'nothing is to be done' : 'nothing by its agent, which sees a healthy etcd'];
+  return [isWell ? 'no action needed' : "no automatic action: this node's agent reports that etcd is healthy"];
 }
 
 function known({ node, dataDir, own, isUnwanted, tlsRemedy }: ExplainInputs): readonly Advice[] {
@@ -99,7 +98,7 @@ function known({ node, dataDir, own, isUnwanted, tlsRemedy }: ExplainInputs): re
     : adviceOnNode({ node, dataDir }, own.status, tlsRemedy);
 }
 
-/** What a person does comes before what is only to be watched. */
+/** Lists operator actions first and the watch command last. */
 export function adviceLines(inputs: ExplainInputs): readonly string[] {
   const { node, own } = inputs;
   const lines = new Set(known(inputs).flatMap(({ next }) => withoutCommand(next, `explain ${node}`)));

@@ -1,4 +1,4 @@
-/** What agents say of their healing, as a table and sentences. Pure. */
+/** Pure functions that format the healing status reported by the agents. */
 import type { GuardView, HealStatus } from '@etcd-agent/protocol';
 import type { Answers } from '../../cluster/core/ask-agents.js';
 import { repairText, waitingText } from '../../cluster/status/healing-text.js';
@@ -6,12 +6,12 @@ import { table } from './table.js';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** A row a node in the order of the topology, then what each waits for. */
+/** Formats one row per node in topology order, followed by each node's wait reasons. */
 export function healingTable(order: readonly string[], answers: Answers<HealStatus>, now: Date): string {
   const statuses = new Map(answers.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
   const rows = order.map((name) => {
     const status = statuses.get(name);
-    if (status === undefined) return [name, 'no answer', '', '', '', '', ''];
+    if (status === undefined) return [name, 'no response', '', '', '', '', ''];
     const { policy, pause, repair, waiting } = status;
     return [
       name,
@@ -34,7 +34,7 @@ export function healingTable(order: readonly string[], answers: Answers<HealStat
   return [table(head, rows), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n');
 }
 
-/** Repairs that began within the last day, one under way included. */
+/** Counts the repairs started in the last 24 hours, including any in progress. */
 function repairsOfDay({ history, repair }: HealStatus, now: Date): number {
   const recent = history.filter(({ startedAt }) => now.getTime() - Date.parse(startedAt) < dayMs);
   return recent.length + (repair === null ? 0 : 1);

@@ -1,4 +1,4 @@
-/** etcdctl's own words for the health of an endpoint, so that what reads etcdctl reads this. */
+/** Formats endpoint health exactly as etcdctl does, so that existing scripts can parse it. */
 import type { EndpointView } from '../../cluster/core/probe-members.js';
 
 export function healthLine({ endpoint, health }: EndpointView): string {
@@ -7,7 +7,7 @@ export function healthLine({ endpoint, health }: EndpointView): string {
     : `${endpoint} is unhealthy: failed to commit proposal: ${health.why}`;
 }
 
-/** Milliseconds as Go prints a duration, to the nanosecond: `3.852481ms`, `1.2s`, `1m1.5s`, `870.1µs`, `0s`. */
+/** Formats milliseconds as a Go duration with nanosecond precision: `3.852481ms`, `1.2s`, `1m1.5s`, `870.1µs`, `0s`. */
 export function goDuration(ms: number): string {
   const nanoseconds = Math.round(ms * 1e6);
   if (nanoseconds === 0) return '0s';

@@ -1,4 +1,4 @@
-/** What `coordinator install` has done on each host, and what it would do. */
+/** Formats the plan and result of `coordinator install` for each host. */
 import { runAgainToResume } from '../../base/advice/again.js';
 import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
 import type { ExitName, Failure } from '../../base/failure.js';
@@ -43,7 +43,7 @@ export function installView(
   };
 }
 
-/** One word for what is different now. */
+/** Summarizes the outcome in one word. */
 function resultOf({ failure, done, before, version }: HostOutcome): string {
   if (failure !== undefined) return failure.parts.exit === 'interrupted' ? 'interrupted' : 'failed';
   if (before !== version) return before === undefined ? 'installed' : 'upgraded';
@@ -54,10 +54,10 @@ function resultOf({ failure, done, before, version }: HostOutcome): string {
 function detailOf({ failure, before, version, kept }: HostOutcome): string {
   if (failure !== undefined) return failure.parts.what;
   const from = before !== undefined && before !== version ? [`was ${before}`] : [];
-  return [...from, ...(kept.length === 0 ? [] : [`had: ${kept.join(', ')}`]), 'answers'].join('; ');
+  return [...from, ...(kept.length === 0 ? [] : [`unchanged: ${kept.join(', ')}`]), 'reachable'].join('; ');
 }
 
-/** As `check` has it: an identity problem is the gravest, else the first one's; an interruption above all. */
+/** An interruption takes precedence. Otherwise, as in `check`, use an identity error if any, or else the first failure. */
 function exitOf(failures: readonly Failure[]): ExitName {
   const exits = failures.map(({ parts }) => parts.exit);
   for (const grave of ['interrupted', 'identity'] as const) if (exits.includes(grave)) return grave;
@@ -78,7 +78,7 @@ function nextNotes(exit: ExitName, bootstrapped: boolean, results: readonly Inst
   if (exit === 'interrupted') return [`interrupted; ${runAgainToResume}`];
   if (exit !== 'ok') return [];
   if (!bootstrapped) return [`next: ${coordinator()} check, then ${coordinator()} bootstrap`];
-  // An identity that is new to a cluster that runs: the bootstrap tells its agent whose place it takes.
+  // A newly enrolled agent in a running cluster needs a bootstrap to assign the member that it replaces.
   const newcomers = results.some(({ outcome }) => outcome.done.includes('token'));
   return [`next: ${coordinator()} ${newcomers ? 'bootstrap' : 'status'}`];
 }
@@ -122,7 +122,7 @@ function planOf({ plan, calls }: HostObservation, tag: string): PlanOf {
 }
 
 function callsOf(step: InstallStep, calls: HostObservation['calls'], tag: string): readonly Call[] {
-  // mktemp puts other letters for these.
+  // On the host, mktemp replaces the Xs with random characters.
   const someDirectory = `/var/tmp/etcd-agent-install.${tag}.XXXXXXXXXX`;
   switch (step.kind) {
     case 'copy':
@@ -144,9 +144,9 @@ function hostText(host: { readonly node: string; readonly host: string } & PlanO
   const head = `# ${host.node} (ssh ${host.host})`;
   if ('refused' in host)
     return `${head}: refused: ${host.refused}${host.next === undefined ? '' : `\n#   next: ${host.next}`}`;
-  const kept = host.kept.length === 0 ? '' : `, has: ${host.kept.join(', ')}`;
+  const kept = host.kept.length === 0 ? '' : `, unchanged: ${host.kept.join(', ')}`;
   const lines = host.steps.flatMap(({ step, run }) => [
-    `# ${step}${run.length === 0 ? ': a link from here to its agent' : ''}`,
+    `# ${step}${run.length === 0 ? ': check that the agent is reachable from this machine' : ''}`,
     ...run,
   ]);
   return [`${head}${kept}`, ...lines].join('\n');

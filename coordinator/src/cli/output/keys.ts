@@ -1,4 +1,4 @@
-/** A key and its revisions, for json and yaml. */
+/** Formats a key and its revisions for JSON and YAML output. */
 import type { KeyFacts } from '@etcd-agent/etcd';
 import { keyText } from '../../operations/data/key-text.js';
 

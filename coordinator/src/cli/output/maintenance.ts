@@ -1,4 +1,4 @@
-/** How room is shown: sizes against quotas, and alarms with what to do about them, in order. */
+/** Formats database sizes, quotas, alarms and the steps to clear them. */
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -6,9 +6,9 @@ import type { AlarmLine, ClusterState, MemberState } from '../../cluster/core/pl
 import { fullRatio } from '../../operations/rolling/plan/disarm-rules.js';
 import { table } from './table.js';
 
-/** etcd's authors advise no more. */
+/** The highest quota usage that the etcd maintainers recommend. */
 const warnRatio = 0.8;
-/** Of the file; what is above it are gaps worth a defragmentation. */
+/** Suggest defragmentation if less than this fraction of the database file is in use. */
 const gapRatio = 0.5;
 const gapBytesMin = 100 * 1024 * 1024;
 
@@ -28,7 +28,7 @@ export function memberSizeTable(members: readonly MemberState[]): string {
   );
 }
 
-/** What there is to do about the room, the first thing first. */
+/** Returns advice on database size, most urgent first. */
 export function sizeNotes({ members, alarms }: ClusterState): string[] {
   const silent = members.filter(({ answers }) => !answers);
   const full = members.some((member) => ratioOf(member) >= fullRatio);
@@ -38,11 +38,11 @@ export function sizeNotes({ members, alarms }: ClusterState): string[] {
       fileBytes - usedBytes > Math.max(gapBytesMin, fileBytes * (1 - gapRatio)),
   );
   return [
-    ...silent.map(({ node, why }) => `${node} does not answer: ${why}`),
+    ...silent.map(({ node, why }) => `${node} is not responding: ${why}`),
     ...(alarms.length > 0 ? [`an alarm is active: ${refusals.alarmActive().next}`] : []),
     ...(full || nearly ? [`next: ${refusals.databaseFull().next}`] : []),
     ...(hasGaps && !full && !nearly
-      ? [`next: ${coordinator()} defrag   # gives the gaps back to the disk`]
+      ? [`next: ${coordinator()} defrag   # reclaims unused disk space`]
       : []),
   ];
 }
@@ -54,29 +54,29 @@ export function alarmLineTable(lines: readonly AlarmLine[]): string {
   );
 }
 
-/** The way out of NOSPACE, each command once the one before it is done. */
+/** Returns the steps to clear a NOSPACE alarm, in the order they must run. */
 export function noSpaceSteps(): readonly string[] {
   const steps: readonly (readonly [string, string])[] = [
-    [`${coordinator()} data list`, `what fills it; ${coordinator()} data delete PREFIX where that may go`],
-    [`${coordinator()} compact`, 'the history of all keys goes'],
-    [`${coordinator()} defrag`, 'each file becomes as small as what is in it, one member at a time'],
+    [`${coordinator()} data list`, `see what is using space; remove unneeded keys with ${coordinator()} data delete PREFIX`],
+    [`${coordinator()} compact`, 'discard the history of all keys'],
+    [`${coordinator()} defrag`, 'shrink the database files, one member at a time'],
     [
       `${coordinator()} alarm disarm NOSPACE`,
-      'refused while a file is as large as its quota; ends with a write',
+      'clear the alarm and test a write; every database must be below its quota',
     ],
   ];
   const width = Math.max(...steps.map(([command]) => command.length));
   return [
-    'etcd takes no writes but deletions. The way out, in this order:',
+    'etcd is rejecting all writes except deletions. To recover, run these commands in order:',
     ...steps.map(([command, what], index) => `  ${index + 1}. ${command.padEnd(width)}   ${what}`),
-    `Where all of it is needed: ${coordinator()} quota set SIZE, then 4.`,
+    `If you need all the data: ${coordinator()} quota set SIZE, then step 4.`,
   ];
 }
 
 export function corruptSteps(): readonly string[] {
   return [
-    'Members may hold different data, and etcd takes no writes. The agents compare the keys, replace a member that differs alone,',
-    `and disarm it: ${coordinator()} heal status; ${coordinator()} events --follow`,
+    'Members may have inconsistent data, and etcd is rejecting writes. The agents compare keys and, if only one member differs,',
+    `replace it and disarm the alarm. To watch progress: ${coordinator()} heal status; ${coordinator()} events --follow`,
   ];
 }
 

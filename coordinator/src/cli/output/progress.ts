@@ -1,13 +1,13 @@
 /** Progress on stderr: a spinner per phase on a terminal, plain lines otherwise. */
 import type { Progress } from '../../base/progress.js';
 
-/** Narrower than this, spinners wrap. */
+/** Spinner lines wrap on narrower terminals. */
 const columnsMin = 40;
 
-/** Spinners where stderr is a terminal that may be drawn on, plain lines elsewhere. */
+/** Uses spinners if stderr is a capable terminal, and plain lines otherwise. */
 export function chooseProgress(environment: NodeJS.ProcessEnv = process.env): Progress {
   const { isTTY, columns } = process.stderr;
-  // A terminal that does not tell its width (a serial console, script(1)) would show one letter a line.
+  // A terminal that does not report its width (a serial console, script(1)) would show one character per line.
   const plain =
     !isTTY || !(columns >= columnsMin) || environment.NO_COLOR !== undefined || environment.TERM === 'dumb';
   return plain ? plainProgress : spinnerProgress;
@@ -51,7 +51,7 @@ const spinnerProgress: Progress = {
       ],
       { rendererOptions: { showErrorMessage: false }, forceTTY: true },
     );
-    // listr2 draws on stdout by default; the data of a command goes there.
+    // listr2 draws on stdout by default, but stdout is reserved for command output.
     await withStdoutOnStderr(() => tasks.run());
     return value as Awaited<ReturnType<typeof run>>;
   },

@@ -4,7 +4,7 @@ import type { Reachability } from '../../cluster/status/reachability.js';
 import { etcdTrouble } from '../../cluster/status/reachability.js';
 import { table } from './table.js';
 
-/** Rows see, columns are seen. An agent that did not answer has an empty row. */
+/** Rows are observers and columns are targets. An agent that did not respond has an empty row. */
 export function reachabilityTable(
   names: readonly string[],
   rows: readonly Reachability[],
@@ -22,12 +22,12 @@ export function reachabilityTable(
 
 function cellText(row: Reachability): string {
   const etcd = etcdText(row);
-  const agent = row.agent === 'silent' ? `agent silent ${ageText(row.agentForMs)}` : '';
+  const agent = row.agent === 'silent' ? `agent unreachable ${ageText(row.agentForMs)}` : '';
   if (row.etcd === 'unknown' && agent !== '') return agent;
   return [etcd === '' && agent === '' ? 'ok' : etcd, agent].filter(Boolean).join(', ');
 }
 
-/** Empty where all is well. */
+/** Returns an empty string if etcd is healthy. */
 function etcdText(row: Reachability): string {
   if (row.etcd === 'unknown') return '?';
   const trouble = etcdTrouble(row);

@@ -1,4 +1,4 @@
-/** What `recover` says where there is nothing to recover, or not yet; and what it found, for scripts. */
+/** Formats the output of a refused `recover`, and the machine-readable recovery plan. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
 import { lossSentences } from '../../operations/recover/plan/losses.js';
@@ -6,7 +6,7 @@ import type { Candidate, ObservedDisks, RecoverPlan } from '../../operations/rec
 import type { RecoveryReport } from '../../operations/recover/plan/refuse-recovery.js';
 import { survivorTable } from './recovery.js';
 
-/** Why there is nothing to recover, and what is to be done instead. */
+/** Explains why recovery was refused and what to do instead. */
 export function noRecoveryView(cluster: string, plan: Exclude<RecoveryReport, { kind: 'recover' }>): View {
   switch (plan.kind) {
     case 'start':
@@ -27,18 +27,18 @@ export function noRecoveryView(cluster: string, plan: Exclude<RecoveryReport, { 
         exit: 'refused',
         notes: [
           `next: ${refusals.survivorsSilent({ nodes: plan.missing, enough: plan.enough }).next}`,
-          'warning: hosts that were given up and still see each other may go on acknowledging writes, which will be lost; make sure that they are off',
+          'warning: abandoned hosts that can still reach each other may keep acknowledging writes, which will be lost; make sure that they are powered off',
         ],
       };
     case 'noData':
       return {
         document: { ...recoveryDocument(cluster, plan), aside: plan.aside },
         table: [
-          `No node that was reached has data of cluster ${cluster}.`,
+          `No reachable node has data for cluster ${cluster}.`,
           '',
           survivorTable(plan),
           ...plan.aside.map(
-            ({ node, path, at }) => `${node}: data of this cluster was moved aside at ${at}: ${path}`,
+            ({ node, path, at }) => `${node}: this cluster's data was moved aside at ${at}: ${path}`,
           ),
         ].join('\n'),
         exit: 'refused',
@@ -51,10 +51,10 @@ function startText(cluster: string, { intact, voters }: Extract<RecoverPlan, { k
   const names = intact.map(({ node }) => node).join(', ');
   const allRun = intact.every(({ runs }) => runs);
   return [
-    `Cluster ${cluster} lost its quorum, and not its data: ${intact.length} of ${voters.length} voters have theirs (${names}).`,
+    `Cluster ${cluster} lost its quorum, but the data is intact on ${intact.length} of ${voters.length} voters (${names}).`,
     allRun
-      ? 'They run and do not find a leader: the network between their peer ports is where to look.'
-      : 'Started, they are the cluster again and nothing is lost. A recovery would lose writes for nothing.',
+      ? 'They are running but cannot elect a leader. Check connectivity between their peer ports.'
+      : 'Start them to restore the cluster with no data loss. A recovery would lose writes unnecessarily.',
   ].join('\n');
 }
 
@@ -67,7 +67,7 @@ function startNotes({ intact }: Extract<RecoverPlan, { kind: 'start' }>): string
   return [...next.map((command) => `next: ${command}`), `then: ${refusals.clusterUnhealthy().next}`];
 }
 
-/** What was found, for scripts. */
+/** Returns the findings for JSON and YAML output. */
 export function recoveryDocument(cluster: string, plan: { readonly kind: string } & ObservedDisks) {
   const recovery = plan as Partial<Extract<RecoverPlan, { kind: 'recover' }>>;
   return {

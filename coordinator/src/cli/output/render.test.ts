@@ -1,4 +1,4 @@
-/** What goes to stdout: one document in json and yaml, a table that awk can read, etcdctl's own lines. */
+/** Tests the stdout formats: a single JSON or YAML document, awk-friendly tables and etcdctl-compatible lines. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';

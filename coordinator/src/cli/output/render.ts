@@ -2,7 +2,7 @@
 import { stringify } from 'yaml';
 import { apiVersion, type OutputFormat, type View } from '../../base/view.js';
 
-/** Text for stdout, ending in a line feed; empty where a view has no data or no table. */
+/** Returns newline-terminated text for stdout, or an empty string if the view has nothing to print. */
 export function render(view: View, format: OutputFormat): string {
   if (view.document === undefined) return '';
   const document = { apiVersion, ...view.document };

@@ -24,11 +24,11 @@ export function restorePlanText(
 ): string {
   return [
     `Restore of ${cluster.topology.name} from ${path} (${bytes} bytes, ${sha256.slice(0, 12)})`,
-    `  the cluster will run etcd ${etcd.version.text}${etcd.change === undefined ? ', which is installed now' : ''}`,
+    `  the cluster will run etcd ${etcd.version.text}${etcd.change === undefined ? ', which is already installed' : ''}`,
     ...plan.losses.map((line) => `  ${line}`),
-    ...(plan.bumpRevision === 0 ? [] : [`  the revision is raised by ${plan.bumpRevision}`]),
+    ...(plan.bumpRevision === 0 ? [] : [`  the revision will be raised by ${plan.bumpRevision}`]),
     ...plan.warnings.map((line) => `  warning: ${line}`),
-    'What is done:',
+    'Steps:',
     numbered(plan.steps).replace(/^/gm, ' '),
   ].join('\n');
 }
@@ -38,20 +38,20 @@ export function undoPlanText(
   { cluster: { topology }, of, former: { clusterId } }: ObservedUndo,
 ): string {
   return [
-    `Taking restore ${of} of ${topology.name} back: ${source === undefined ? `cluster ${clusterId} again` : `the data of cluster ${clusterId} again`}`,
+    `Undo restore ${of} of ${topology.name}: return to ${source === undefined ? `cluster ${clusterId}` : `the data of cluster ${clusterId}`}`,
     ...losses.map((line) => `  ${line}`),
     '  authentication, users and roles return to their state before that restore',
     ...(goesBack
       ? [
-          `  warning: the revision goes back to what clients have seen: stop ${watchingClients} before, and start them after`,
+          `  warning: etcd will reuse revisions that clients have already seen: stop ${watchingClients} first, and start them again afterwards`,
         ]
       : []),
-    'What is done:',
+    'Steps:',
     numbered(steps).replace(/^/gm, ' '),
   ].join('\n');
 }
 
-/** What is so now, and how it is taken back. */
+/** Shows the cluster state after a restore and how to roll back. */
 export function restoredView(
   { nodeAddresses }: Cluster,
   { operation, record, seen, missed, authDrift }: OperationResult,
@@ -79,18 +79,18 @@ export function restoredView(
         : [...authDrift.changes.map((change) => `warning: ${change}`), `next: ${authDrift.next}`]),
       ...unhealthy.map(
         (name) =>
-          `${name} is what it was before, and not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
+          `${name} is back in its previous state but is not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
       ),
-      ...silentNotes(missed, 'was not told and still acts by what it was told before'),
+      ...silentNotes(missed, 'was not notified and still uses its previous configuration'),
       ...(record.revisions?.repeated === true
-        ? [`the revision went back: start ${watchingClients} again now, those that ran on too`]
+        ? [`the revision moved backward: restart ${watchingClients} now, including any that kept running`]
         : []),
       ...(missed.length === 0
         ? []
-        : [`when they are back: ${storedCommand(operation.command)}; they rejoin by themselves then`]),
+        : [`once those nodes are reachable: ${storedCommand(operation.command)}; they will then rejoin automatically`]),
       canTakeBack(operation, record)
-        ? `the data that was there before is kept on every node; to take this back: ${coordinator()} restore undo`
-        : `the data that was there before is kept on every node, beside its data dir`,
+        ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
+        : 'the previous data is kept on every node, next to the data directory',
     ],
   };
 }
@@ -101,12 +101,12 @@ export function nothingUnderWayView({ record: now, updated: told, missed }: Publ
     document: { kind: 'Restore', outcome: 'nothingUnderWay', generation: now.generation, told },
     table:
       told.length === 0
-        ? `no restore is under way; every agent that answers has generation ${now.generation}`
-        : `no restore is under way; ${told.join(', ')} now ${told.length === 1 ? 'has' : 'have'} generation ${now.generation}`,
+        ? `no restore is in progress; every reachable agent has generation ${now.generation}`
+        : `no restore is in progress; ${told.join(', ')} now ${told.length === 1 ? 'has' : 'have'} generation ${now.generation}`,
     exit: missed.length === 0 ? 'ok' : 'degraded',
     notes: [
-      ...silentNotes(missed, 'still acts by what it was told before'),
-      told.length === 0 ? `to begin one: ${begin}` : `next: ${coordinator()} explain ${told[0]}`,
+      ...silentNotes(missed, 'still uses its previous configuration'),
+      told.length === 0 ? `to start one: ${begin}` : `next: ${coordinator()} explain ${told[0]}`,
     ],
   };
 }

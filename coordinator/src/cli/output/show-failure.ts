@@ -1,9 +1,9 @@
-/** An error as a person sees it, on stderr. */
+/** Formats errors for stderr. */
 import { FileError } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 
-/** What failed, where, the likely cause, the next command; and the exit code. */
+/** Returns the exit code and a message that says what failed, where, the likely cause and the next command. */
 export function showFailure(error: unknown): { readonly text: string; readonly exitCode: number } {
   if (error instanceof FileError) return showFailure(ofThisHost(error));
   if (!(error instanceof Failure)) return unexpected(error);
@@ -17,7 +17,7 @@ export function showFailure(error: unknown): { readonly text: string; readonly e
   return { text: `${lines.join('\n')}\n`, exitCode: error.exitCode };
 }
 
-// The state directory is on a disk like any other.
+// Local file errors, such as a full disk, are expected failures and should not be reported as bugs.
 function ofThisHost(error: FileError): Failure {
   const full = error.code === 'ENOSPC' || error.code === 'EDQUOT';
   const advice = refusals[full ? 'ownDiskFull' : 'ownFileClosed'](error);

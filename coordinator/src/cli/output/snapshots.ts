@@ -1,4 +1,4 @@
-/** Snapshots as tables and lines. */
+/** Formats snapshot lists and details. */
 import type { SnapshotContent, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { sizeText } from '@etcd-agent/protocol';
 import type { Source } from '../../operations/snapshots/plan/pick-source.js';
@@ -10,7 +10,7 @@ export function savedLines(taken: SavedSnapshotNote & { readonly source: Source 
   return lines(`saved ${file}`, [
     ['from', `${source.name} (${source.role}, etcd ${source.version})`],
     ['revision', revision],
-    ['keys', keys === null ? 'not known: compacted before they were counted' : count(keys)],
+    ['keys', keys === null ? 'unknown (the revision was compacted before the keys were counted)' : count(keys)],
     ['size', `${sizeText(bytes)} (${bytes} bytes)`],
     ['sha256', sha256],
     ['verified', verified === null ? 'not yet' : testRestoreText(verified.on, verified.content)],
@@ -25,7 +25,7 @@ export interface Verified {
 }
 
 export function verifiedLines(name: string, { on, bytes, sha256, content }: Verified): string {
-  return lines(`${name} is good`, [
+  return lines(`${name} is valid`, [
     ['revision', content.revision],
     ['keys', count(content.keys)],
     ['size', `${sizeText(bytes)} (${bytes} bytes)`],
@@ -35,7 +35,7 @@ export function verifiedLines(name: string, { on, bytes, sha256, content }: Veri
   ]);
 }
 
-/** `there`: the file is still where it was saved. */
+/** `there` is true if the file still exists at its original path. */
 export type LocalSnapshot = SavedSnapshotNote & { readonly there: boolean };
 export type RemoteSnapshot = StoredSnapshot & { readonly where: string };
 
@@ -78,7 +78,7 @@ export function pruneTable(
   );
 }
 
-/** What the schedule of a node is at; nothing where the topology has none. */
+/** Describes a node's snapshot schedule status. Returns no lines if the topology has no schedule. */
 export function scheduleLines(node: string, schedule: SnapshotScheduleView | null): string[] {
   if (schedule === null) return [];
   const failed =

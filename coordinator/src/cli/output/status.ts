@@ -1,4 +1,4 @@
-/** The status of a cluster as a document and on one page. */
+/** Formats cluster status as a structured document or a one-page summary. */
 import type { HealStatus } from '@etcd-agent/protocol';
 import { adviceOn, withoutCommand } from '../../base/advice/advice.js';
 import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
@@ -64,7 +64,7 @@ export function statusPage(status: ClusterStatus): string {
   const names = agents.map(({ name }) => name);
   const wanted = names.filter((name) => record?.unwanted.includes(name) !== true);
   const missing =
-    status.withoutVoter.length === 0 ? '' : `; without a voter: ${status.withoutVoter.join(', ')}`;
+    status.withoutVoter.length === 0 ? '' : `; not voting: ${status.withoutVoter.join(', ')}`;
   return [
     `Cluster ${status.name}${id}: ${verdictText(verdict, quorum, alarms)}${missing}`,
     ...(record?.underWay === undefined ? [] : ['', underWayText(record.underWay, isUndoing(record))]),
@@ -77,7 +77,7 @@ export function statusPage(status: ClusterStatus): string {
       ...trustLines(status.trust),
       ...pauseLines(status.healing),
       ...advice
-        // Said with its end and its reason.
+        // `pauseLines` already reports the pause with its expiry and reason.
         .filter(({ situation }) => situation !== 'notPaused')
         .map(({ nodes, cause }) => `${nodes.join(', ')}: ${cause}`),
     ]),
@@ -107,12 +107,12 @@ export function statusPage(status: ClusterStatus): string {
     ...section(
       record === undefined || record.unwanted.length === 0
         ? []
-        : [`removed on purpose: ${record.unwanted.join(', ')}`],
+        : [`removed by an operator: ${record.unwanted.join(', ')}`],
     ),
     ...section(
       record?.leaving === undefined
         ? []
-        : [`leaving as soon as every new node has joined: ${record.leaving.join(', ')}`],
+        : [`to be removed once every new node has joined: ${record.leaving.join(', ')}`],
     ),
     ...section(record === undefined ? [] : [scheduledLine(status.snapshots)]),
     '',
@@ -122,7 +122,7 @@ export function statusPage(status: ClusterStatus): string {
   ].join('\n');
 }
 
-/** What to do next. `agentNotes`: why agents were not reached. */
+/** Returns the suggested next steps. `agentNotes` explains why agents were unreachable. */
 export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]): readonly string[] {
   const { record, verdict, alarms, agents, advice, certificates, rotation, unwell = 'NODE' } = status;
   const remedy = status.trust.next.map((line) => `next: ${line}`);
@@ -160,7 +160,7 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
     : [
         ...agentNotes,
         ...new Set([...alarmNotes(alarms), ...commands]),
-        `next: ${refusals.memberUnhealthy({ node: unwell }).next}   # what is done about a node, and what you can do`,
+        `next: ${refusals.memberUnhealthy({ node: unwell }).next}   # shows the node's repair status and suggested actions`,
       ];
 }
 
@@ -188,11 +188,11 @@ function underWayText(
   { id, nodes, command }: NonNullable<ClusterRecord['underWay']>,
   undoes: boolean,
 ): string {
-  const what = undoes ? 'a restore is being taken back' : 'a restore is under way';
-  return `${what} on ${nodes.join(', ')} (operation ${id}); agents do nothing by themselves until it has ended: ${storedCommand(command)}`;
+  const what = undoes ? 'a restore is being rolled back' : 'a restore is in progress';
+  return `${what} on ${nodes.join(', ')} (operation ${id}); healing is suspended until it finishes: ${storedCommand(command)}`;
 }
 
-/** Members that are down count with the recorded version: they may be crashing on what an upgraded member wrote. */
+/** Uses the recorded version for members that are down, because they may be crashing on data from an upgraded member. */
 function versionLines({ members, record }: ClusterStatus): readonly string[] {
   const versions = runningVersions(
     members.map(({ version }) => ({ version: version || record?.etcdVersion })),
@@ -206,23 +206,23 @@ function restartLines(agents: ClusterStatus['agents']): readonly string[] {
   return agents.flatMap(({ name, pendingRestart }) =>
     pendingRestart === null || !isPending(pendingRestart)
       ? []
-      : [`${name} waits for a restart: ${pendingText(pendingRestart)}`],
+      : [`${name} has a pending restart: ${pendingText(pendingRestart)}`],
   );
 }
 
-/** A restart would then begin an upgrade without its checks. */
+/** Returns true if a plain restart would start an upgrade and bypass the upgrade checks. */
 function upgradeWaits({ agents, members }: ClusterStatus): boolean {
   return agents.some(({ name, pendingRestart }) =>
     isUpgrade(pendingRestart ?? {}, members.find((member) => member.name === name)?.version),
   );
 }
 
-/** A paragraph of its own, where there is anything in it. */
+/** Adds a blank line before a non-empty section. */
 function section(lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : ['', ...lines];
 }
 
-/** Agents that were paused together have the same pause. */
+/** Agents that were paused together report the same pause, so duplicates are removed. */
 function pauseLines(healing: readonly HealStatus[]): readonly string[] {
   const pauses = healing.flatMap(({ pause }) =>
     pause === null ? [] : [`healing is paused until ${pause.until} by ${pause.by}: ${pause.reason}`],

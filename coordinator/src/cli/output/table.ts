@@ -1,4 +1,4 @@
-/** Tables as etcdctl's users know them from kubectl: columns by spaces, a head in capitals, nothing to strip for awk. */
+/** Formats kubectl-style tables with space-separated columns, uppercase headers and no borders, so awk can parse them. */
 import Table from 'cli-table3';
 
 const none = '';
@@ -20,7 +20,7 @@ const borderless = {
   middle: '  ',
 };
 
-/** Rows under a head; no trailing spaces. `-` stands for an empty cell, so that columns can be counted. */
+/** Lines have no trailing spaces. Empty cells are printed as `-` to keep the column count constant. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const drawn = new Table({
     chars: borderless,

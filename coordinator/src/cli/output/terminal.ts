@@ -14,16 +14,16 @@ export function processTerminal(): Terminal {
   };
 }
 
-/** What is typed there after the question. Throws Failure: interrupted. The terminal is closed afterwards. */
+/** Prompts for an answer, then closes the terminal. Throws Failure if interrupted. */
 export async function answerOn(terminal: Interface, question: string): Promise<string> {
   const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted' });
-  // A terminal that goes away only closes: the question would wait for ever.
+  // A disconnected terminal only emits `close`, which would leave the prompt pending forever.
   const closed = new Promise<never>((_, reject) => terminal.once('close', () => reject(interrupted)));
   closed.catch(() => {});
   try {
     return await Promise.race([terminal.question(question), closed]);
   } catch (error) {
-    // Ctrl-C and Ctrl-D also reject the question; which of the two comes first is up to the version of Node.
+    // Ctrl-C and Ctrl-D also reject the prompt. Which rejection comes first depends on the Node version.
     if ((error as Error).name === 'AbortError') throw interrupted;
     throw error;
   } finally {

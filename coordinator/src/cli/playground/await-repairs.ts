@@ -1,6 +1,6 @@
 /**
- * A playground that was stopped while a member had lost its data: that member's agent repairs it, and a bootstrap refuses to go on
- * before.
+ * Waits for pending repairs when a playground restarts. If a member lost its data before the playground stopped,
+ * bootstrap refuses to run until the agent has repaired it.
  */
 import { join } from 'node:path';
 import { linuxFiles, systemClock } from '@etcd-agent/platform';
@@ -12,14 +12,14 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 const repairMsMax = 60_000;
 const pollMs = 250;
 
-/** Returns when all members are healthy, or when it has waited long enough: what is wrong then is told by the bootstrap. */
+/** Returns when all members are healthy or the timeout expires. Bootstrap reports any remaining problem. */
 export async function awaitRepairs({ state, nodeAddresses }: Cluster, progress: Progress): Promise<void> {
   if ((await readClusterRecord(state))?.completedAt === undefined) return;
   const hasWal = await Promise.all(
     nodeAddresses.map(({ dataDir }) => linuxFiles.exists(join(dataDir, 'member', 'wal'))),
   );
   const broken = nodeAddresses.filter((_, index) => !hasWal[index]).map(({ name }) => name);
-  // Without a quorum nobody is repaired.
+  // Repairs require a quorum.
   if (broken.length === 0 || broken.length * 2 >= nodeAddresses.length) return;
   await progress.phase(`Wait until the agents have repaired ${broken.join(', ')}`, async () => {
     const credentials = await readAdminCredentials(state);

@@ -1,6 +1,6 @@
 /**
- * Whose data is touched, and where a log is damaged: inside a record, where etcd's checksum sees it, and never where nothing
- * was written.
+ * Checks that faults affect only the playground's own data, and that WAL corruption lands inside a checksummed record,
+ * never in unwritten space.
  */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { nodeAddresses } from '../../testing/situations.js';
 import { middleOf, ownEtcd } from './break-node.js';
 import { layout } from './layout.js';
 
-/** A frame of a segment: eight bytes of length, the record, padding to a multiple of eight. */
+/** Builds a WAL frame: an 8-byte length, the record, and padding to a multiple of 8 bytes. */
 function frame(record: readonly number[]): number[] {
   const padding = (8 - (record.length % 8)) % 8;
   const flag = padding === 0 ? 0 : 0x80 | padding;

@@ -1,6 +1,6 @@
 /**
- * Breaks one etcd of a playground in one of five ways. Only what belongs to the playground is touched: a process whose
- * environment names this node's data dir, and that data dir where it lies inside the node's own directory.
+ * Injects one of five faults into a playground member. For safety, the process environment must reference the node's
+ * data directory, and that directory must be inside the node's playground directory.
  */
 import { open, readFile } from 'node:fs/promises';
 import { join, sep } from 'node:path';
@@ -29,13 +29,13 @@ import type { Layout } from './layout.js';
 export const faults = ['kill', 'hang', 'wipe', 'corrupt', 'remove'] as const;
 export type Fault = (typeof faults)[number];
 
-/** What each does, as a person is told. */
+/** User-facing description of each fault. */
 export const faultWords: Readonly<Record<Fault, string>> = {
-  kill: 'its etcd is killed (SIGKILL)',
-  hang: 'its etcd is stopped in its tracks (SIGSTOP)',
-  wipe: 'its etcd is killed and all of its data deleted',
-  corrupt: 'its etcd is killed and bytes in the middle of its log are flipped',
-  remove: 'its member is removed from the cluster',
+  kill: 'killed etcd (SIGKILL)',
+  hang: 'suspended etcd (SIGSTOP)',
+  wipe: 'killed etcd and deleted all of its data',
+  corrupt: 'killed etcd and corrupted a record in the middle of its WAL',
+  remove: 'removed the member from the cluster',
 };
 
 /** Faults after which the node comes back as a new member. */
@@ -43,22 +43,22 @@ export function losesMember(fault: Fault): boolean {
   return fault === 'wipe' || fault === 'corrupt' || fault === 'remove';
 }
 
-/** One etcd of a playground. */
+/** The playground member that a fault targets. */
 export interface Victim {
   readonly nodeAddress: NodeAddress;
   readonly memberId: MemberId;
-  /** The etcd that runs before the fault. */
+  /** The etcd process running before the fault. */
   readonly etcd: ProcessIdentity;
-  /** Another node's member, through which one can be removed. */
+  /** Another member that can handle the removal request. */
   readonly other: NodeAddress | undefined;
 }
 
 const removeCallMsMax = 5_000;
-/** etcd takes nobody out before all members have been connected for five seconds: one may have been broken just before. */
+/** etcd rejects removals until all members have been connected for five seconds, which a recent fault can delay. */
 const removeMsMax = 10_000;
 const removeRetryMs = 500;
 
-/** The etcd of this node, after a look at whether it is this playground's own. Throws Failure where it is not, or does not run. */
+/** Returns the node's etcd process. Throws Failure if it is not running or does not belong to this playground. */
 export async function ownEtcd(at: Layout, nodeAddress: NodeAddress): Promise<ProcessIdentity> {
   const { name, dataDir } = nodeAddress;
   const dir = await linuxFiles.stat(dataDir);
@@ -68,13 +68,13 @@ export async function ownEtcd(at: Layout, nodeAddress: NodeAddress): Promise<Pro
   if (etcd === undefined) {
     throw new Failure({
       exit: 'failed',
-      what: `the etcd of ${name} does not run`,
+      what: `etcd is not running on ${name}`,
       ...refusals.brokenAlready(at),
     });
   }
   const environment = await readFile(`/proc/${etcd.pid}/environ`, 'utf8').catch(() => '');
   if (!environment.split('\0').includes(`ETCD_DATA_DIR=${dataDir}`))
-    throw notOurs(nodeAddress, `process ${etcd.pid} is no etcd on ${dataDir}`);
+    throw notOurs(nodeAddress, `process ${etcd.pid} is not an etcd process using ${dataDir}`);
   return etcd;
 }
 
@@ -88,7 +88,7 @@ export async function breakNode(fault: Fault, victim: Victim, credentials: Admin
       await signalProcess(etcd, 'SIGSTOP');
       return;
     case 'wipe':
-      // Stopped first: between a kill and the deletion the agent would start it again.
+      // Suspend etcd first. If it were killed, the agent could restart it before the data is deleted.
       await signalProcess(etcd, 'SIGSTOP');
       await linuxFiles.move(nodeAddress.dataDir, goneDir(nodeAddress));
       await signalProcess(etcd, 'SIGKILL');
@@ -111,7 +111,7 @@ function goneDir({ dataDir }: NodeAddress): string {
   return `${dataDir}.deleted-${process.pid}`;
 }
 
-/** Flips a bit of the record in the middle of what was written, where etcd's checksum covers it. */
+/** Flips a bit in the middle WAL record, within the bytes covered by etcd's checksum. */
 async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
   const walDir = join(dataDir, 'member', 'wal');
   const segments = (await linuxFiles.list(walDir)).filter(isWalSegment).reverse();
@@ -128,10 +128,10 @@ async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
       await file.close();
     }
   }
-  throw new Failure({ exit: 'failed', what: `the WAL of ${name} has nothing in it that could be flipped` });
+  throw new Failure({ exit: 'failed', what: `the WAL of ${name} has no records to corrupt` });
 }
 
-/** Where the last byte of the record in the middle stands; undefined where nothing was written. */
+/** Returns the offset of the middle record's last byte, or undefined if the segment is empty. */
 export function middleOf(segment: Uint8Array): number | undefined {
   const ends: number[] = [];
   for (let at = 0; at + frameHeadBytes <= segment.length; ) {
@@ -151,7 +151,7 @@ async function removeThroughAnother(
   if (other === undefined)
     throw new Failure({
       exit: 'usage',
-      what: `${nodeAddress.name} has no other member through which it could be removed`,
+      what: `cannot remove ${nodeAddress.name}: no other member is available to handle the request`,
     });
   const admin = await connectEtcd({ endpoint: other.clientURL, ...credentials, deadlineMs: removeCallMsMax });
   const tooEarly = async (): Promise<EtcdError | undefined> => {
@@ -173,7 +173,7 @@ async function removeThroughAnother(
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
     throw new Failure(
-      { exit: 'failed', what: `the member of ${nodeAddress.name} was not removed: ${error.message}` },
+      { exit: 'failed', what: `cannot remove member ${nodeAddress.name}: ${error.message}` },
       { cause: error },
     );
   } finally {
@@ -184,7 +184,7 @@ async function removeThroughAnother(
 function notOurs({ name }: NodeAddress, cause: string): Failure {
   return new Failure({
     exit: 'refused',
-    what: `${name} is not this playground's own node`,
+    what: `${name} does not belong to this playground`,
     cause: `${cause}; nothing was touched`,
   });
 }

@@ -1,7 +1,6 @@
 /**
- * What the product is for, shown on this machine from nothing to nothing: agents, enrolment, bootstrap, a client that writes
- * all the time, one member killed and its data deleted, the repair as it happens, every acknowledged write found again,
- * and everything gone.
+ * A self-contained local demo. It enrols agents, bootstraps a cluster and starts a continuous writer, then kills one
+ * member and deletes its data. After showing the repair, it verifies every acknowledged write and cleans up.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,7 +23,7 @@ import { down, up } from './playground.js';
 import { missingOf, startWriter, type Written } from './steady-writer.js';
 import { victimOf } from './victim.js';
 
-/** Quorum must survive the loss of one. */
+/** The cluster must keep quorum after losing one member. */
 const demoNodesMin = 3;
 /** How long the client writes before the fault and after the repair. */
 const calmMs = 1_500;
@@ -39,7 +38,7 @@ interface Run {
   readonly tell: (text: string) => void;
 }
 
-/** `print` shows the cluster while it stands; `tell` what happens to it; what is returned comes when it is gone. */
+/** `print` shows the running cluster and `tell` reports live progress. Returns the closing notes after cleanup. */
 export async function demo(
   etcd: string,
   nodes: number,
@@ -50,7 +49,7 @@ export async function demo(
   if (nodes < demoNodesMin) {
     throw new Failure({
       exit: 'usage',
-      what: `--nodes ${nodes}: a cluster of fewer than ${demoNodesMin} cannot lose a member and heal`,
+      what: `--nodes ${nodes}: the cluster needs at least ${demoNodesMin} nodes to recover from losing a member`,
     });
   }
   const dir = await mkdtemp(join(tmpdir(), 'etcd-demo-'));
@@ -63,7 +62,7 @@ export async function demo(
   let exit: ExitName = 'failed';
   const running = show(dir, etcd, nodes, { progress: untilAborted(progress, signal), signal, tell });
   try {
-    // The work may notice the interruption first, and says less of it.
+    // The demo may reject first with a generic abort error. Prefer the more informative interruption error.
     const shown = await Promise.race([
       running.catch((error: unknown) => (signal.aborted ? interrupted : Promise.reject(error))),
       interrupted,
@@ -71,7 +70,7 @@ export async function demo(
     await print(shown);
     exit = shown.exit ?? 'ok';
   } finally {
-    // What is being started must be known before it can be stopped, and what writes must have ended before it is removed.
+    // Let pending work settle, so that every started process gets stopped and nothing writes during the removal.
     await settled(running);
     await down(dir, progress, { remove: true });
     await settled(running);
@@ -82,7 +81,7 @@ export async function demo(
     table: undefined,
     exit,
     notes: [
-      'Everything was stopped and removed. For such a cluster to try things on:',
+      'Everything was stopped and removed. To start a cluster that you can experiment with:',
       `next: ${ownCommand} playground up --detach`,
     ],
   };
@@ -98,7 +97,7 @@ async function show(
   const cluster = await up({ dir, nodes, etcd, progress });
   const credentials = await readAdminCredentials(cluster.state);
   const run: Run = { cluster, credentials, dir, ...io };
-  const writer = await progress.phase('Start a client that writes unique keys all the time', () =>
+  const writer = await progress.phase('Start a client that writes unique keys continuously', () =>
     startWriter(cluster.nodeAddresses, credentials, signal),
   );
   let written: Written | undefined;
@@ -130,7 +129,7 @@ async function breakAndFollow({ cluster, credentials, dir, signal, tell }: Run, 
     story.push(line);
     tell(storyText(line));
   };
-  tell(`${writes()} writes so far. Now ${nodeAddress.name}, a follower, loses everything:`);
+  tell(`${writes()} writes so far. Now wiping ${nodeAddress.name}, a follower:`);
   signal.throwIfAborted();
   const faultAt = Date.now();
   await breakNode('wipe', victim, credentials);
@@ -186,7 +185,7 @@ async function summary(
       ...seen.endpoints.map(healthLine),
       '',
       `time to heal         ${(healMs / 1000).toFixed(1)} s: ${nodeAddress.name}, member ${memberBefore} -> ${memberId}`,
-      `acknowledged writes  ${acknowledged.size}, found again ${found}, missing ${missing.length}`,
+      `acknowledged writes  ${acknowledged.size}, verified ${found}, missing ${missing.length}`,
       `longest write stall  ${Math.round(longestStallMs)} ms`,
     ].join('\n'),
     exit: missing.length === 0 ? 'ok' : 'failed',

@@ -1,4 +1,4 @@
-/** The etcd that a playground runs. */
+/** Locates the etcd binary for a playground. */
 import { realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { refusals } from '../../base/advice/refusals.js';
@@ -6,8 +6,8 @@ import { findOnPath, findUnpacked, isExecutable } from '../../base/advice/user-s
 import { Failure } from '../../base/failure.js';
 
 /**
- * `--etcd` > `former`, the one that this playground has had > `ETCD_BIN` > PATH > the one that the set-up of a checkout has unpacked.
- * Throws Failure where none of them is an executable.
+ * Tries `--etcd`, the playground's previous binary (`former`), `ETCD_BIN`, the PATH, and the binary unpacked into the
+ * checkout, in that order. Throws Failure if no executable is found.
  */
 export function findEtcd(flag: string | undefined, former?: string): string {
   if (flag === undefined && former !== undefined && isExecutable(former)) return former;
@@ -18,7 +18,7 @@ export function findEtcd(flag: string | undefined, former?: string): string {
     throw missing(`${path} is not an executable file`);
   }
   const found = findOnPath('etcd') ?? findUnpacked('etcd');
-  // Not a link: what it leads to may be another version when this playground is started again.
+  // Resolve symlinks, which could point to a different version by the time the playground restarts.
   if (found !== undefined) return realpathSync(found);
   throw missing('there is no etcd on the PATH');
 }

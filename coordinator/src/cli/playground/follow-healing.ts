@@ -1,6 +1,6 @@
 /**
- * A repair as it happens: what the node's agent writes down, in words, until the member is well again. That it is well is
- * not the agent's word: a linearizable read through the member, a voter of the list, says so.
+ * Reports an agent's repair events until the member is healthy. Health is verified independently of the agent: the
+ * member must be listed as a voter and serve a linearizable read.
  */
 import { isSameProcess, type ProcessIdentity } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
@@ -16,11 +16,11 @@ import { waitingText } from '../../cluster/status/healing-text.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { repairWords } from './repair-words.js';
 
-/** Between two looks: a repair takes seconds. */
+/** Poll frequently, because a repair takes only seconds. */
 const pollMs = 100;
 const readMsMax = 1_000;
 
-/** One thing that happened, at its moment after the fault. */
+/** A timeline entry. `atMs` is relative to the fault. */
 export interface StoryLine {
   readonly atMs: number;
   readonly node: string;
@@ -33,11 +33,11 @@ export interface FollowHealingOptions {
   readonly nodeAddress: NodeAddress;
   /** The newest event before the fault. */
   readonly afterEvent: number;
-  /** The fault's moment, milliseconds since 1970: events carry the same clock. */
+  /** Time of the fault in Unix milliseconds, on the same clock as event timestamps. */
   readonly faultAt: number;
-  /** A member with this id is not the healed one. */
+  /** If set, the repaired member must have a different ID. */
   readonly formerMemberId: string | undefined;
-  /** The process that was broken can be healed only by another in its place. */
+  /** If set, this process must have exited before the member counts as repaired. */
   readonly formerEtcd: ProcessIdentity | undefined;
   readonly tell: (line: StoryLine) => void;
   readonly signal: AbortSignal;
@@ -49,7 +49,7 @@ export interface Healed {
   readonly memberId: string;
 }
 
-/** The newest event that the agent of this node has written. */
+/** Returns the sequence number of the agent's latest event. */
 export async function newestEvent(cluster: Cluster, nodeAddress: NodeAddress): Promise<number> {
   const link = await reach(cluster, nodeAddress);
   try {
@@ -59,13 +59,13 @@ export async function newestEvent(cluster: Cluster, nodeAddress: NodeAddress): P
   }
 }
 
-/** Resolves when the member is well. Throws Failure after `timeoutMs`, with what the agent waits for. */
+/** Resolves when the member is healthy. After `timeoutMs`, throws a Failure with the agent's wait reason. */
 export async function followHealing(options: FollowHealingOptions): Promise<Healed> {
   const { cluster, nodeAddress, faultAt, tell, signal, timeoutMs } = options;
   const name = nodeAddress.name;
   let after = options.afterEvent;
   let link: NodeLink | undefined;
-  let last = 'its agent has said nothing yet';
+  let last = 'the agent has not reported a status yet';
   try {
     while (Date.now() - faultAt < timeoutMs) {
       signal.throwIfAborted();
@@ -86,7 +86,7 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
           return { healMs, memberId };
         }
       } catch (error) {
-        // An agent that is away for a moment goes on where it was when it is back.
+        // Keep retrying, because an agent resumes the repair after a brief outage.
         last = (error as Error).message;
         link?.close();
         link = undefined;
@@ -98,13 +98,13 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
   }
   throw new Failure({
     exit: 'failed',
-    what: `${name} is not healthy ${Math.round(timeoutMs / 1000)} s after the fault; its agent goes on`,
+    what: `${name} is not healthy ${Math.round(timeoutMs / 1000)} s after the fault; its agent will keep trying`,
     cause: last,
     ...refusals.memberUnhealthy({ node: name }),
   });
 }
 
-/** The member that this node is now, where that is not the broken one and reads go through it. */
+/** Returns the node's member ID once it has recovered and is serving reads as a voter. */
 async function healedMember({
   cluster,
   credentials,
@@ -123,11 +123,11 @@ async function healedMember({
 
 function lastWord({ waiting, next, repair }: HealStatus): string {
   const words = [
-    ...(repair === null ? [] : [`a repair is at ${repair.stage}`]),
+    ...(repair === null ? [] : [`the repair is at stage ${repair.stage}`]),
     ...(next === null ? [] : [`next: ${next.step}, because ${next.why}`]),
     ...waiting.map(waitingText),
   ];
-  return words.join('; ') || 'its agent sees nothing to do';
+  return words.join('; ') || 'the agent has no action planned';
 }
 
 async function reach(cluster: Cluster, nodeAddress: NodeAddress): Promise<NodeLink> {
@@ -140,7 +140,7 @@ async function reach(cluster: Cluster, nodeAddress: NodeAddress): Promise<NodeLi
   });
 }
 
-/** `   2.1 s  etcd1  etcd is stopped`. */
+/** Formats a line such as `   2.1 s  etcd1  stopped etcd`. */
 export function storyText({ atMs, node, text }: StoryLine): string {
   return `${(atMs / 1000).toFixed(1).padStart(6)} s  ${node}  ${text}`;
 }

@@ -1,20 +1,20 @@
 /**
- * Ctrl-C while agents and etcds are being started: the work ends at its next phase, so that whoever stops what it started
- * knows all of it. What is stopped and removed then is not decided here.
+ * Handles Ctrl-C during playground startup. Work stops at the next phase boundary, so that cleanup can find every
+ * started process. The caller decides what to stop and remove.
  */
 import { systemClock } from '@etcd-agent/platform';
 import type { Progress } from '../../base/progress.js';
 
-/** Longest wait for the phase that an interruption fell into. Only the last, which writes nothing, takes longer. */
+/** Maximum wait for the interrupted phase to finish. Only the last phase takes longer, and it writes nothing. */
 const settleMsMax = 3_000;
 
 export interface Interruption {
   readonly signal: AbortSignal;
-  /** Fulfilled at the first SIGINT or SIGTERM. */
+  /** Resolves on the first SIGINT or SIGTERM. */
   readonly happened: Promise<void>;
 }
 
-/** Takes over SIGINT and SIGTERM; a second one ends the process as usual. */
+/** Intercepts SIGINT and SIGTERM once. A repeated signal terminates the process as usual. */
 export function onInterruption(): Interruption {
   const controller = new AbortController();
   const happened = new Promise<void>((resolve) => {
@@ -24,7 +24,7 @@ export function onInterruption(): Interruption {
   return { signal: controller.signal, happened };
 }
 
-/** The same progress, ending at the next phase once it is aborted. */
+/** Wraps `progress` so that the next phase throws once `signal` is aborted. */
 export function untilAborted(progress: Progress, signal: AbortSignal): Progress {
   return {
     async phase(title, run) {
@@ -34,7 +34,7 @@ export function untilAborted(progress: Progress, signal: AbortSignal): Progress 
   };
 }
 
-/** Waits until the work has ended, well or not; not for ever. */
+/** Waits up to `settleMsMax` for `work` to resolve or reject. */
 export async function settled(work: Promise<unknown>): Promise<void> {
   const over = work.then(
     () => {},

@@ -1,4 +1,4 @@
-/** Where a playground keeps what: everything under one directory that carries its mark. */
+/** Playground file layout. Everything lives in one directory, identified by a marker file. */
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isSameProcess, linuxFiles, type ProcessIdentity } from '@etcd-agent/platform';
@@ -16,7 +16,7 @@ const markSchema = z.strictObject({
 });
 export type PlaygroundMark = z.infer<typeof markSchema>;
 
-/** `--dir`, or one place per user. */
+/** Returns `--dir`, or the per-user default. */
 export function playgroundDir(flag: string | undefined): string {
   return resolve(
     flag ?? join(process.env.XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'etcd-playground'),
@@ -38,7 +38,10 @@ export function layout(dir: string) {
 }
 export type Layout = ReturnType<typeof layout>;
 
-/** The mark of a playground; undefined where the directory is missing or empty. Throws Failure for anything else in it. */
+/**
+ * Reads the marker file. Returns undefined if the directory is missing or empty, and throws Failure if it is not a
+ * playground.
+ */
 export async function readMark({ dir, mark }: Layout): Promise<PlaygroundMark | undefined> {
   const status = await linuxFiles.stat(dir);
   if (status.kind === 'missing') return undefined;
@@ -59,7 +62,7 @@ export async function writeMark({ mark }: Layout, content: PlaygroundMark): Prom
   await linuxFiles.writeAtomic(mark, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
 }
 
-/** The agents of the mark that still run. */
+/** Returns the agents in the marker file that are still running. */
 export async function runningAgents(mark: PlaygroundMark): Promise<ReadonlyMap<string, ProcessIdentity>> {
   const running = new Map<string, ProcessIdentity>();
   for (const { name, agent } of mark.nodes) {
@@ -68,9 +71,9 @@ export async function runningAgents(mark: PlaygroundMark): Promise<ReadonlyMap<s
   return running;
 }
 
-/** Whether the playground that was made then was stopped since, removed, or made anew. */
+/** Returns true if the playground has been stopped, removed or recreated since this marker was read. */
 export async function isStoppedSince(at: Layout, { createdAt }: PlaygroundMark): Promise<boolean> {
-  // What is not a playground any more is not this one.
+  // Treat an unreadable marker as a removed playground.
   const mark = await readMark(at).catch(() => undefined);
   return mark?.createdAt !== createdAt || mark.nodes.every(({ agent }) => agent === undefined);
 }

@@ -1,6 +1,6 @@
 /**
- * A whole cluster on this machine: the same agents as on hosts, each a process of its own, and the same bootstrap. All
- * of it under one directory; free ports on loopback; nothing else is touched.
+ * Runs a local cluster with the production agent and bootstrap code, using one process per agent. It uses only a single
+ * directory and free loopback ports.
  */
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
@@ -29,12 +29,15 @@ import { awaitRepairs } from './await-repairs.js';
 import { type Layout, layout, type PlaygroundMark, readMark, runningAgents, writeMark } from './layout.js';
 import { freePorts } from './ports.js';
 
-/** An agent listens within half a second of CPU; a busy machine takes longer. */
+/** An agent needs about half a second of CPU time to start listening, but a busy machine can take much longer. */
 const agentStartMsMax = 30_000;
-/** One try of its port, on loopback. */
+/** Timeout for one connection attempt to the agent's loopback port. */
 const agentAcceptMsMax = 1_000;
 const agentStopMsMax = 10_000;
-/** A leader that ends hands over first, which takes seconds where the others end at the same time. Data that goes anyway needs no such care. */
+/**
+ * A stopping leader first transfers leadership, which takes seconds if the other members are stopping too. This grace
+ * period is skipped if the data is being deleted.
+ */
 const etcdStopMsMax = 15_000;
 const tokenMs = 10 * 60 * 1000;
 
@@ -45,7 +48,7 @@ export interface UpOptions {
   readonly progress: Progress;
 }
 
-/** Makes the playground, or starts one again that was stopped. Returns its cluster, healthy. */
+/** Creates a playground or restarts a stopped one. Returns once the cluster is healthy. */
 export async function up(options: UpOptions): Promise<Cluster> {
   const { progress, etcd } = options;
   requireAgent();
@@ -82,17 +85,17 @@ export async function up(options: UpOptions): Promise<Cluster> {
   return cluster;
 }
 
-/** Before anything is made: the coordinator's package has no agent in it. */
+/** The agent is packaged separately, so check for it before creating anything. */
 function requireAgent(): void {
   if (agentProgram() !== undefined) return;
   throw new Failure({
     exit: 'usage',
-    what: 'there is no etcd-agent on this host, and a playground runs the real one',
+    what: 'the playground requires etcd-agent, which is not installed on this host',
     ...refusals.agentNotInstalled(),
   });
 }
 
-/** Ends agents and etcds, but for the nodes in `leave`. With `remove`, the directory goes too. */
+/** Stops the agent and etcd on every node not in `leave`. With `remove`, also deletes the directory. */
 export async function down(
   dir: string,
   progress: Progress,
@@ -119,8 +122,8 @@ export async function down(
       }),
     ),
   );
-  // Only a directory with our mark comes here, and everything in it is the playground's own.
-  // An agent that has just been ended may have a last write under way: hence the retries.
+  // The marker file proves that the whole directory belongs to the playground. Retry the removal, because an agent that
+  // was just stopped may still have a write in flight.
   if (options.remove) await rm(dir, { recursive: true, maxRetries: 5, retryDelay: 100 });
   else if (nodes.length === mark.nodes.length)
     await writeMark(at, { ...mark, nodes: nodes.map(({ name }) => ({ name })) });
@@ -146,7 +149,7 @@ async function startAgents(
       await localAgent(at.agentConfig(name)).enrol(text);
     }),
   );
-  // On the mark as soon as it runs: whoever is interrupted here must find every agent again.
+  // Record each agent in the marker file immediately, so that cleanup can find it after an interruption.
   const agents: ProcessIdentity[] = [];
   for (const { name } of nodeAddresses) {
     const agent = running.get(name) ?? (await start(localAgent(at.agentConfig(name)), at.agentLog(name)));
@@ -167,7 +170,7 @@ async function startAgents(
 async function start(agent: LocalAgent, log: string): Promise<ProcessIdentity> {
   const child = agent.start(log);
   await once(child, 'spawn');
-  // The agent outlives this command when it is detached; what it is waits in no event of ours.
+  // A detached agent outlives this command and must not keep the event loop alive.
   child.unref();
   const found = await processIdentity(child.pid!);
   if (found.kind === 'gone') throw agentEnded(log);
@@ -211,8 +214,8 @@ function agentEnded(log: string): Failure {
 }
 
 /**
- * P-256, etcd's own timings, and healing without the patience that hosts need: a playground is for seconds, not for a WAN.
- * Whoever plays breaks things again and again, which is no sign of a deeper cause here.
+ * Tuned for fast local runs: P-256 keys, etcd's default timings and short healing delays. The repair limit is high
+ * because users break playground nodes repeatedly on purpose.
  */
 async function topologyText(at: Layout, names: readonly string[]): Promise<string> {
   const ports = await freePorts(names.length * 3);
@@ -222,7 +225,7 @@ async function topologyText(at: Layout, names: readonly string[]): Promise<strin
     return `  - { name: ${name}, address: 127.0.0.1, agentPort: ${agentPort}, clientPort: ${clientPort}, peerPort: ${peerPort}, dataDir: ${dataDir} }`;
   });
   return [
-    '# Made by coordinator playground up.',
+    '# Generated by coordinator playground up.',
     'name: playground',
     'nodes:',
     ...nodes,

@@ -1,6 +1,6 @@
 /**
- * Free ports on loopback, below the range from which the kernel takes ports for outgoing connections: one taken from that
- * range could be gone again before etcd listens on it.
+ * Finds free loopback ports below the kernel's ephemeral range. An outgoing connection could take an ephemeral port
+ * before etcd binds to it.
  */
 import { randomInt } from 'node:crypto';
 import { probeListen } from '@etcd-agent/platform';
@@ -10,14 +10,14 @@ const lowest = 20_000;
 const highest = 32_000;
 const triesMax = 2_000;
 
-/** `count` different ports that are free now. */
+/** Returns `count` distinct ports that are currently free. */
 export async function freePorts(count: number): Promise<number[]> {
   const found = new Set<number>();
   for (let tries = 0; found.size < count; tries += 1) {
     if (tries > triesMax) {
       throw new Failure({
         exit: 'failed',
-        what: `no ${count} free ports between ${lowest} and ${highest} on 127.0.0.1`,
+        what: `cannot find ${count} free ports between ${lowest} and ${highest} on 127.0.0.1`,
       });
     }
     const port = randomInt(lowest, highest);

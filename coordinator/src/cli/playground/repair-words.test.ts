@@ -1,4 +1,4 @@
-/** A repair is told once, step by step, with its reason, and without what an agent writes down for itself. */
+/** Checks that each repair step is reported once with its reason, and that internal events are omitted. */
 import type { AgentEvent } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import { repairWords } from './repair-words.js';

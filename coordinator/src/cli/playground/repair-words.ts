@@ -1,32 +1,32 @@
-/** An agent's events as a person would tell them. Pure. */
+/** Converts agent events to readable progress messages. Has no side effects. */
 import type { AgentEvent } from '@etcd-agent/protocol';
 
-/** Steps that are told when they are decided, with their reason. */
+/** Steps that are reported, with a reason, when the agent decides to run them. */
 const decided: Readonly<Record<string, string>> = {
-  beginRepair: 'takes its member out of the cluster and in again',
-  abandonRepair: 'gives the repair up',
-  startEtcd: 'starts etcd',
-  restartEtcd: 'restarts etcd',
-  takeBack: 'takes its new entry back',
-  removeReceived: 'removes what its new member had received',
-  restoreFiles: 'writes the files of etcd again',
+  beginRepair: 'replacing the member',
+  abandonRepair: 'abandoning the repair',
+  startEtcd: 'starting etcd',
+  restartEtcd: 'restarting etcd',
+  takeBack: 'removing the new member entry',
+  removeReceived: 'deleting the data that the new member received',
+  restoreFiles: "restoring etcd's files",
 };
 
-/** Steps that are told when they are done. */
+/** Steps that are reported on completion. */
 const done: Readonly<Record<string, string>> = {
-  moveLeader: 'the leadership is handed over',
-  stopEtcd: 'etcd is stopped',
-  removeMember: 'the old entry is out of the member list',
-  quarantineData: 'what is left of its data is moved aside',
-  addMember: 'a new entry is in the member list',
-  adoptEntry: 'an entry that was waiting is taken',
-  startJoin: 'etcd is started empty under the new id',
-  promote: 'it has caught up and votes again',
-  finishRepair: 'a write through it went well: the repair is over',
-  restartEtcd: 'etcd was restarted',
+  moveLeader: 'transferred leadership',
+  stopEtcd: 'stopped etcd',
+  removeMember: 'removed the old member entry',
+  quarantineData: 'moved the remaining data aside',
+  addMember: 'added a new member entry',
+  adoptEntry: 'reused the unstarted member entry',
+  startJoin: 'started etcd with the new member ID and an empty data directory',
+  promote: 'caught up and was promoted to voter',
+  finishRepair: 'test write succeeded; repair complete',
+  restartEtcd: 'restarted etcd',
 };
 
-/** One sentence, without the node's name; undefined for what tells nothing new. */
+/** Returns a message without the node name, or undefined if the event adds no information. */
 export function repairWords({ kind, message }: AgentEvent): string | undefined {
   const [, step = message, why = ''] = /^(\w+)(?:: (.*))?$/s.exec(message) ?? [];
   switch (kind) {
@@ -35,13 +35,13 @@ export function repairWords({ kind, message }: AgentEvent): string | undefined {
     case 'done':
       return done[step];
     case 'failed':
-      // Data that goes away while it is read: the next look sees that it is gone.
-      return step === 'checkDisk' ? undefined : `tries again: ${message}`;
+      // The disk check fails if data is deleted while being read. The next check detects the missing data.
+      return step === 'checkDisk' ? undefined : `retrying: ${message}`;
     case 'waiting':
-      return `waits: ${message}`;
+      return `waiting: ${message}`;
     case 'operator':
       return message;
     case 'started':
-      return 'its agent has started';
+      return 'agent started';
   }
 }

@@ -1,39 +1,39 @@
 /**
- * A client that writes all the time: unique keys, one after another, through every member in turn as long as it answers.
- * What etcd has confirmed is remembered, and only that; a write whose answer was lost counts for nothing.
+ * A client that continuously writes unique keys, one at a time, rotating through the responsive members. Only
+ * acknowledged writes are recorded; a write whose response was lost does not count.
  */
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Longest wait for one write; a member that has been killed refuses at once. */
+/** Timeout for one write. Writes to a killed member fail immediately. */
 const writeMsMax = 1_000;
-/** Between two writes: a client at work, not a load test. */
+/** Delay between writes, to simulate a normal client instead of a load test. */
 const pauseMs = 5;
-/** A member through which a write failed is left alone for so long. */
+/** How long to skip a member after a failed write. */
 const avoidMs = 300;
-/** Reads under way at once. */
+/** Maximum number of concurrent reads. */
 const readersMax = 16;
 const readMsMax = 5_000;
 
 export interface Written {
-  /** Key and value of every write that etcd has confirmed. */
+  /** Key and value of every write that etcd acknowledged. */
   readonly acknowledged: ReadonlyMap<string, string>;
-  /** Tries that ended without a confirmation, over all members. */
+  /** Number of unacknowledged attempts across all members. */
   readonly refused: number;
-  /** Longest time between two confirmations that followed each other. */
+  /** Longest gap between consecutive acknowledgments. */
   readonly longestStallMs: number;
 }
 
 export interface SteadyWriter {
-  /** How many writes have been confirmed. */
+  /** Returns the number of acknowledged writes. */
   count(): number;
-  /** Ends after the write that is under way. */
+  /** Stops after the current write finishes. */
   stop(): Promise<Written>;
 }
 
-/** Returns once the first write has been confirmed. */
+/** Returns once the first write has been acknowledged. */
 export async function startWriter(
   nodeAddresses: readonly NodeAddress[],
   credentials: AdminCredentials,
@@ -110,7 +110,10 @@ class Writer implements SteadyWriter {
   }
 }
 
-/** Reads every acknowledged key linearizably through one member. Returns the keys that are not as they were written. */
+/**
+ * Reads every acknowledged key linearizably through one member. Returns the keys that are missing or have the wrong
+ * value.
+ */
 export async function missingOf(
   acknowledged: ReadonlyMap<string, string>,
   through: NodeAddress,

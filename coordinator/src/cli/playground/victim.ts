@@ -1,4 +1,4 @@
-/** Which etcd of a playground is meant by `etcd1`, `leader` or `follower`, and whether it may be broken. */
+/** Resolves a node name, `leader` or `follower` to a playground member, and checks that it is safe to break. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -9,7 +9,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { ownEtcd, type Victim } from './break-node.js';
 import type { Layout } from './layout.js';
 
-/** Throws Failure for a name that is none, and for a node that is not well enough to be broken. */
+/** Throws Failure if the name is unknown or the node is already broken. */
 export async function victimOf(
   name: string,
   at: Layout,
@@ -21,7 +21,7 @@ export async function victimOf(
   if (memberId === undefined) {
     throw new Failure({
       exit: 'failed',
-      what: `${nodeAddress.name} is no member of the cluster just now`,
+      what: `${nodeAddress.name} is not currently a cluster member`,
       ...refusals.brokenAlready(at),
     });
   }
@@ -38,7 +38,7 @@ function placeNamed(name: string, nodeAddresses: readonly NodeAddress[], seen: C
     throw new Failure({
       exit: 'usage',
       what: `there is no node ${name} in this playground`,
-      cause: `its nodes are ${nodeAddresses.map((nodeAddress) => nodeAddress.name).join(', ')}; leader and follower name one by what it does`,
+      cause: `its nodes are ${nodeAddresses.map((nodeAddress) => nodeAddress.name).join(', ')}; you can also specify leader or follower`,
     });
   }
   const found =
@@ -50,7 +50,7 @@ function placeNamed(name: string, nodeAddresses: readonly NodeAddress[], seen: C
   if (found !== undefined) return found;
   throw new Failure({
     exit: 'failed',
-    what: `no healthy member is ${name} just now`,
+    what: `there is currently no healthy ${name}`,
     ...refusals.noSuchMember(),
   });
 }

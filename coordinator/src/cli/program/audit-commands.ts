@@ -1,4 +1,4 @@
-/** What was done, by whom, and how it ended; and what a bug report needs. */
+/** Registers the `audit` and `support-bundle` commands. */
 import { command, commandGroup, context, duration, program, runCommand, wholeNumber } from './program.js';
 
 interface ListOptions {
@@ -12,18 +12,18 @@ export function auditCommands(): void {
   command(
     program,
     'support-bundle [file]',
-    'write one file for a bug report: versions, status, events and logs, without keys and data',
+    'collect versions, status, events and logs for a bug report (no keys or etcd data)',
   ).action((file: string | undefined) =>
     runCommand(async () =>
       (await import('../commands/support-bundle.js')).supportBundle(await context(), file),
     ),
   );
-  const audit = commandGroup('audit', 'show past operations: who, what and how they ended');
-  command(audit, 'list', 'list operations, the newest last, unfinished ones included')
-    .option('--action <words>', 'only this command, such as restore or "member remove"')
-    .option('--node <name>', 'only operations on this node')
-    .option('--since <duration>', 'only the last 30m, 24h, …', duration)
-    .option('--limit <n>', 'maximum number of operations (30 where --since is not given)', wholeNumber)
+  const audit = commandGroup('audit', 'show the audit log of past operations');
+  command(audit, 'list', 'list finished and unfinished operations, oldest first')
+    .option('--action <words>', 'filter by command, such as restore or "member remove"')
+    .option('--node <name>', 'filter by node')
+    .option('--since <duration>', 'show only operations newer than this, such as 30m or 24h', duration)
+    .option('--limit <n>', 'maximum number of operations; defaults to 30 unless --since is set', wholeNumber)
     .action(({ action, node, since, limit }: ListOptions) =>
       runCommand(async () =>
         (await import('../commands/audit.js')).auditList(await context(), {
@@ -34,7 +34,7 @@ export function auditCommands(): void {
         }),
       ),
     );
-  command(audit, 'show <id>', 'show one operation: plan, steps, state before and after').action(
+  command(audit, 'show <id>', "show an operation's plan and steps, and the state before and after it").action(
     (id: string) =>
       runCommand(async () => (await import('../commands/audit.js')).auditShow(await context(), id)),
   );

@@ -1,17 +1,17 @@
-/** Certificates over their life. */
+/** Registers the `certs` and `auth` commands. */
 import { Argument, Option } from 'commander';
 import { type Program, programs } from '../../operations/clients/plan/settings.js';
 import type { AuthorityName } from '../../store/ca/plan/renewal.js';
 import { command, commandGroup, context, runCommand } from './program.js';
 
 export function certificateCommands(): void {
-  const certs = commandGroup('certs', 'show, renew, issue and revoke certificates, and exchange their CAs');
-  command(certs, 'check', 'list all certificates and CAs, and when they expire').action(() =>
+  const certs = commandGroup('certs', 'list, issue, renew and revoke certificates, and rotate CAs');
+  command(certs, 'check', 'list all certificates and CAs with their expiration dates').action(() =>
     runCommand(async () => (await import('../commands/certs.js')).certsCheck(await context())),
   );
-  command(certs, 'renew [nodes...]', 'make certificates anew for the same keys; nothing restarts')
-    .option('--due', 'only those past two thirds of their life')
-    .option('--dry-run', 'rehearse, print the steps and change nothing')
+  command(certs, 'renew [nodes...]', 'renew certificates, keeping their keys; no restart is needed')
+    .option('--due', 'renew only certificates past two thirds of their lifetime')
+    .option('--dry-run', 'rehearse and print the steps without making changes')
     .action((nodes: string[], options: { due?: boolean; dryRun?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/certs.js')).certsRenew(
@@ -24,14 +24,14 @@ export function certificateCommands(): void {
         ),
       ),
     );
-  command(certs, 'client <name>', 'make a certificate for an application, or renew it')
-    .option('--out <dir>', 'where the files are written; left out: a directory with its name')
-    .option('--csr <file>', 'certify the key of this request; the key stays where it is')
-    // In this order: the other one would make it true where nothing is said.
-    .option('--cn', 'with its name as common name; so it is for most programs')
-    .option('--no-cn', "without a common name, which etcd takes for a user's")
-    .option('--expiry <duration>', 'how long it is valid, such as 2160h; left out: pki.expiry')
-    .addOption(new Option('--for <program>', 'print the settings of this program').choices(programs))
+  command(certs, 'client <name>', 'issue or renew a client certificate for an application')
+    .option('--out <dir>', 'output directory (default: named after the application)')
+    .option('--csr <file>', 'sign this certificate request instead of generating a key')
+    // Define --cn first. Otherwise --no-cn would make the option default to true.
+    .option('--cn', 'use the application name as the common name (the default for most programs)')
+    .option('--no-cn', 'omit the common name, which etcd treats as a user name')
+    .option('--expiry <duration>', 'certificate lifetime, such as 2160h (default: pki.expiry)')
+    .addOption(new Option('--for <program>', 'print the connection settings for this program').choices(programs))
     .action((name: string, options: ClientOptions) =>
       runCommand(async () =>
         (await import('../commands/clients.js')).certsClient(await context(), {
@@ -40,13 +40,13 @@ export function certificateCommands(): void {
         }),
       ),
     );
-  command(certs, 'list', 'list the certificates of applications').action(() =>
+  command(certs, 'list', 'list application certificates').action(() =>
     runCommand(async () => (await import('../commands/clients.js')).certsList(await context())),
   );
   command(certs, 'revoke [name|serial]', "revoke an application's certificates, or the operator's")
     .option('--operator', "replace the operator's key and revoke its previous certificates")
-    .option('--dry-run', 'print the steps and change nothing')
-    .option('-y, --yes', 'do not ask')
+    .option('--dry-run', 'print the steps without making changes')
+    .option('-y, --yes', 'skip the confirmation prompt')
     .action((which: string | undefined, options: { operator?: boolean; dryRun?: boolean; yes?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/revoke.js')).certsRevoke(await context(), which, options),
@@ -56,13 +56,13 @@ export function certificateCommands(): void {
     .addArgument(
       new Argument('[cas...]', 'the CAs to rotate (default: all)').choices(['etcd', 'peer', 'agent']),
     )
-    .option('--stolen', 'a CA key is compromised: drop the previous CAs at once')
+    .option('--stolen', 'drop the previous CAs immediately; use if a CA key is compromised')
     .addOption(
       new Option('--finish', 'drop the previous CAs, once no application needs them').conflicts('stolen'),
     )
-    .addOption(new Option('--abort', 'return to the previous CAs').conflicts(['stolen', 'finish']))
-    .option('--dry-run', 'rehearse, print the steps and change nothing')
-    .option('-y, --yes', 'do not ask')
+    .addOption(new Option('--abort', 'roll back to the previous CAs').conflicts(['stolen', 'finish']))
+    .option('--dry-run', 'rehearse and print the steps without making changes')
+    .option('-y, --yes', 'skip the confirmation prompt')
     .action(
       (
         authorities: AuthorityName[],
@@ -77,7 +77,7 @@ export function certificateCommands(): void {
 }
 
 export function accessCommands(): void {
-  const auth = commandGroup('auth', "show, enable and disable etcd's authentication");
+  const auth = commandGroup('auth', 'show, enable and disable etcd authentication');
   command(auth, 'status', 'show authentication status, users, and applications that lack access').action(() =>
     runCommand(async () => (await import('../commands/auth.js')).authStatus(await context())),
   );
@@ -86,8 +86,8 @@ export function accessCommands(): void {
     ['disable', 'disable authentication; users and roles are kept'],
   ] as const)
     command(auth, name, summary)
-      .option('--dry-run', 'print the steps and change nothing')
-      .option('-y, --yes', 'do not ask')
+      .option('--dry-run', 'print the steps without making changes')
+      .option('-y, --yes', 'skip the confirmation prompt')
       .action((flags: { yes?: boolean; dryRun?: boolean }) =>
         runCommand(async () =>
           (await import('../commands/auth.js')).authSwitch(await context(), name === 'enable', flags),

@@ -1,4 +1,4 @@
-/** From a topology to a cluster, and what the cluster says of itself. */
+/** Registers the commands that set up a cluster, apply its topology and show its status. */
 import {
   command,
   context,
@@ -10,12 +10,12 @@ import {
   wholeNumber,
 } from './program.js';
 
-/** Long enough to walk to the host, short enough that a forgotten file is worth nothing. */
+/** Long enough to deliver the token manually, but short enough that a forgotten token file soon becomes harmless. */
 const tokenMsDefault = 24 * 60 * 60 * 1000;
 
 export function clusterCommands(): void {
   command(program, 'template', 'print a commented topology file to start from')
-    .option('--schema', 'print its JSON schema instead, for editors')
+    .option('--schema', 'print the JSON schema instead, for use in editors')
     .action((options: { schema?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/template.js')).template({ schema: options.schema === true }),
@@ -26,9 +26,9 @@ export function clusterCommands(): void {
     .action((options: { file: string }) =>
       runCommand(async () => (await import('../commands/init.js')).init(await context(), options.file)),
     );
-  command(program, 'token <node>', 'create a one-time join token for the agent of a node')
-    .option('--ttl <duration>', 'lifetime of the token, such as 30m or 24h', duration, tokenMsDefault)
-    .option('--replace', 'for a reinstalled host: its new agent replaces the former member')
+  command(program, 'token <node>', "create a one-time join token for a node's agent")
+    .option('--ttl <duration>', 'token lifetime, such as 30m or 24h', duration, tokenMsDefault)
+    .option('--replace', 'let a reinstalled host replace its previous member')
     .action((node: string, options: { ttl: number; replace?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/token.js')).token(await context(), node, {
@@ -42,10 +42,10 @@ export function clusterCommands(): void {
     runCommand(async () => (await import('../commands/check.js')).check(await context())),
   );
   command(program, 'bootstrap', 'create the cluster, or resume an interrupted bootstrap')
-    .option('--dry-run', 'print the plan, change nothing')
-    .option('-y, --yes', 'do not ask')
-    .option('--reset', 'abandon an unfinished bootstrap, move its data directories aside and begin anew')
-    .option('--timeout <duration>', 'time limit for the members to become healthy', duration, 120_000)
+    .option('--dry-run', 'print the plan without making changes')
+    .option('-y, --yes', 'skip the confirmation prompt')
+    .option('--reset', 'abandon an unfinished bootstrap, move its data directories aside and start over')
+    .option('--timeout <duration>', 'how long to wait for the members to become healthy', duration, 120_000)
     .action((options: { dryRun?: boolean; yes?: boolean; reset?: boolean; timeout: number }) =>
       runAndRenew(
         async (given) =>
@@ -58,23 +58,23 @@ export function clusterCommands(): void {
         options.dryRun,
       ),
     );
-  command(program, 'topology', 'print the topology in force, to be edited and applied').action(() =>
+  command(program, 'topology', 'print the current topology').action(() =>
     runCommand(async () => (await import('../commands/topology.js')).topology(await context())),
   );
   command(
     program,
     'apply',
-    'apply a changed topology; restarts members one at a time where etcd settings change',
+    'apply topology changes, with a rolling restart if etcd settings change',
   )
     .requiredOption('-f, --file <file>', 'edited topology file')
-    .option('--dry-run', 'print the differences, change nothing')
-    .option('--exit-code', 'with --dry-run: exit with 8 when there is something to do')
-    .option('--no-restart', 'change the settings, but leave the restart to coordinator restart --pending')
-    .option('--canary <node>', 'restart this member first, then watch the cluster before the next')
-    .option('--soak <duration>', 'how long to watch after the canary, such as 10m', duration, soakMsDefault)
-    .option('--remove <nodes...>', 'nodes that the file leaves out and that leave the cluster for good', [])
-    .option('-y, --yes', 'do not ask before members are restarted or removed')
-    .option('--confirm <name>', 'name of the cluster, for scripts that change addresses without a quorum')
+    .option('--dry-run', 'print the differences without making changes')
+    .option('--exit-code', 'with --dry-run, exit with code 8 if changes are pending')
+    .option('--no-restart', 'update the settings now and restart later with coordinator restart --pending')
+    .option('--canary <node>', 'restart this member first, then monitor the cluster before continuing')
+    .option('--soak <duration>', 'how long to monitor the cluster after the canary, such as 10m', duration, soakMsDefault)
+    .option('--remove <nodes...>', 'permanently remove these nodes, which must be absent from the file', [])
+    .option('-y, --yes', 'restart or remove members without asking for confirmation')
+    .option('--confirm <name>', 'cluster name; required with --yes to change addresses without a quorum')
     .action((options: ApplyOptions) =>
       runAndRenew(
         async (given) =>
@@ -95,7 +95,7 @@ export function clusterCommands(): void {
   command(program, 'status', 'show cluster health, members, agents and certificates').action(() =>
     runCommand(async () => (await import('../commands/status.js')).status(await context())),
   );
-  command(program, 'health', 'show the health of every endpoint, as etcdctl endpoint health does').action(
+  command(program, 'health', 'check every endpoint, like etcdctl endpoint health').action(
     () => runCommand(async () => (await import('../commands/members.js')).health(await context())),
   );
   command(program, 'env', 'print environment variables for etcdctl').action(() =>
@@ -106,15 +106,15 @@ export function clusterCommands(): void {
 function installCommand(): void {
   const several = (value: string, before: readonly string[]) => [...before, value];
   command(program, 'install [nodes...]', 'install etcd-agent on hosts over ssh (default: all nodes)')
-    .option('--package <file>', '.deb or .rpm of etcd-agent; give one of each for mixed hosts', several, [])
+    .option('--package <file>', 'etcd-agent .deb or .rpm file; repeat for hosts that need different packages', several, [])
     .option('--repo', 'install from a package repository configured on the hosts')
-    .option('--user <name>', 'account on the hosts; other than root it needs sudo without a password')
-    .option('--host <node=host>', 'ssh destination of a node, if not its address', several, [])
+    .option('--user <name>', 'ssh user; must be root or have passwordless sudo')
+    .option('--host <node=host>', 'ssh destination for a node, if different from its address', several, [])
     .option('--ssh-option <key=value>', 'option for ssh and scp, as with -o', several, [])
     .option('--ssh-config <file>', 'configuration file for ssh and scp, as with -F')
-    .option('--parallel <n>', 'number of hosts at a time', wholeNumber, 10)
-    .option('--dry-run', 'print the commands for each host, change nothing')
-    .option('--manual', 'print the commands to run on each host by hand, without ssh')
+    .option('--parallel <n>', 'number of hosts to install on in parallel', wholeNumber, 10)
+    .option('--dry-run', 'print the commands for each host without making changes')
+    .option('--manual', 'print commands to run manually on each host instead of using ssh')
     .addHelpText('after', installHelp)
     .action((nodes: string[], options: InstallOptions) =>
       runCommand(async () =>
@@ -158,9 +158,9 @@ interface InstallOptions {
 }
 
 const installHelp = `
-Run it again after any failure or interruption: it continues where it stopped. Nothing is asked, neither passwords nor
-passphrases nor about host keys: ssh to a host once by hand, ssh-add, and let the account use sudo without a password.
-Without ssh, on every host as root, with the package there:
+If the installation fails or is interrupted, run it again to resume. It never prompts for passwords, passphrases or host
+keys, so first connect to each host once with ssh, load your key with ssh-add, and set up passwordless sudo.
+To install without ssh, copy the package to each host and run as root:
   apt-get install -y ./etcd-agent_*.deb       (or dnf install -y --disablerepo='*' ./etcd-agent-*.rpm)
-  etcd-agent enrol --token-file -             (paste what coordinator token NODE prints here, Enter, Ctrl-D)
+  etcd-agent enrol --token-file -             (paste the output of coordinator token NODE, then press Enter and Ctrl-D)
   systemctl enable --now etcd-agent`;

@@ -1,4 +1,4 @@
-/** The keys in etcd, as operators reset them. */
+/** Registers the `data` commands, which list, read and delete etcd keys. */
 import { Option } from 'commander';
 import { command, commandGroup, context, outputFormat, runCommand, wholeNumber } from './program.js';
 
@@ -6,7 +6,7 @@ export function dataCommands(): void {
   const data = commandGroup('data', 'list, read and delete keys');
   command(data, 'list [prefix]', 'count keys by path, without reading values')
     .option('--depth <n>', 'number of path segments to group by', wholeNumber)
-    .option('--keys', 'print the keys themselves, one per line')
+    .option('--keys', 'print key names instead of counts, one per line')
     .action((prefix: string | undefined, options: { depth?: number; keys?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/data-list.js')).dataList(await context(), prefix ?? '', {
@@ -16,19 +16,19 @@ export function dataCommands(): void {
         }),
       ),
     );
-  command(data, 'get <key>', "print a key's value; with -o json also its revisions").action((key: string) =>
+  command(data, 'get <key>', "print a key's value; -o json includes its revisions").action((key: string) =>
     runCommand(async () =>
       (await import('../commands/data-get.js')).dataGet(await context(), key, outputFormat()),
     ),
   );
-  command(data, 'delete [prefixes...]', 'delete all keys below prefixes, after a verified snapshot')
+  command(data, 'delete [prefixes...]', 'take a verified snapshot, then delete all keys with the given prefixes')
     .addOption(
-      new Option('--preset <name>', 'prefixes of this kind of cluster').choices(['openshift', 'kubernetes']),
+      new Option('--preset <name>', 'use the predefined prefixes for this platform').choices(['openshift', 'kubernetes']),
     )
-    .option('--snapshot <file>', 'file for the snapshot (default: a new file in this directory)')
-    .option('--dry-run', 'count the keys, change nothing')
-    .option('-y, --yes', 'do not ask')
-    .option('--confirm <name>', 'name of the cluster; needed with --yes')
+    .option('--snapshot <file>', 'snapshot path (default: a new file in the current directory)')
+    .option('--dry-run', 'count the keys without deleting them')
+    .option('-y, --yes', 'skip the confirmation prompt')
+    .option('--confirm <name>', 'cluster name; required with --yes')
     .action((prefixes: string[], options: DeleteOptions) =>
       runCommand(async () =>
         (await import('../commands/data-delete.js')).dataDelete(await context(), {

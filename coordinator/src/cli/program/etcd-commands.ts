@@ -1,11 +1,11 @@
-/** etcd itself, as a program on the hosts. */
+/** Registers the `etcd install` command. */
 import { command, commandGroup, context, runCommand } from './program.js';
 
 export function etcdCommands(): void {
   const etcd = commandGroup('etcd', 'install etcd on the hosts');
-  command(etcd, 'install [nodes...]', 'install the etcd of etcd.install on hosts without it; starts nothing')
-    .option('--dry-run', 'print what would be installed where, change nothing')
-    .option('--file <file>', 'file for etcd.install, where the state was imported')
+  command(etcd, 'install [nodes...]', 'install etcd as configured in etcd.install on hosts that lack it, without starting it')
+    .option('--dry-run', 'print the plan for each host without making changes')
+    .option('--file <file>', 'file referenced by etcd.install; needed after a state import')
     .action((nodes: string[], options: { dryRun?: boolean; file?: string }) =>
       runCommand(async () =>
         (await import('../commands/etcd-install.js')).etcdInstall(await context(), {

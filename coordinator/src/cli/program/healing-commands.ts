@@ -1,4 +1,4 @@
-/** What agents do by themselves: looking at it, and holding it. */
+/** Registers the commands that monitor, pause and resume automatic repair. */
 import {
   command,
   commandGroup,
@@ -33,14 +33,14 @@ export function healingCommands(): void {
         }),
       ),
     );
-  command(heal, 'resume', 'end a pause').action(() =>
+  command(heal, 'resume', 'resume repairs on all nodes').action(() =>
     runCommand(async () => (await import('../commands/heal.js')).healResume(await context())),
   );
   command(program, 'events', 'show the event log of all agents')
-    .option('--follow', 'print new events until Ctrl-C')
-    .option('--node <name>', 'only events of this node')
-    .option('--since <duration>', 'only events newer than this, such as 1h', duration)
-    .option('--limit <n>', 'maximum number of events (100 where --since is not given)', wholeNumber)
+    .option('--follow', 'stream new events until interrupted')
+    .option('--node <name>', 'filter by node')
+    .option('--since <duration>', 'show only events newer than this, such as 1h', duration)
+    .option('--limit <n>', 'maximum number of events; defaults to 100 unless --since is set', wholeNumber)
     .action((options: EventOptions) =>
       runCommand(
         async () => {

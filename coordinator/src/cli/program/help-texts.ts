@@ -1,4 +1,4 @@
-/** The order and the groups in which help lists the commands, and two examples of each. */
+/** Defines how commands are grouped and ordered in the help, with two examples per command. */
 import type { Command } from 'commander';
 
 const groups = {
@@ -14,14 +14,14 @@ const groups = {
     'apply',
     'env',
   ],
-  'Look:': ['status', 'health', 'explain', 'events', 'audit', 'support-bundle'],
+  'Inspect:': ['status', 'health', 'explain', 'events', 'audit', 'support-bundle'],
   'Repair:': ['heal', 'member', 'node', 'recover'],
   'Back up and restore:': ['snapshot', 'restore', 'state'],
   'Maintain:': ['certs', 'auth', 'restart', 'upgrade', 'data', 'compact', 'defrag', 'quota', 'alarm'],
-  'Try:': ['playground'],
+  'Experiment:': ['playground'],
 } as const;
 
-/** By the words of the command; what follows the program's name. */
+/** Keyed by command path. The examples omit the program name. */
 export const examples: Readonly<Record<string, readonly [string, string]>> = {
   template: ['template > cluster.yaml', 'template --schema > cluster.schema.json'],
   init: ['init -f cluster.yaml', '--state ./state init -f cluster.yaml'],
@@ -84,14 +84,14 @@ export const examples: Readonly<Record<string, readonly [string, string]>> = {
   'playground demo': ['playground demo', 'playground demo --nodes 5'],
 };
 
-/** Called once, when every command is there. */
+/** Call once, after all commands are registered. */
 export function arrangeHelp(program: Command): void {
   const order = Object.values(groups).flat() as readonly string[];
   for (const [heading, names] of Object.entries(groups))
     for (const each of program.commands)
       if ((names as readonly string[]).includes(each.name())) each.helpGroup(heading);
   (program.commands as Command[]).sort((a, b) => order.indexOf(a.name()) - order.indexOf(b.name()));
-  // What commander adds itself: `help`.
+  // Heading for commander's built-in `help` command.
   program.commandsGroup('Help:');
   for (const each of program.commands) addExamples(program, each, each.name());
 }

@@ -1,4 +1,4 @@
-/** Room in etcd's database: its history, its gaps, its limit, and the alarms that tell of its end. */
+/** Registers the `compact`, `defrag`, `restart`, `upgrade`, `alarm` and `quota` commands. */
 import { InvalidArgumentError } from 'commander';
 import {
   command,
@@ -32,9 +32,9 @@ interface RestartOptions {
 
 export function maintenanceCommands(): void {
   command(program, 'compact', 'compact the key history; current values are kept')
-    .option('--revision <n>', 'compact at this revision instead of the newest', revision)
-    .option('--keep <n>', 'number of revisions to keep before the newest', wholeNumber, 0)
-    .option('-y, --yes', 'do not ask')
+    .option('--revision <n>', 'compact at this revision instead of the latest', revision)
+    .option('--keep <n>', 'number of past revisions to keep', wholeNumber, 0)
+    .option('-y, --yes', 'skip the confirmation prompt')
     .action((options: { revision?: string; keep: number; yes?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/compact.js')).compact(await context(), {
@@ -44,10 +44,10 @@ export function maintenanceCommands(): void {
         }),
       ),
     );
-  command(program, 'defrag [nodes...]', 'defragment members one at a time, the leader last')
-    .option('--dry-run', 'print the order, change nothing')
-    .option('--force', 'ignore a known defect of this etcd version')
-    .option('-y, --yes', 'skip members that are down; writes may stop for some seconds')
+  command(program, 'defrag [nodes...]', 'defragment members one at a time, leader last')
+    .option('--dry-run', 'print the member order without making changes')
+    .option('--force', 'proceed despite a known bug in this etcd version')
+    .option('-y, --yes', 'skip members that are down; may block writes for several seconds')
     .action((nodes: string[], options: { dryRun?: boolean; force?: boolean; yes?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/defrag.js')).defrag(await context(), {
@@ -58,13 +58,13 @@ export function maintenanceCommands(): void {
         }),
       ),
     );
-  command(program, 'restart [nodes...]', 'restart members one at a time, the leader last (default: all)')
-    .option('--pending', 'only members that wait for a restart, as status shows')
-    .option('--reboot', 'restart whole hosts, for the updates of their system')
-    .option('--canary <node>', 'restart this member first, then watch the cluster before the next')
-    .option('--soak <duration>', 'how long to watch after the canary, such as 10m', duration, soakMsDefault)
-    .option('--dry-run', 'print the order, change nothing')
-    .option('-y, --yes', 'do not ask')
+  command(program, 'restart [nodes...]', 'restart members one at a time, leader last (default: all)')
+    .option('--pending', 'restart only members with a pending restart, as shown by status')
+    .option('--reboot', 'reboot the hosts, for example to apply OS updates')
+    .option('--canary <node>', 'restart this member first, then monitor the cluster before continuing')
+    .option('--soak <duration>', 'how long to monitor the cluster after the canary, such as 10m', duration, soakMsDefault)
+    .option('--dry-run', 'print the member order without making changes')
+    .option('-y, --yes', 'skip the confirmation prompt')
     .action((nodes: string[], options: RestartOptions) =>
       runAndRenew(
         async (given) =>
@@ -83,14 +83,14 @@ export function maintenanceCommands(): void {
   command(
     program,
     'upgrade',
-    'restart members with another version of etcd, one at a time, after a tested snapshot',
+    'take a verified snapshot, then upgrade etcd one member at a time',
   )
-    .option('--canary <node>', 'upgrade this member first, then watch the cluster before the next')
-    .option('--soak <duration>', 'how long to watch after the canary, such as 1h', duration, soakMsDefault)
-    .option('--snapshot <file>', 'file for the snapshot (default: a new file in this directory)')
-    .option('--dry-run', 'print the order and what stands against it, restart nothing')
-    .option('--exit-code', 'with --dry-run: exit with 8 when a member has another version')
-    .option('-y, --yes', 'do not ask')
+    .option('--canary <node>', 'upgrade this member first, then monitor the cluster before continuing')
+    .option('--soak <duration>', 'how long to monitor the cluster after the canary, such as 1h', duration, soakMsDefault)
+    .option('--snapshot <file>', 'snapshot path (default: a new file in the current directory)')
+    .option('--dry-run', 'print the upgrade order and any blockers without restarting members')
+    .option('--exit-code', 'with --dry-run, exit with code 8 if any member needs upgrading')
+    .option('-y, --yes', 'skip the confirmation prompt')
     .action((options: UpgradeOptions) =>
       runAndRenew(
         async (given) =>
@@ -106,23 +106,23 @@ export function maintenanceCommands(): void {
       ),
     );
   const alarm = commandGroup('alarm', 'list and disarm etcd alarms');
-  command(alarm, 'list', 'list active alarms and how to end them').action(() =>
+  command(alarm, 'list', 'list active alarms and how to clear them').action(() =>
     runCommand(async () => (await import('../commands/alarm.js')).alarmList(await context())),
   );
   command(
     alarm,
     'disarm [type]',
-    'disarm an alarm whose cause is gone, then test a write on every member',
+    'disarm an alarm once its cause is fixed, then test a write on every member',
   ).action((type: string | undefined) =>
     runCommand(async () => (await import('../commands/alarm.js')).alarmDisarm(await context(), type)),
   );
   const quota = commandGroup('quota', 'show or set the database size quota').action(() =>
     runCommand(async () => (await import('../commands/quota.js')).quota(await context())),
   );
-  const set = command(quota, 'set', 'set the quota; restarts members one at a time, the leader last');
+  const set = command(quota, 'set', 'set the quota with a rolling restart, leader last');
   set
     .argument('<size>', 'size, such as 4GiB, 512MiB or 4294967296', bytesOf)
-    .option('-y, --yes', 'do not ask')
+    .option('-y, --yes', 'skip the confirmation prompt')
     .action((bytes: number, options: { yes?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/quota.js')).quotaSet(await context(), {
@@ -134,7 +134,7 @@ export function maintenanceCommands(): void {
 }
 
 function revision(text: string): string {
-  if (!/^[1-9]\d{0,18}$/.test(text)) throw new InvalidArgumentError('It is no revision.');
+  if (!/^[1-9]\d{0,18}$/.test(text)) throw new InvalidArgumentError('Expected a positive revision number.');
   return text;
 }
 

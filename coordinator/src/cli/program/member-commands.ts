@@ -1,4 +1,4 @@
-/** Members of the cluster, and one node at a time. */
+/** Registers the `member`, `explain` and `node` commands. */
 import { command, commandGroup, context, duration, program, runCommand } from './program.js';
 
 interface ChangeOptions {
@@ -6,7 +6,7 @@ interface ChangeOptions {
   readonly yes?: boolean;
 }
 
-/** A large database takes minutes to arrive at a new member. */
+/** Transferring a large database to a new member takes minutes. */
 const replaceMsDefault = 10 * 60_000;
 
 export function memberCommands(): void {
@@ -14,17 +14,17 @@ export function memberCommands(): void {
   command(member, 'list', "print etcd's member list").action(() =>
     runCommand(async () => (await import('../commands/members.js')).memberList(await context())),
   );
-  command(member, 'remove <node>', 'remove the member of a host that is gone for good')
-    .option('--dry-run', 'print the safety checks, change nothing')
-    .option('-y, --yes', 'do not ask')
+  command(member, 'remove <node>', 'remove a member whose host is permanently gone')
+    .option('--dry-run', 'print the safety checks without making changes')
+    .option('-y, --yes', 'skip the confirmation prompt')
     .action((node: string, options: ChangeOptions) =>
       runCommand(async () =>
         (await import('../commands/member-remove.js')).memberRemove(await context(), node, flags(options)),
       ),
     );
-  command(member, 'replace <node>', 'rebuild the member of a node from the others')
-    .option('--dry-run', 'print safety checks and steps, change nothing')
-    .option('-y, --yes', 'do not ask')
+  command(member, 'replace <node>', "rebuild a node's member from the rest of the cluster")
+    .option('--dry-run', 'print the safety checks and steps without making changes')
+    .option('-y, --yes', 'skip the confirmation prompt')
     .option(
       '--timeout <duration>',
       'stop watching after this time; the agent continues the repair',
@@ -39,11 +39,11 @@ export function memberCommands(): void {
         }),
       ),
     );
-  command(program, 'explain <node>', 'explain the state of a node and what to do').action((node: string) =>
+  command(program, 'explain <node>', "explain a node's state and suggest next steps").action((node: string) =>
     runCommand(async () => (await import('../commands/explain.js')).explain(await context(), node)),
   );
-  const node = commandGroup('node', 'confirm changes of a host');
-  command(node, 'accept-disk <node>', 'accept a new, empty file system under the data directory').action(
+  const node = commandGroup('node', 'confirm changes to a host, such as a new disk');
+  command(node, 'accept-disk <node>', 'accept a new, empty file system for the data directory').action(
     (name: string) =>
       runCommand(async () => (await import('../commands/node.js')).acceptDisk(await context(), name)),
   );

@@ -1,4 +1,4 @@
-/** Whatever a document or a screen tells to type is a command that there is, with options that it has. */
+/** Checks that every command and option mentioned in the docs or in program output exists. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { expect, it } from 'vitest';
@@ -14,7 +14,7 @@ function inDocument(text: string): string[] {
   return code.flatMap((piece) => found(piece, /^(?:.*[;&(] *)?$/));
 }
 
-/** In strings, where it stands at the beginning, or after what introduces a command. */
+/** Finds commands at the start of a string or after a prefix such as `next:`. */
 function inSource(text: string): string[] {
   return text
     .replaceAll(/\$\{(coordinator\(\)|ownCommand)\}/g, 'coordinator')
@@ -60,10 +60,10 @@ it('what cannot be typed is seen', () => {
   expect(objection('coordinator --state DIR member remove NODE --yes')).toBeUndefined();
 });
 
-/** Commands in strings that leave out the `--state` that the user gave: pasted, they would act on another cluster. */
+/** Finds commands that omit the user's `--state` and could target the wrong cluster if pasted. */
 function withoutState(text: string): string[] {
   const spelled = new RegExp(`\\bcoordinator (${commandsOnState.join('|')})\\b`);
-  // What a lock is held for, and what is stored, is no command to paste.
+  // Lock descriptions and stored commands are not meant to be pasted.
   const isOther =
     /\.(?:lock|whileLocked)\(|StateDir\.create\(|(?:change|note)Saved\(|^export const \w+Command = |^\s*(\/\/|\/?\*)/;
   return text.split('\n').filter((line) => spelled.test(line) && !isOther.test(line));
@@ -85,7 +85,7 @@ it('the Chinese README has the commands of the English one', () => {
     [...readFileSync(join(root, name), 'utf8').matchAll(/^```\n([\s\S]*?)^```$/gm)]
       .flatMap(([, block]) => block!.split('\n'))
       .map((line) => line.replace(/\s+#.*$/, ''))
-      // What is drawn is no command.
+      // Skip diagrams.
       .filter((line) => /^[.a-z]/.test(line));
   expect(commandsOf('README.zh-CN.md')).toEqual(commandsOf('README.md'));
   expect(commandsOf('README.md').length).toBeGreaterThan(10);

@@ -1,17 +1,17 @@
-/** A cluster on this machine. */
+/** Registers the `playground` commands, which run a local cluster. */
 import type { Fault } from '../playground/break-node.js';
 import { command, commandGroup, context, duration, print, runCommand, wholeNumber } from './program.js';
 
-/** Lines of what happens, as it happens; the data goes to stdout. */
+/** Writes live progress to stderr, leaving stdout for data. */
 const tell = (text: string) => void process.stderr.write(`${text}\n`);
 
 export function playgroundCommands(): void {
-  const playground = commandGroup('playground', 'run a cluster of real agents and etcds on this machine');
+  const playground = commandGroup('playground', 'run a local test cluster with real agents and etcd');
   command(playground, 'up', 'create a playground, or start a stopped one')
     .option('--nodes <n>', 'number of nodes', wholeNumber, 3)
-    .option('--dir <dir>', 'directory of the playground (default: under ~/.local/state)')
-    .option('--etcd <path>', 'etcd program (default: ETCD_BIN, else the one on the PATH)')
-    .option('--detach', 'return when it is healthy instead of serving until Ctrl-C')
+    .option('--dir <dir>', 'playground directory (default: under ~/.local/state)')
+    .option('--etcd <path>', 'etcd binary (default: ETCD_BIN, or etcd on the PATH)')
+    .option('--detach', 'run in the background once the cluster is healthy')
     .action((options: { nodes: number; dir?: string; etcd?: string; detach?: boolean }) =>
       runCommand(async () => {
         const { progress } = await context();
@@ -29,7 +29,7 @@ export function playgroundCommands(): void {
       }, 'own'),
     );
   command(playground, 'status', "show the playground's status")
-    .option('--dir <dir>', 'directory of the playground')
+    .option('--dir <dir>', 'playground directory')
     .action((options: { dir?: string }) =>
       runCommand(async () =>
         (await import('../playground/commands/playground.js')).playgroundStatus(
@@ -38,15 +38,15 @@ export function playgroundCommands(): void {
         ),
       ),
     );
-  command(playground, 'break <node>', 'break one etcd and watch its repair; NODE may be leader or follower')
-    .option('--kill', 'SIGKILL its etcd')
-    .option('--hang', 'SIGSTOP its etcd')
-    .option('--wipe', 'kill its etcd and delete its data')
-    .option('--corrupt', 'kill its etcd and flip bytes in the middle of its log')
-    .option('--remove', 'remove its member through another one')
-    .option('--no-follow', 'return at once instead of watching the repair')
+  command(playground, 'break <node>', 'inject a fault and watch the repair; NODE is a node name, leader or follower')
+    .option('--kill', 'kill etcd with SIGKILL')
+    .option('--hang', 'suspend etcd with SIGSTOP')
+    .option('--wipe', 'kill etcd and delete its data')
+    .option('--corrupt', 'kill etcd and corrupt its WAL')
+    .option('--remove', 'remove the member from the cluster')
+    .option('--no-follow', 'return immediately instead of watching the repair')
     .option('--timeout <duration>', 'stop watching after this time', duration, 120_000)
-    .option('--dir <dir>', 'directory of the playground')
+    .option('--dir <dir>', 'playground directory')
     .action(
       (
         node: string,
@@ -67,8 +67,8 @@ export function playgroundCommands(): void {
         }, 'own'),
     );
   command(playground, 'down', 'stop the playground and remove its directory')
-    .option('--dir <dir>', 'directory of the playground')
-    .option('--keep', 'keep the directory; playground up continues with the same data')
+    .option('--dir <dir>', 'playground directory')
+    .option('--keep', 'keep the directory so that playground up can reuse the data')
     .action((options: { dir?: string; keep?: boolean }) =>
       runCommand(async () =>
         (await import('../playground/commands/playground.js')).playgroundDown((await context()).progress, {
@@ -77,9 +77,9 @@ export function playgroundCommands(): void {
         }),
       ),
     );
-  command(playground, 'demo', 'create a cluster, lose a member under load, repair it, check every write')
+  command(playground, 'demo', 'create a cluster, wipe a member under load, watch the repair and verify every write')
     .option('--nodes <n>', 'number of nodes', wholeNumber, 3)
-    .option('--etcd <path>', 'etcd program (default: ETCD_BIN, else the one on the PATH)')
+    .option('--etcd <path>', 'etcd binary (default: ETCD_BIN, or etcd on the PATH)')
     .action((options: { nodes: number; etcd?: string }) =>
       runCommand(async () => {
         const [{ demo }, { findEtcd }] = await Promise.all([

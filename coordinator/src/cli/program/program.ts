@@ -1,7 +1,6 @@
 /**
- * The command line's frame: global options, how a command is registered, how what it returns is printed, and the one error
- * boundary. Which commands there are is in the files beside this one; they load a command when it is asked for, so that
- * help and completion are quick.
+ * The CLI framework: global options, command registration, output and top-level error handling. The other files in this
+ * directory define the commands and import their implementations lazily, to keep help and completion fast.
  */
 import { Command, Help, InvalidArgumentError, Option } from 'commander';
 import { runAgainToResume } from '../../base/advice/again.js';
@@ -15,40 +14,43 @@ import { version } from '../../version.js';
 
 export const program = new Command('coordinator')
   .description(
-    'Bootstraps and watches etcd clusters through the etcd-agent of every host. Holds the CA keys.',
+    'Bootstraps and manages etcd clusters through the etcd-agent on each host. Holds the CA keys.',
   )
   .version(version, '-V, --version')
-  .option('--state <dir>', 'state directory (COORDINATOR_STATE; root: /var/lib/etcd-coordinator)')
+  .option('--state <dir>', 'state directory (env: COORDINATOR_STATE; default for root: /var/lib/etcd-coordinator)')
   .addOption(
-    new Option('-o, --output <format>', 'table, json or yaml').choices(outputFormats).default('table'),
+    new Option('-o, --output <format>', 'output format').choices(outputFormats).default('table'),
   )
   .addHelpText(
     'after',
     `
-Exit codes: 0 ok, 1 failed, 2 usage, 3 degraded but quorate, 4 no quorum, 5 unreachable,
-            6 refused by a safety gate, 7 certificate or identity,
+Exit codes: 0 ok, 1 failed, 2 usage, 3 degraded but has quorum, 4 no quorum, 5 unreachable,
+            6 refused by a safety check, 7 certificate or identity error,
             8 changes are pending, 130 interrupted.
 First steps: coordinator template > cluster.yaml; coordinator init -f cluster.yaml;
              coordinator install --package FILE; coordinator check; coordinator bootstrap.
-A whole cluster on this machine: coordinator playground up`,
+Try a local cluster: coordinator playground up`,
   )
   .configureHelp({ optionDescription: (option) => new Help().optionDescription(withTypedDefault(option)) })
-  .showHelpAfterError('(coordinator --help shows what there is)')
+  .showHelpAfterError('(run coordinator --help for usage)')
   .exitOverride()
-  // Before anything that a command may refuse.
+  // Set these first, because any error message may include a suggested command.
   .hook('preAction', () => {
     setStateFlag(program.opts<{ state?: string }>().state);
     setTypedWords(process.argv.slice(2));
   });
 
-/** For what commander throws where it has printed help, the version, or why a line cannot be used. Anything else is thrown on. */
+/**
+ * Returns the exit code for the error that commander throws after printing help, the version or a usage error. Rethrows
+ * other errors.
+ */
 export function exitCodeOf(error: unknown): number {
   const { code, exitCode } = error as { code?: string; exitCode?: number };
   if (code?.startsWith('commander.') !== true) throw error;
   return exitCode === 0 ? exitCodes.ok : exitCodes.usage;
 }
 
-/** Help shows a default as a person would type it. */
+/** Shows default values in the same format that the option accepts. */
 function withTypedDefault(option: Option): Option {
   const { defaultValue, parseArg } = option;
   if (parseArg === duration) option.defaultValueDescription = durationText(defaultValue as number);
@@ -60,11 +62,11 @@ export function command(parent: Command, nameAndArgs: string, description: strin
   return parent
     .command(nameAndArgs)
     .description(description)
-    .showHelpAfterError('(--help shows what there is)');
+    .showHelpAfterError('(add --help for usage)');
 }
 
 export function commandGroup(name: string, description: string): Command {
-  return program.command(name).description(description).showHelpAfterError('(--help shows what there is)');
+  return program.command(name).description(description).showHelpAfterError('(add --help for usage)');
 }
 
 const cancellation = new Cancellation();
@@ -84,8 +86,8 @@ export async function context(): Promise<CommandContext> {
 }
 
 /**
- * Runs a command and prints what it returns. Ctrl-C ends at once with 130, unless the command sees to it itself: whatever it
- * was doing can be run again.
+ * Runs a command and prints its result. Ctrl-C exits immediately with code 130 unless the command handles it. This is
+ * safe because every command can be rerun.
  */
 export async function runCommand(
   run: () => Promise<View>,
@@ -97,7 +99,7 @@ export async function runCommand(
         const answer = cancellation.request();
         if (answer.kind === 'deferred')
           process.stderr.write(
-            `\n${answer.step}; the command stops after that. Ctrl-C again stops it at once.\n`,
+            `\n${answer.step}; the command will stop after this step. Press Ctrl-C again to stop immediately.\n`,
           );
         if (answer.kind !== 'now') return;
         process.stderr.write(`\ninterrupted; ${runAgainToResume}\n`);
@@ -117,7 +119,7 @@ export async function runCommand(
   }
 }
 
-/** A command that changes a cluster; certificates that are due are renewed after it. */
+/** Runs a command that changes the cluster, then renews any certificates that are due. */
 export function runAndRenew(
   run: (context: CommandContext) => Promise<View>,
   dryRun: boolean | undefined,
@@ -142,17 +144,17 @@ export function outputFormat(): OutputFormat {
 }
 
 export function wholeNumber(text: string): number {
-  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('It is not a whole number.');
+  if (!/^\d{1,9}$/.test(text)) throw new InvalidArgumentError('Expected a whole number.');
   return Number(text);
 }
 
-/** How long a cluster is watched after a canary, if nothing else is said. */
+/** Default time to monitor the cluster after a canary. */
 export const soakMsDefault = 10 * 60_000;
 
-/** Milliseconds of `90s`, `30m` or `24h`. */
+/** Parses a duration such as `90s`, `30m` or `24h` into milliseconds. */
 export function duration(text: string): number {
   const ms = parseDuration(text);
   if (ms === undefined || ms === 0)
-    throw new InvalidArgumentError('It is not a duration such as 90s, 30m or 24h.');
+    throw new InvalidArgumentError('Expected a duration such as 90s, 30m or 24h.');
   return ms;
 }

@@ -1,8 +1,8 @@
-/** Going on without a quorum. */
+/** Registers the `recover` command. */
 import { Option } from 'commander';
 import { command, context, duration, program, runCommand } from './program.js';
 
-/** A large database is read in as a whole when etcd starts. */
+/** etcd reads the whole database at startup, which can take minutes. */
 const timeoutMsDefault = 5 * 60_000;
 
 interface RecoverOptions {
@@ -17,17 +17,17 @@ interface RecoverOptions {
 
 export function recoveryCommands(): void {
   command(program, 'recover', 'rebuild the cluster from one member after quorum loss')
-    .option('--give-up <node...>', 'unreachable hosts to go on without', [])
-    .option('--from <node>', 'take the data of this node (default: the most recent)')
+    .option('--give-up <node...>', 'continue without these unreachable nodes', [])
+    .option('--from <node>', "recover from this node's data (default: the most up-to-date node)")
     .addOption(
-      new Option('--resume', 'resume an interrupted recovery, or inform nodes that were away').conflicts(
+      new Option('--resume', 'resume an interrupted recovery, or update nodes that missed it').conflicts(
         'dryRun',
       ),
     )
-    .option('--dry-run', 'show the data of each node and what could be lost, change nothing')
-    .option('-y, --yes', 'do not ask; needs --confirm')
-    .option('--confirm <name>', 'name of the cluster, for scripts')
-    .option('--timeout <duration>', 'time limit for the members to start', duration, timeoutMsDefault)
+    .option('--dry-run', "show each node's data and the potential data loss without making changes")
+    .option('-y, --yes', 'skip the confirmation prompt; requires --confirm')
+    .option('--confirm <name>', 'cluster name; required with --yes')
+    .option('--timeout <duration>', 'how long to wait for the members to start', duration, timeoutMsDefault)
     .action((options: RecoverOptions) =>
       runCommand(async () => {
         const { recover, resumeRecovery } = await import('../commands/recover.js');

@@ -1,10 +1,10 @@
-/** Other data in the place of the cluster's, and taking that back. */
-import { InvalidArgumentError, Option } from 'commander';
+/** Registers the `restore` and `restore undo` commands. */
+import { type Command, Help, InvalidArgumentError, Option } from 'commander';
 import { command, context, duration, program, runCommand } from './program.js';
 
-/** A large database is read in as a whole when etcd starts. */
+/** etcd reads the whole database at startup, which can take minutes. */
 const timeoutMsDefault = 5 * 60_000;
-/** What an agent takes. */
+/** The largest revision bump that an agent accepts. */
 const bumpMax = 1_000_000_000_000;
 
 interface Common {
@@ -22,23 +22,23 @@ interface RestoreOptions extends Common {
 }
 
 export function restoreCommands(): void {
-  const restore = command(program, 'restore [file]', 'replace all data of the cluster with a snapshot')
-    .option('--without <node...>', 'nodes that are unreachable; they rejoin later', [])
+  const restore = command(program, 'restore [file]', 'replace all cluster data with a snapshot')
+    .option('--without <node...>', 'skip these unreachable nodes; they rejoin later', [])
     .option(
       '--bump-revision <n>',
-      'raise the revision by N (if left out: above every revision that clients have seen)',
+      'raise the revision by N; by default, it is raised above any revision that clients have seen',
       revisions,
     )
     .option('--skip-hash-check', "accept a copy of a member's database, which has no checksum")
     .addOption(
-      new Option('--resume', 'resume an interrupted restore, or inform nodes that were away').conflicts(
+      new Option('--resume', 'resume an interrupted restore, or update nodes that missed it').conflicts(
         'dryRun',
       ),
     )
-    .option('--dry-run', 'test the snapshot on the nodes and print the plan, change nothing')
-    .option('-y, --yes', 'do not ask; needs --confirm')
-    .option('--confirm <name>', 'name of the cluster, for scripts')
-    .option('--timeout <duration>', 'time limit for the members to start', duration, timeoutMsDefault)
+    .option('--dry-run', 'test the snapshot on the nodes and print the plan without changing the cluster')
+    .option('-y, --yes', 'skip the confirmation prompt; requires --confirm')
+    .option('--confirm <name>', 'cluster name; required with --yes')
+    .option('--timeout <duration>', 'how long to wait for the members to start', duration, timeoutMsDefault)
     .addHelpText('after', restoreHelp)
     .action((file: string | undefined, options: RestoreOptions) =>
       runCommand(async () => {
@@ -57,18 +57,30 @@ export function restoreCommands(): void {
         });
       }),
     );
-  command(restore, 'undo', 'undo the newest restore: put the former data back on every node').action(
-    (_options: unknown, own: { optsWithGlobals(): Common }) =>
+  command(restore, 'undo', 'undo the latest restore and return every node to its previous data')
+    .configureHelp({
+      ...restore.configureHelp(),
+      visibleOptions: (undo) => [...undoHelpOptions(restore), ...new Help().visibleOptions(undo)],
+    })
+    .action((_options: unknown, own: { optsWithGlobals(): Common }) =>
       runCommand(async () =>
         (await import('../commands/restore-undo.js')).restoreUndo(
           await context(),
           flags(own.optsWithGlobals()),
         ),
       ),
-  );
+    );
 }
 
-/** `--without NODE...` takes all words that follow it, the file too where that comes last. */
+/** `restore` parses the options for `restore undo`, so commander does not list them in the subcommand's help by default. */
+function undoHelpOptions(restore: Command): Option[] {
+  return [
+    new Option('--dry-run', 'print the plan without changing the cluster'),
+    ...restore.options.filter((option) => ['without', 'yes', 'confirm', 'timeout'].includes(option.name())),
+  ];
+}
+
+/** `--without NODE...` consumes all following arguments, so a trailing file name must be split off again. */
 export function fileAndNodes(
   file: string | undefined,
   without: readonly string[],
@@ -84,10 +96,10 @@ function flags({ without, dryRun, yes, confirm, timeout }: Common) {
 
 function revisions(text: string): number {
   const number = /^\d{1,13}$/.test(text) ? Number(text) : Number.NaN;
-  if (!(number <= bumpMax)) throw new InvalidArgumentError(`It is not a number from 0 to ${bumpMax}.`);
+  if (!(number <= bumpMax)) throw new InvalidArgumentError(`Expected a number from 0 to ${bumpMax}.`);
   return number;
 }
 
 const restoreHelp = `
-Nothing is stopped before the snapshot has arrived on every node and was tried there, and nothing is deleted: the data of
-before is moved aside and comes back with coordinator restore undo. Interrupted: coordinator restore --resume.`;
+etcd keeps running until the snapshot has been uploaded and tested on every node. The existing data is moved aside, not
+deleted. To roll back, run coordinator restore undo. To resume after an interruption, run coordinator restore --resume.`;

@@ -1,4 +1,4 @@
-/** Snapshots of the cluster's data. */
+/** Registers the `snapshot` commands. */
 import { command, commandGroup, context, duration, runAndRenew, runCommand, wholeNumber } from './program.js';
 
 const keepDefault = 8;
@@ -7,8 +7,8 @@ const maxAgeMsDefault = 30 * 24 * 60 * 60 * 1000;
 export function snapshotCommands(): void {
   const snapshot = commandGroup('snapshot', 'save, list, verify and prune snapshots');
   command(snapshot, 'save [file]', 'save a snapshot, from a follower if possible')
-    .option('--from <node>', 'take it from this node, even if its member has lost the others')
-    .option('--verify', 'also test-restore it, as snapshot verify does')
+    .option('--from <node>', 'take the snapshot from this node, even if it has lost contact with the cluster')
+    .option('--verify', 'verify the snapshot with a test restore')
     .action((file: string | undefined, options: { from?: string; verify?: boolean }) =>
       runAndRenew(
         async (given) =>
@@ -20,7 +20,7 @@ export function snapshotCommands(): void {
         false,
       ),
     );
-  command(snapshot, 'list', 'list snapshots saved here and on agents').action(() =>
+  command(snapshot, 'list', 'list snapshots saved locally and on agents').action(() =>
     runCommand(async () => (await import('../commands/snapshot-list.js')).snapshotList(await context())),
   );
   command(
@@ -38,12 +38,12 @@ export function snapshotCommands(): void {
     .option('--keep <count>', 'number of verified snapshots to keep', wholeNumber, keepDefault)
     .option(
       '--max-age <duration>',
-      'delete older ones, except the newest verified one',
+      'delete snapshots older than this, except the newest verified one',
       duration,
       maxAgeMsDefault,
     )
-    .option('--dry-run', 'print what would be deleted, change nothing')
-    .option('-y, --yes', 'do not ask')
+    .option('--dry-run', 'list the snapshots to prune without deleting them')
+    .option('-y, --yes', 'skip the confirmation prompt')
     .action((options: { keep: number; maxAge: number; dryRun?: boolean; yes?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/snapshot-prune.js')).snapshotPrune(await context(), {

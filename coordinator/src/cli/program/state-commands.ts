@@ -1,25 +1,25 @@
-/** The coordinator's own state, on the way to another host. */
+/** Registers the commands that export, import and refresh the state directory. */
 import { command, commandGroup, context, runCommand } from './program.js';
 
 export function stateCommands(): void {
-  const state = commandGroup('state', "export, import or refresh the coordinator's state, CA keys included");
-  command(state, 'export <file>', 'export the state into an encrypted file')
-    .option('--passphrase-file <file>', 'file with the passphrase in its first line')
+  const state = commandGroup('state', "export, import or refresh the coordinator's state; exports include the CA keys");
+  command(state, 'export <file>', 'export the state to an encrypted file')
+    .option('--passphrase-file <file>', 'read the passphrase from the first line of this file')
     .action((file: string, options: { passphraseFile?: string }) =>
       runCommand(async () =>
         (await import('../commands/state.js')).exportState(await context(), file, options.passphraseFile),
       ),
     );
   command(state, 'import <file>', 'import an exported state into a new state directory')
-    .option('--passphrase-file <file>', 'file with the passphrase in its first line')
+    .option('--passphrase-file <file>', 'read the passphrase from the first line of this file')
     .action((file: string, options: { passphraseFile?: string }) =>
       runCommand(async () =>
         (await import('../commands/state.js')).importState(await context(), file, options.passphraseFile),
       ),
     );
-  command(state, 'refresh', 'update a stale state from the agents; the cluster is not changed')
+  command(state, 'refresh', 'update a stale state directory from the agents without changing the cluster')
     .option('-f, --file <file>', 'topology with the current addresses, if every agent has moved')
-    .option('--dry-run', 'print the differences, change nothing')
+    .option('--dry-run', 'print the differences without making changes')
     .action((options: { file?: string; dryRun?: boolean }) =>
       runCommand(async () => (await import('../commands/state.js')).refresh(await context(), options)),
     );

@@ -1,4 +1,4 @@
-/** The program with all of its commands: for main.ts to run, and for manual page and shell completion to be made from. */
+/** Assembles the full CLI. Used by main.ts and to generate the man page and shell completions. */
 import { auditCommands } from './audit-commands.js';
 import { accessCommands, certificateCommands } from './certificate-commands.js';
 import { clusterCommands } from './cluster-commands.js';

@@ -1,4 +1,4 @@
-/** What a bug report needs to know of a cluster: versions, status, events and recent logs. No keys, tokens or data of etcd. */
+/** Collects versions, status, events and recent logs for a bug report. Excludes keys, tokens and etcd data. */
 import { shareableText } from '@etcd-agent/platform';
 import { logBytesMax } from '@etcd-agent/protocol';
 import { type Answers, askAgents, withAgents } from '../../cluster/core/ask-agents.js';
@@ -37,14 +37,14 @@ export async function collect(cluster: Cluster): Promise<Collected> {
   };
   const topology = (await cluster.state.text('cluster.yaml')) ?? '';
   const files: readonly BundledFile[] = [
-    { path: 'versions.json', what: 'versions of the coordinator and the agents', text: json(versions) },
+    { path: 'versions.json', what: 'coordinator and agent versions', text: json(versions) },
     {
       path: 'status.json',
       what: 'health of the cluster, members, agents and certificates',
       text: json(status),
     },
-    { path: 'cluster.yaml', what: 'the topology, with names and addresses of the hosts', text: topology },
-    // The agent's own log is in no journal without systemd.
+    { path: 'cluster.yaml', what: 'topology, including host names and addresses', text: topology },
+    // Skip empty files, such as the agent log on a host without a systemd journal.
     ...answers.answered.flatMap(({ value }) => value.files.filter(({ text }) => text !== '')),
   ];
   return {
@@ -53,7 +53,7 @@ export async function collect(cluster: Cluster): Promise<Collected> {
   };
 }
 
-/** One that cannot tell a part tells why instead: an older agent does not know every question. */
+/** If a request fails, its file contains the error instead. Older agents do not support every method. */
 async function filesOfNode(link: NodeLink): Promise<{ version: string; files: readonly BundledFile[] }> {
   const { name } = link.nodeAddress;
   const log = async (of: 'agent' | 'etcd') => {
@@ -74,10 +74,10 @@ async function filesOfNode(link: NodeLink): Promise<{ version: string; files: re
     version: link.hello.version,
     files: [
       file('observation.json', 'state of etcd, its data directory and certificates', json(observation)),
-      file('healing.json', 'policy, repairs, and what the agent waits for', json(healing)),
-      file('events.jsonl', `the last ${eventsMax} events of the agent`, events),
-      file('agent.log', 'the end of the log of etcd-agent', agentLog),
-      file('etcd.log', 'the end of the log of etcd, without requests', etcdLog),
+      file('healing.json', 'healing policy, repairs and wait reasons', json(healing)),
+      file('events.jsonl', `last ${eventsMax} agent events`, events),
+      file('agent.log', 'recent etcd-agent log lines', agentLog),
+      file('etcd.log', 'recent etcd log lines, excluding requests', etcdLog),
     ],
   };
 }

@@ -1,4 +1,4 @@
-/** Files as one .tar.gz that only its owner can read. */
+/** Writes a .tar.gz archive that only its owner can read. */
 import { open, rm } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
@@ -7,14 +7,14 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { BundledFile } from './collect.js';
 
-/** Throws Failure where the file exists or cannot be written; then nothing is left of it. */
+/** Throws Failure if the file already exists or cannot be written. Leaves no partial file behind. */
 export async function writeBundle(
   path: string,
   folder: string,
   files: readonly BundledFile[],
 ): Promise<void> {
   const handle = await open(path, 'wx', 0o600).catch((error: NodeJS.ErrnoException) => {
-    const what = error.code === 'EEXIST' ? `${path} exists already` : `cannot write ${path} (${error.code})`;
+    const what = error.code === 'EEXIST' ? `${path} already exists` : `cannot write ${path} (${error.code})`;
     throw new Failure({ exit: 'refused', what, ...refusals.fileExists() }, { cause: error });
   });
   const archive = pack();

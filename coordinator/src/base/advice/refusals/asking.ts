@@ -1,4 +1,4 @@
-/** Refusals about what was typed, and before something that a person is to agree to. */
+/** Advice for invalid arguments and missing confirmations. */
 import { coordinator, sameCommand } from '../coordinator.js';
 import { shellWord } from '../shell-word.js';
 
@@ -8,12 +8,12 @@ export const askingRefusals = {
     next: sameCommand('--yes', '--confirm', shellWord(cluster)),
   }),
   otherName: () => ({
-    next: 'look whether this is the state of the right cluster (--state DIR), then run the command again',
+    next: 'check that the state directory (--state DIR) belongs to the intended cluster, then run the command again',
   }),
   declined: () => ({ next: sameCommand() }),
-  needsPassphrase: () => ({ next: 'give --passphrase-file FILE' }),
-  needsReason: () => ({ next: `${coordinator()} heal pause --for 1h --reason "what for"` }),
-  fileExists: () => ({ next: 'name another file' }),
-  noDirectory: () => ({ next: 'make it, or name a file elsewhere' }),
+  needsPassphrase: () => ({ next: 'pass --passphrase-file FILE' }),
+  needsReason: () => ({ next: `${coordinator()} heal pause --for 1h --reason "maintenance"` }),
+  fileExists: () => ({ next: 'choose a different file name' }),
+  noDirectory: () => ({ next: 'create the directory, or choose a different path' }),
   noSuchOperation: () => ({ next: `${coordinator()} audit list` }),
 };

@@ -1,36 +1,36 @@
-/** Refusals of a bootstrap: what could start a second cluster, forget writes, or touch data that is not its own. */
+/** Advice for a bootstrap that was refused because it could start a second cluster, lose writes or modify foreign data. */
 import { coordinator } from '../coordinator.js';
 import type { About } from '../row.js';
 
 export const bootstrapRefusals = {
   unfinishedDiffers: () => ({
-    next: `put the topology back, or ${coordinator()} bootstrap --reset to begin anew`,
+    next: `revert the topology, or start over: ${coordinator()} bootstrap --reset`,
   }),
   runningDiffers: () => ({
-    next: 'put the topology back: a bootstrap changes neither members nor etcd settings of a cluster that runs',
+    next: 'revert the topology: bootstrap cannot change the members or etcd settings of a running cluster',
   }),
   hostReinstalled: ({ node }: About) => ({
     next: `if the host was reinstalled: ${coordinator()} token ${node} --replace, enrol it with that token, then ${coordinator()} bootstrap`,
   }),
   formerMemberUnknown: ({ node }: About) => ({
-    cause: 'etcd does not answer, and without a quorum no place can be taken over',
-    next: `${coordinator()} status; where the quorum is lost for good: ${coordinator()} recover --give-up ${node}, and then this again`,
+    cause: 'etcd is not responding, and a member cannot be replaced without a quorum',
+    next: `${coordinator()} status; if quorum is permanently lost: ${coordinator()} recover --give-up ${node}, then rerun this command`,
   }),
   repairsItself: ({ node }: About) => ({
-    next: `its agent repairs it, without a bootstrap; what it waits for: ${coordinator()} explain ${node}`,
+    next: `the agent repairs the member without a bootstrap; to check its progress: ${coordinator()} explain ${node}`,
   }),
   foreignData: ({ node, dataDir }: { node: string; dataDir: string }) => ({
-    next: `look at it, then on ${node}: mv ${dataDir} ${dataDir}.old`,
+    next: `inspect the data, then on ${node}: mv ${dataDir} ${dataDir}.old`,
   }),
-  formerData: () => ({ next: `${coordinator()} bootstrap --reset   # moves it aside` }),
+  formerData: () => ({ next: `${coordinator()} bootstrap --reset   # moves the data aside` }),
   resetOfLiving: () => ({
-    next: 'stop etcd on every node and move the data dirs aside yourself, then begin with a new state: coordinator --state NEWDIR init -f cluster.yaml',
+    next: 'stop etcd on every node, move the data directories aside manually, then create a new state directory: coordinator --state NEWDIR init -f cluster.yaml',
   }),
-  resetUnderWay: () => ({ next: `${coordinator()} bootstrap --reset; then this command again` }),
+  resetUnderWay: () => ({ next: `${coordinator()} bootstrap --reset; then rerun this command` }),
   checksFailed: () => ({ next: `${coordinator()} check   # shows every check on every node` }),
   otherMembers: () => ({ next: `${coordinator()} member list; ${coordinator()} heal status` }),
   notHealthyInTime: ({ node, command }: { node: string; command: string }) => ({
-    cause: "etcd's own log says why",
-    next: `${coordinator()} explain ${node}, and the log of etcd there; then run ${command} again: it goes on from here`,
+    cause: 'see the etcd log for details',
+    next: `${coordinator()} explain ${node}, and check the etcd log on that node; then run ${command} again to resume`,
   }),
 };

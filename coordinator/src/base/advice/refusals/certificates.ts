@@ -1,4 +1,4 @@
-/** Refusals about certificates and their CAs. */
+/** Advice for certificate and CA errors. */
 import { runAgainToResume } from '../again.js';
 import { coordinator, sameCommand } from '../coordinator.js';
 
@@ -11,14 +11,14 @@ export const certificateRefusals = {
   }),
   abortRotation: () => ({ next: `${coordinator()} certs rotate-ca --abort   # returns to the previous CAs` }),
   unusableCa: () => ({
-    next: `name a usable CA under pki in the topology, or restore the previous file, then: ${coordinator()} apply -f FILE`,
+    next: `configure a usable CA under pki in the topology, or restore the previous file, then: ${coordinator()} apply -f FILE`,
   }),
-  unusableFirstCa: () => ({ next: `name a usable CA under pki in the topology, then: ${sameCommand()}` }),
+  unusableFirstCa: () => ({ next: `configure a usable CA under pki in the topology, then: ${sameCommand()}` }),
   needsRequest: () => ({
     next: `${coordinator()} certs client NAME --csr FILE   # or --out DIR, for a new key`,
   }),
   noRotation: () => ({ next: `${coordinator()} certs check` }),
-  clientFilesExist: () => ({ next: 'name another directory with --out DIR' }),
+  clientFilesExist: () => ({ next: 'choose a different directory with --out DIR' }),
   serialRevoked: () => ({
     cause: 'the CA returned a revoked certificate, or reused its serial number',
     next: 'have the CA issue that certificate with a new serial number, then run the command again',
@@ -32,20 +32,20 @@ export const certificateRefusals = {
     next: `${coordinator()} auth status   # deny access through the roles of its etcd user instead`,
   }),
   noSuchClient: () => ({ next: `${coordinator()} certs list` }),
-  agentsNameless: () => ({ next: `${coordinator()} certs renew, with a current etcd-agent on every host` }),
+  agentsNameless: () => ({ next: `upgrade etcd-agent on every host, then: ${coordinator()} certs renew` }),
   nameAnotherCa: () => ({
-    next: `name the new CA under pki in the topology, then: ${coordinator()} apply -f FILE; ${sameCommand()}`,
+    next: `configure the new CA under pki in the topology, then: ${coordinator()} apply -f FILE; ${sameCommand()}`,
   }),
   requestsWait: () => ({
-    next: `have each NAME.csr there signed, put the certificate beside it as NAME.pem, then ${runAgainToResume}`,
+    next: `have each NAME.csr signed, save the certificate as NAME.pem in the same directory, then ${runAgainToResume}`,
   }),
   signerIssuerUnknown: () => ({
     next: `put the issuing CA first in the cert file and apply the topology (before the first bootstrap, initialize a new state directory), or correct the signer; then ${runAgainToResume}`,
   }),
-  signerFailed: () => ({ next: `mend what signs, then ${runAgainToResume}` }),
+  signerFailed: () => ({ next: `fix the signer, then ${runAgainToResume}` }),
   cannotCertify: () => ({
     cause: 'applications keep working during a rotation only if the current CA can cross-sign the new root',
     next: 'restore the previous topology file and apply it, or rotate with --stolen, which disconnects applications until they have new files',
   }),
-  agentsTooOld: () => ({ next: `update the package etcd-agent there, then: ${sameCommand()}` }),
+  agentsTooOld: () => ({ next: `upgrade the etcd-agent package on those hosts, then: ${sameCommand()}` }),
 };

@@ -1,4 +1,4 @@
-/** What `check`, and a bootstrap before etcd begins, find on hosts and between them. */
+/** Advice for host and network problems found by `check` and the bootstrap preflight. */
 import { coordinator } from '../coordinator.js';
 import type { About } from '../row.js';
 import { shellWord } from '../shell-word.js';
@@ -7,15 +7,15 @@ const applied = (change: string) => `${change}, then ${coordinator()} apply -f F
 type OfDir = { readonly dataDir: string };
 
 export const checkRefusals = {
-  seeEtcdCheck: () => ({ next: 'see the check etcd' }),
+  seeEtcdCheck: () => ({ next: 'see the result of the "etcd" check' }),
   otherEtcdRuns: ({ node }: About) => ({
-    next: `if nobody needs it, on ${node}: systemctl disable --now etcd`,
+    next: `if that etcd is no longer needed, on ${node}: systemctl disable --now etcd`,
   }),
   unitUnusable: ({ node }: About) => ({
     next: `on ${node}: systemctl status etcd; systemctl unmask etcd`,
   }),
   settingsIgnored: () => ({
-    next: applied('put what you need of it into the topology, before the bootstrap'),
+    next: applied('before bootstrapping, copy any settings you need into the topology'),
   }),
   noAccount: ({ node }: About) => ({
     next: `on ${node}: useradd --system --user-group etcd; or set etcdUser in agent.yaml`,
@@ -26,21 +26,21 @@ export const checkRefusals = {
   dataDirUnreadable: ({ node, dataDir }: OfDir & { node: string }) => ({
     next: `on ${node}: ls -ld ${dataDir}; etcd-agent must be able to read it`,
   }),
-  diskTooFull: ({ dataDir }: OfDir) => ({ next: `make room under ${dataDir}` }),
+  diskTooFull: ({ dataDir }: OfDir) => ({ next: `free up disk space for ${dataDir}` }),
   diskSmall: ({ dataDir, size }: OfDir & { size: string }) => ({
-    next: `room for a full database and a copy of it is ${size}: a larger file system under ${dataDir}`,
+    next: `use a larger file system for ${dataDir}: a full database plus one copy needs ${size}`,
   }),
   diskSlow: ({ dataDir }: OfDir) => ({
-    next: `a faster disk under ${dataDir}, or a longer heartbeatInterval and electionTimeout`,
+    next: `use a faster disk for ${dataDir}, or increase heartbeatInterval and electionTimeout`,
   }),
-  memoryShort: () => ({ next: 'more memory, or fewer other programs on that host' }),
-  memorySwapped: () => ({ next: 'swapoff -a on that host, or more memory' }),
+  memoryShort: () => ({ next: 'add memory, or run fewer programs on that host' }),
+  memorySwapped: () => ({ next: 'run swapoff -a on that host, or add memory' }),
   addressNotThere: () => ({ next: applied('correct the address in your topology file') }),
   portUnusable: () => ({
-    next: `${applied('correct the port in your topology file')}; or what stops etcd-agent from listening there`,
+    next: `${applied('correct the port in your topology file')}; or find out why etcd-agent cannot listen on that port`,
   }),
   notReachable: () => ({ next: 'open the port in the firewalls between the hosts' }),
   otherSourceAddress: () => ({
-    next: applied('use that address for the node, or add it to the ips of the node in the topology'),
+    next: applied("use that address for the node, or add it to the node's ips in the topology"),
   }),
 };

@@ -1,32 +1,32 @@
-/** Refusals about the etcd of a host: whether there is one, which, and where it comes from. */
+/** Advice for problems with the etcd installation, version or installation source. */
 import { coordinator, sameCommand } from '../coordinator.js';
 import type { About } from '../row.js';
 
 const inTopology = (install: string) =>
-  `put etcd: { install: ${install} } into your copy of the topology (coordinator template shows how), then ${coordinator()} apply -f FILE`;
+  `add etcd: { install: ${install} } to your topology file (see coordinator template), then ${coordinator()} apply -f FILE`;
 
 export const etcdRefusals = {
-  noEtcd: () => ({ next: `install etcd there, or ${inTopology('...')}` }),
+  noEtcd: () => ({ next: `install etcd on the host, or ${inTopology('...')}` }),
   etcdSourceUnnamed: () => ({ next: inTopology('...') }),
   etcdNotByPackage: () => ({ next: inTopology('{ from: file, file: F, sha256: HEX }') }),
   etcdBroken: ({ node, path }: { node: string; path: string }) => ({ next: `on ${node}: ${path} --version` }),
   etcdNamedByAgent: ({ node }: About) => ({
-    next: `take etcdBinary out of agent.yaml on ${node} and restart etcd-agent`,
+    next: `remove etcdBinary from agent.yaml on ${node} and restart etcd-agent`,
   }),
   etcdFileLost: () => ({
-    cause: 'an export of the state does not carry it',
-    next: `${coordinator()} etcd install --file FILE, with the file that has this SHA-256`,
+    cause: 'state exports do not include this file',
+    next: `${coordinator()} etcd install --file FILE, using the file with this SHA-256 checksum`,
   }),
   etcdFileDiffers: () => ({
-    next: 'compare both with the list of hashes that the file was published with',
+    next: 'compare both values with the published checksum of the file',
   }),
-  etcdVersionsDiffer: () => ({ next: 'install a supported etcd, the same version on every node' }),
+  etcdVersionsDiffer: () => ({ next: 'install the same supported etcd version on every node' }),
   etcdTooOld: ({ minor }: { minor: string }) => ({ next: `install etcd ${minor} or newer` }),
   etcdSkipsMinor: ({ minor }: { minor: string }) => ({
     next: `before the host or its etcd restarts: install etcd ${minor}, and keep the package manager from upgrading it (apt-mark hold, dnf versionlock)`,
   }),
   upgradeGate: () => ({
-    next: `docs/upgrade.md has the path from each version; what is installed: ${coordinator()} check`,
+    next: `see docs/upgrade.md for upgrade paths; to list the installed versions: ${coordinator()} check`,
   }),
   upgradeWithoutAuth: () => ({
     next: [`${coordinator()} auth disable`, sameCommand(), `${coordinator()} auth enable`].join('\n'),
@@ -34,14 +34,14 @@ export const etcdRefusals = {
   storedMembersWrong: () => ({
     next: [
       `wait a minute for the agents to correct the list, then: ${sameCommand()}`,
-      `if it stays wrong, with etcd 3.5 installed: ${coordinator()} restart`,
+      `if the list is still wrong and etcd 3.5 is installed: ${coordinator()} restart`,
     ].join('\n'),
   }),
   etcdUpgradeUnderWay: ({ version }: { version: string }) => ({
-    next: `an upgrade of etcd is under way: when all members are healthy, ${version} there too`,
+    next: `an etcd upgrade is in progress: once all members are healthy, upgrade this node to ${version} too`,
   }),
   etcdUntried: () => ({ next: 'try it on a test cluster, or install a tested version' }),
   etcdUntriedInUse: () => ({
-    next: `keep a snapshot that was tried: ${coordinator()} snapshot save --verify`,
+    next: `keep a verified snapshot: ${coordinator()} snapshot save --verify`,
   }),
 };

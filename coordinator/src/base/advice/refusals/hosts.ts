@@ -1,9 +1,9 @@
-/** Refusals about what `install` finds on hosts: the system, packages, and an agent that does not answer. */
+/** Advice for problems found by `install`: unsupported systems, package errors and unreachable agents. */
 import { runAgain } from '../again.js';
 import { coordinator } from '../coordinator.js';
 import type { About } from '../row.js';
 
-/** What opens ports in the firewalls that have a command for it. */
+/** Commands that open ports, by firewall. */
 const openPorts: Readonly<Record<string, (ports: readonly number[]) => string>> = {
   firewalld: (ports) =>
     `firewall-cmd --permanent --add-port={${ports.join(',')}}/tcp && firewall-cmd --reload`,
@@ -11,41 +11,41 @@ const openPorts: Readonly<Record<string, (ports: readonly number[]) => string>> 
 };
 
 export const hostRefusals = {
-  noSystemd: () => ({ next: 'without systemd the agent is run by hand: etcd-agent run' }),
+  noSystemd: () => ({ next: 'on hosts without systemd, start the agent manually: etcd-agent run' }),
   hostTooOld: () => ({ next: 'upgrade the host' }),
   noPackageManager: () => ({
-    next: 'install the agent by hand: install.md in /usr/share/doc/etcd-coordinator, or in docs of a checkout',
+    next: "install the agent manually: see install.md in /usr/share/doc/etcd-coordinator or the source tree's docs directory",
   }),
   noPackages: () => ({
-    next: `${coordinator()} install --package FILE.deb --package FILE.rpm, or --repo where the hosts have a repository with etcd-agent`,
+    next: `${coordinator()} install --package FILE.deb --package FILE.rpm, or use --repo if the hosts have a repository that provides etcd-agent`,
   }),
   notPackages: () => ({
-    next: '--package with etcd-agent_VERSION_ARCH.deb and etcd-agent-VERSION-RELEASE.ARCH.rpm, named as they were built',
+    next: 'pass --package files under their original names: etcd-agent_VERSION_ARCH.deb or etcd-agent-VERSION-RELEASE.ARCH.rpm',
   }),
   noPackageFits: ({ kind, machine }: { kind: string; machine: string }) => ({
-    next: `besides the others: --package with a .${kind} for ${machine}`,
+    next: `add another --package with a .${kind} for ${machine}`,
   }),
   packageOlder: () => ({
-    next: 'give the newer package: an older agent may not read what a newer one has written',
+    next: "use the newer package: an older agent may be unable to read a newer agent's state",
   }),
   packageNotThere: ({ node }: About) => ({
-    next: `on ${node}: look at the log of apt or dnf, and at: etcd-agent --version`,
+    next: `on ${node}: check the apt or dnf log, and run: etcd-agent --version`,
   }),
-  agentConfigWrong: () => ({ next: 'mend what it names (/etc/etcd-agent/agent.yaml, probably)' }),
+  agentConfigWrong: () => ({ next: 'fix the reported error (probably in /etc/etcd-agent/agent.yaml)' }),
   otherNodeThere: () => ({
-    next: 'is it the right host? If it changes its place for good: stop etcd and etcd-agent there and move /var/lib/etcd-agent aside',
+    next: 'check that this is the right host; to reassign it permanently, stop etcd and etcd-agent on it and move /var/lib/etcd-agent aside',
   }),
   identityLost: ({ node }: About) => ({
-    next: `${coordinator()} token ${node} --replace > /dev/null, then this again: it takes that token there`,
+    next: `${coordinator()} token ${node} --replace > /dev/null, then rerun this command to deliver the token`,
   }),
   agentFails: ({ node }: About) => ({
     next: `on ${node}: journalctl -u etcd-agent -n 50; then ${runAgain}`,
   }),
   agentListensElsewhere: ({ node, port }: { node: string; port: number }) => ({
-    cause: 'its own configuration has another address or port than the topology',
-    next: `on ${node}: listen: "[::]:${port}" in /etc/etcd-agent/agent.yaml, systemctl restart etcd-agent; then ${runAgain}`,
+    cause: "the address or port in the agent's configuration does not match the topology",
+    next: `on ${node}: set listen: "[::]:${port}" in /etc/etcd-agent/agent.yaml, run systemctl restart etcd-agent; then ${runAgain}`,
   }),
-  /** `firewall`: the one that was found on the host. */
+  /** `firewall` is the firewall detected on the host, if any. */
   portsClosed: ({
     node,
     ports,
@@ -59,9 +59,9 @@ export const hostRefusals = {
     return {
       cause:
         firewall === undefined
-          ? 'a firewall between here and there drops it'
-          : `${firewall} on ${node} drops it, or a firewall on the way`,
-      next: `${open === undefined ? `let TCP ports ${ports.join(', ')} through to ${node}` : `on ${node}: ${open}`}; then ${runAgain}`,
+          ? 'a firewall between this host and the node is blocking the connection'
+          : `${firewall} on ${node} or a network firewall is blocking the connection`,
+      next: `${open === undefined ? `allow traffic to TCP ports ${ports.join(', ')} on ${node}` : `on ${node}: ${open}`}; then ${runAgain}`,
     };
   },
 };

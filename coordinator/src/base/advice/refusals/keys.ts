@@ -1,17 +1,17 @@
-/** Refusals about keys: what `coordinator data` reads and deletes. */
+/** Advice for errors in `coordinator data`. */
 import { coordinator } from '../coordinator.js';
 
 export const keyRefusals = {
   strayBackslash: () => ({
-    cause: 'a byte is written \\xNN, and a backslash of the key itself \\\\, as data list prints them',
-    next: `write the key as ${coordinator()} data list --keys prints it`,
+    cause: 'bytes must be escaped as \\xNN and a literal backslash as \\\\, as in the output of data list',
+    next: `enter the key exactly as printed by ${coordinator()} data list --keys`,
   }),
   noSuchKey: () => ({ next: `${coordinator()} data list PREFIX --keys` }),
   notToBeDeleted: () => ({ next: `${coordinator()} data list; ${coordinator()} data delete PREFIX...` }),
   deletionCutShort: ({ command }: { command: string }) => ({
-    next: `${command}   # goes on with what is left`,
+    next: `${command}   # deletes the remaining keys`,
   }),
   keysWrittenMeanwhile: ({ command }: { command: string }) => ({
-    next: `stop whoever writes them, then: ${command}`,
+    next: `stop the clients that write these keys, then: ${command}`,
   }),
 };

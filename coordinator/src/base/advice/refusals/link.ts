@@ -1,30 +1,30 @@
-/** Refusals on the way to an agent: its host, its certificate, its join token, its clock, and files that go over the link. */
+/** Advice for agent connection errors involving the host, certificates, join tokens, clocks or file transfers. */
 import { runAgain, runAgainToResume } from '../again.js';
 import { coordinator } from '../coordinator.js';
 import type { About } from '../row.js';
 import { stateRefusals } from './state.js';
 
 const newIdentity = ({ node }: About) =>
-  `${coordinator()} token ${node} > F, copy F to that host, then there: etcd-agent enrol --token-file F`;
+  `${coordinator()} token ${node} > F, copy F to that host, then run there: etcd-agent enrol --token-file F`;
 const enrolAgain = (node: string, option = '') =>
   [
     `${coordinator()} token ${node}${option} > ${node}.token`,
-    `copy ${node}.token to ${node}, then there: etcd-agent enrol --token-file ${node}.token`,
-    `${coordinator()} bootstrap   # once every such host has its token`,
+    `copy ${node}.token to ${node}, then run there: etcd-agent enrol --token-file ${node}.token`,
+    `${coordinator()} bootstrap   # once every affected host has its token`,
   ].join('\n');
 const agentOf = ({ node }: About) => `on ${node}: systemctl status etcd-agent; then ${runAgain}`;
 
 export const linkRefusals = {
   linkBroken: () => ({
-    cause: 'the agent or its host went down, or the network between',
+    cause: 'the agent, its host or the network went down',
     next: runAgainToResume,
   }),
   agentPortClosed: (about: About) => ({
-    cause: 'etcd-agent is not running there, or listens on another port',
+    cause: 'etcd-agent is not running on the host, or is listening on a different port',
     next: agentOf(about),
   }),
   agentNotReached: (about: About) => ({
-    cause: 'the host is down, the address is wrong, or a firewall drops the port',
+    cause: 'the host is down, the address is wrong, or a firewall is blocking the port',
     next: agentOf(about),
   }),
   agentOlder: ({ node }: About) => ({
@@ -32,27 +32,27 @@ export const linkRefusals = {
     next: `to upgrade it: ${coordinator()} install ${node} --package FILE`,
   }),
   notEnrolled: (about: About) => ({ next: newIdentity(about) }),
-  tokenNotUsed: () => ({ next: `${coordinator()} bootstrap   # enrols it` }),
+  tokenNotUsed: () => ({ next: `${coordinator()} bootstrap   # enrols the node` }),
   tokenRefused: (about: About) => ({
     cause:
-      'it has no join token, an older or expired one, or one of another node or cluster; its log says which',
+      "the agent's join token is missing, superseded, expired, or for another node or cluster; see the agent log",
     next: newIdentity(about),
   }),
   proofRefused: (about: About) => ({
-    cause: 'a token of another node or cluster, a token used before, or a man in the middle',
+    cause: 'the token is for another node or cluster, it was already used, or the connection is being intercepted',
     next: newIdentity(about),
   }),
   otherIdentity: (about: About) => ({
-    cause: 'its identity was replaced, another node has its address, or something sits in between',
+    cause: "the agent's identity was replaced, another node has its address, or the connection is being intercepted",
     next: newIdentity(about),
   }),
   otherAgentCa: (about: About) => ({
     cause:
-      'the agent there is not enrolled (or no longer), belongs to another cluster, or something sits in between',
+      'the agent is not enrolled, it belongs to another cluster, or the connection is being intercepted',
     next: newIdentity(about),
   }),
   enrolledByOtherState: () => ({
-    cause: 'this coordinator state is not the one the agent was enrolled with',
+    cause: 'the agent was enrolled from a different state directory',
     ...stateRefusals.otherState(),
   }),
   missedRotation: ({ node, unwanted }: { node: string; unwanted: readonly string[] }) => ({
@@ -64,23 +64,23 @@ export const linkRefusals = {
     next: enrolAgain(node),
   }),
   agentCertificateExpired: () => ({
-    cause: 'it was not renewed in time, or the clock of this host is wrong',
+    cause: 'the certificate was not renewed in time, or the local clock is wrong',
     next: `${coordinator()} certs renew   # if date -u shows the correct time`,
   }),
   certificateNotOfNow: (about: About) => ({
-    cause: 'the clock of this host is wrong, or was wrong when the certificate was issued',
+    cause: 'the local clock is wrong, or was wrong when the certificate was issued',
     next: `compare date -u here and on ${about.node}; for a new certificate: ${newIdentity(about)}`,
   }),
   clockOff: ({ node }: About) => ({
-    cause: 'by its clock they are not valid yet, or not any more',
-    next: `on ${node}: chronyc makestep, or timedatectl set-ntp true; if the clock of this host is the wrong one: the same here`,
+    cause: "according to the node's clock, certificates and tokens are expired or not yet valid",
+    next: `on ${node}: chronyc makestep, or timedatectl set-ntp true; if the local clock is wrong, run that here instead`,
   }),
   portTaken: ({ node, port }: { node: string; port: number }) => ({
-    cause: 'another program listens there, or something sits in between',
+    cause: 'another program is listening on that port, or the connection is being intercepted',
     next: `on ${node}: ss -ltnp sport = :${port}`,
   }),
   fileStandsStill: () => ({
-    cause: 'another coordinator sends to that agent, or something removes what was sent',
+    cause: 'another coordinator is uploading to that agent, or another process is deleting the upload',
     next: runAgain,
   }),
   fileAltered: () => ({ next: runAgain }),

@@ -1,16 +1,16 @@
-/** Refusals about members that do not serve, or that may not be changed now. */
+/** Advice for members that are unhealthy or cannot safely be changed. */
 import { runAgainToResume } from '../again.js';
 import { coordinator, sameCommand } from '../coordinator.js';
 import type { About } from '../row.js';
 
 export const memberRefusals = {
   clusterUnhealthy: () => ({ next: `${coordinator()} status` }),
-  /** `command`: what is left to do; without it all of what was asked for. */
+  /** `command` finishes the remaining work. Defaults to the running command. */
   onlyWhenHealthy: ({ command = sameCommand() }: { command?: string } = {}) => ({
-    next: `${coordinator()} status; when all is well: ${command}`,
+    next: `${coordinator()} status; once the cluster is healthy: ${command}`,
   }),
   noMemberAnswers: () => ({
-    cause: 'etcd is down on all of them, or a firewall is between',
+    cause: 'etcd is down on every node, or a firewall is blocking the connections',
     next: `${coordinator()} status`,
   }),
   tlsFails: () => ({
@@ -18,13 +18,13 @@ export const memberRefusals = {
     next: `${coordinator()} status`,
   }),
   ownCaExpired: () => ({
-    next: `name a renewed CA certificate under pki in the topology, then: ${coordinator()} apply -f FILE`,
+    next: `configure a renewed CA certificate under pki in the topology, then: ${coordinator()} apply -f FILE`,
   }),
   memberUnhealthy: ({ node }: About) => ({ next: `${coordinator()} explain ${node}` }),
   ownHost: ({ others }: { readonly others: readonly string[] }) => ({
     next: [
       ...(others.length === 0 ? [] : [`${coordinator()} restart ${others.join(' ')} --reboot`]),
-      `${coordinator()} status; when all is well: systemctl reboot`,
+      `${coordinator()} status; once the cluster is healthy: systemctl reboot`,
     ].join('\n'),
   }),
   reinstallEtcd: ({ node, version }: { node: string; version: string }) => ({
@@ -32,14 +32,14 @@ export const memberRefusals = {
   }),
   upgradeInstead: () => ({ next: `${coordinator()} upgrade` }),
   restartPending: () => ({ next: `${coordinator()} restart --pending` }),
-  /** `get` tells the newest revision, in all versions of etcdctl alike. */
+  /** Uses `get` because it reports the latest revision the same way in every etcdctl version. */
   keysNotCompared: () => ({
-    next: `to compare them, at a quiet time (1 to 2 s a GiB, in which a member takes no writes): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,
+    next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,
   }),
   accessDenied: () => ({
     cause:
-      "etcd's access control is on, and does not allow it to the user that the operator's certificate names",
-    next: `eval "$(${coordinator()} env)"; etcdctl user grant-role USER root, as the root user of etcd`,
+      "etcd authentication is enabled, and the user in the operator's certificate lacks permission",
+    next: `as the etcd root user: eval "$(${coordinator()} env)"; etcdctl user grant-role USER root`,
   }),
   agentNotUpdated: () => ({ next: runAgainToResume }),
   repairNotEnded: ({ node }: About) => ({
@@ -49,12 +49,12 @@ export const memberRefusals = {
     next: `${coordinator()} status; ${coordinator()} explain ${node}`,
   }),
   replacedMeanwhile: ({ node }: About) => ({
-    next: `${coordinator()} status; where ${node} is to go all the same: ${coordinator()} member remove ${node}`,
+    next: `${coordinator()} status; to remove ${node} anyway: ${coordinator()} member remove ${node}`,
   }),
   notRemoved: ({ node }: About) => ({
-    next: `${coordinator()} member remove ${node} again, or ${coordinator()} member replace ${node} to take that back`,
+    next: `to retry: ${coordinator()} member remove ${node}; to cancel the removal: ${coordinator()} member replace ${node}`,
   }),
   removalUnknown: ({ node }: About) => ({
-    next: `${coordinator()} member list; where it is still there: ${coordinator()} member remove ${node} again`,
+    next: `${coordinator()} member list; if the member is still listed: ${coordinator()} member remove ${node}`,
   }),
 };

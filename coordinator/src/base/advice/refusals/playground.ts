@@ -1,4 +1,4 @@
-/** Refusals of the playground, whose commands name its directory and not a state. */
+/** Advice for playground errors. Playground commands take `--dir` instead of `--state`. */
 import type { About } from '../row.js';
 import { shellWord } from '../shell-word.js';
 import { ownCommand } from '../user-shell.js';
@@ -9,28 +9,28 @@ const playground = (words: string, { dir }: OfDir) =>
   [ownCommand, 'playground', words, '--dir', shellWord(dir)].join(' ');
 
 export const playgroundRefusals = {
-  noPlayground: () => ({ next: `${ownCommand} playground up, or name it with --dir` }),
+  noPlayground: () => ({ next: `${ownCommand} playground up, or select an existing playground with --dir` }),
   notAPlayground: () => ({
-    cause: 'it holds other things; nothing in it was touched',
-    next: 'name another directory with --dir',
+    cause: 'the directory contains unrelated files and was left untouched',
+    next: 'choose a different directory with --dir',
   }),
   agentNotInstalled: () => ({
-    next: 'install the package etcd-agent too; installing it enables and starts nothing',
+    next: 'install the etcd-agent package; this does not enable or start any service',
   }),
   etcdNotInstalled: () => ({
-    next: 'install etcd (package etcd or etcd-server), or name one: --etcd PATH or ETCD_BIN',
+    next: 'install etcd (package etcd or etcd-server), or specify a binary with --etcd PATH or ETCD_BIN',
   }),
   playgroundStopped: (at: OfDir) => ({ next: playground('up', at) }),
   playgroundHalfUp: (at: OfDir) => ({
-    next: `to go on: ${playground('up', at)}\nto remove it: ${playground('down', at)}`,
+    next: `to resume: ${playground('up', at)}\nto remove it: ${playground('down', at)}`,
   }),
-  agentNotStarted: ({ path }: { path: string }) => ({ cause: 'its log says why', next: `tail ${path}` }),
+  agentNotStarted: ({ path }: { path: string }) => ({ cause: 'see the agent log for details', next: `tail ${path}` }),
   oneFault: ({ faults }: { faults: readonly string[] }) => ({
-    next: `name exactly one: ${faults.map((each) => `--${each}`).join(', ')}`,
+    next: `specify exactly one of ${faults.map((each) => `--${each}`).join(', ')}`,
   }),
-  noSuchMember: () => ({ next: 'name a node' }),
+  noSuchMember: () => ({ next: 'specify a node by name' }),
   brokenAlready: (at: OfDir) => ({
-    cause: 'it is broken already, or has just ended',
+    cause: 'the member is already broken, or etcd has just exited',
     next: playground('status', at),
   }),
   leftAlone: ({ node }: About) => ({ next: watchCommand(node) }),

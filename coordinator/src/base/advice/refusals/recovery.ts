@@ -1,19 +1,19 @@
-/** Refusals of `coordinator recover`, and what to do where nothing is to be recovered yet. */
+/** Advice for cases in which `coordinator recover` is unsafe or not yet needed. */
 import { coordinator, sameCommand } from '../coordinator.js';
 import type { About } from '../row.js';
 
 const restoreCopyOf = (dataDir: string, node: string) =>
-  `copy ${dataDir}/member/snap/db of ${node} here, then ${coordinator()} restore FILE --skip-hash-check`;
+  `copy ${dataDir}/member/snap/db from ${node} to this host, then ${coordinator()} restore FILE --skip-hash-check`;
 
 export const readdressAdvice = () =>
   `if the hosts have new addresses, enter them in the topology file: ${coordinator()} apply -f FILE`;
 
 export const recoveryRefusals = {
   addressesOnly: () => ({
-    next: `revert these edits in the file and apply them afterwards; first: ${sameCommand()}`,
+    next: `revert these edits for now and apply them separately later; then: ${sameCommand()}`,
   }),
   newAddressSilent: () => ({
-    cause: 'the address is mistyped, agent.yaml still listens on the old one, or the host is down',
+    cause: 'the address is mistyped, agent.yaml still has the old listen address, or the host is down',
     next: `correct the address, or keep the old one for a host that stays down; then: ${sameCommand()}`,
   }),
   recoverBeforeMove: () => ({
@@ -23,40 +23,40 @@ export const recoveryRefusals = {
     next: `install the newer etcd on every host; or give the hosts their old addresses and run: ${coordinator()} upgrade`,
   }),
   quorumStands: () => ({
-    cause: 'a recovery would throw away what it acknowledges; members that fail are repaired by their agents',
+    cause: 'recovery would discard acknowledged writes; the agents repair failed members automatically',
     next: `${coordinator()} status`,
   }),
   agentsAnswer: () => ({
-    next: `the same command without --give-up of it; to have it removed afterwards: ${coordinator()} member remove NODE`,
+    next: `rerun the command without that node in --give-up; to remove the node afterwards: ${coordinator()} member remove NODE`,
   }),
   noSuchSurvivor: ({ nodes }: { nodes: readonly string[] }) => ({
     next: `${coordinator()} recover --from NODE   # one of ${nodes.join(', ')}`,
   }),
   survivorNotStarted: ({ node, dataDir }: { node: string; dataDir: string }) => ({
-    cause: 'its database lacks the end of its log, and only its own etcd can write that into it',
+    cause: "the survivor's database is missing the latest WAL entries, which only its own etcd can apply",
     next: [
       `${coordinator()} explain ${node}`,
-      `another survivor: ${coordinator()} recover --from NODE`,
-      `or, as the last resort, its database without the end of its log: ${restoreCopyOf(dataDir, node)}`,
+      `to use another survivor: ${coordinator()} recover --from NODE`,
+      `or, as a last resort, restore its database without the latest WAL entries: ${restoreCopyOf(dataDir, node)}`,
     ].join('\n'),
   }),
-  /** `enough`: with the data of those that are silent there is a quorum. */
+  /** `enough` is true if bringing back the unreachable nodes would restore quorum. */
   survivorsSilent: ({ nodes, enough }: { nodes: readonly string[]; enough: boolean }) => ({
     next: [
       enough
-        ? 'bring them back first; with their data there is a quorum again, and nothing is lost'
-        : 'bring them back, if it can be done: their data may be newer than all that is here',
+        ? 'bring them back first; that restores quorum with no data loss'
+        : 'bring them back if possible: they may have newer data than the reachable nodes',
       readdressAdvice(),
-      `or, for hosts that do not come back: ${sameCommand(...nodes.map((node) => `--give-up ${node}`))}`,
+      `or, if the hosts are permanently lost: ${sameCommand(...nodes.map((node) => `--give-up ${node}`))}`,
     ].join('\n'),
   }),
-  /** `aside`: where data of the cluster was moved to. */
+  /** `aside` is the location of this cluster's quarantined data, if any. */
   noSurvivor: ({ aside }: { aside: { readonly node: string; readonly path: string } | undefined }) => ({
     next: [
       `${coordinator()} snapshot list; ${coordinator()} restore FILE`,
       ...(aside === undefined
         ? []
-        : [`or, where what was moved aside is newer: ${restoreCopyOf(aside.path, aside.node)}`]),
+        : [`or, if the quarantined data is newer: ${restoreCopyOf(aside.path, aside.node)}`]),
     ].join('\n'),
   }),
   healingPaused: () => ({ next: `${coordinator()} heal resume` }),

@@ -1,11 +1,11 @@
-/** Refusals of settings that were tried before any member got them. */
+/** Advice for settings that failed rehearsal, before any member received them. */
 import { coordinator } from '../coordinator.js';
 
 const edit = (what: string) => `edit your topology file to ${what}, then ${coordinator()} apply -f FILE`;
 
 export const rehearsalRefusals = {
   rehearsalFailed: () => ({ next: edit('correct the etcd settings') }),
-  cannotListen: () => ({ next: edit('use addresses of the host and free ports') }),
+  cannotListen: () => ({ next: edit("use the host's own addresses and free ports") }),
   peerUnreachable: () => ({
     next: `open the port in the firewalls between the hosts; or ${edit('correct the address')}`,
   }),

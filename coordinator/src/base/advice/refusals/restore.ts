@@ -1,25 +1,25 @@
-/** Refusals before, during and after a restore, or its undoing. */
+/** Advice for errors in `restore` and `restore undo`. */
 import { adviceOn } from '../advice.js';
 import { coordinator, storedCommand } from '../coordinator.js';
 import type { About } from '../row.js';
 import { bootstrapRefusals } from './bootstrap.js';
 import { stateRefusals } from './state.js';
 
-/** The option that leaves a node out of a restore; `recover` has its own, and `apply` has none. */
+/** The option that excludes a node: `--without` for `restore`, `--give-up` for `recover`, and none for `apply`. */
 export type LeaveOut = '--without' | '--give-up' | undefined;
 
-/** A node that is in the way. */
+/** A node that blocks the restore. */
 type InTheWay = { readonly node: string; readonly leaveOut: LeaveOut };
 
 const orWithout = ({ node, leaveOut }: InTheWay, remark = '') =>
-  leaveOut === undefined ? '' : `; or go on without it${remark}: ${leaveOut} ${node}`;
+  leaveOut === undefined ? '' : `; or continue without it${remark}: ${leaveOut} ${node}`;
 
 export const restoreRefusals = {
   noSnapshotNamed: () => ({
-    next: `${coordinator()} restore FILE (${coordinator()} snapshot list shows what there is), or ${coordinator()} restore --resume`,
+    next: `${coordinator()} restore FILE (see ${coordinator()} snapshot list), or ${coordinator()} restore --resume`,
   }),
   nodeSilent: ({ node, leaveOut }: InTheWay) => ({
-    next: `bring ${node} back${orWithout({ node, leaveOut }, ', and it rejoins later')}`,
+    next: `bring ${node} back${orWithout({ node, leaveOut }, ' and let it rejoin later')}`,
   }),
   nodeNotConfigured: ({ node, leaveOut }: InTheWay) => ({
     next: `${coordinator()} bootstrap${orWithout({ node, leaveOut })}`,
@@ -31,17 +31,17 @@ export const restoreRefusals = {
     next: adviceOn('otherDisk', { node }).next.join('\n'),
   }),
   noSpaceToRestore: ({ node }: About) => ({
-    next: `make room on ${node}; nothing of the former data is deleted for it`,
+    next: `free up disk space on ${node}; a restore keeps the existing data`,
   }),
   noSuchNodeToLeaveOut: ({ nodes }: { nodes: readonly string[] }) => ({
-    next: `name one of ${nodes.join(', ')}`,
+    next: `specify one of ${nodes.join(', ')}`,
   }),
   noNodeLeft: ({ leaveOut, unwanted }: { leaveOut: LeaveOut; unwanted: readonly string[] }) => ({
-    next: `name fewer with ${leaveOut}${unwanted.length > 0 ? `; removed on purpose: ${unwanted.join(', ')}` : ''}`,
+    next: `exclude fewer nodes with ${leaveOut}${unwanted.length > 0 ? `; removed by an operator: ${unwanted.join(', ')}` : ''}`,
   }),
   snapshotAfterUpgrade: () => ({
     cause:
-      'returning to an older etcd requires a snapshot from before the upgrade; to keep the newer etcd, name it in etcd.install and apply the topology',
+      'downgrading etcd requires a snapshot from before the upgrade; to keep the newer etcd, set it in etcd.install and apply the topology',
     next: `${coordinator()} snapshot list`,
   }),
   noCompleteLog: () => ({
@@ -52,22 +52,22 @@ export const restoreRefusals = {
   snapshotOverQuota: ({ bytes }: { bytes: number }) => ({
     next: `${coordinator()} quota set ${Math.ceil(bytes / 1024 ** 3) + 1}GiB`,
   }),
-  noChecksum: () => ({ next: 'use a snapshot; or, where this is all there is: --skip-hash-check' }),
-  revisionNotRaised: () => ({ next: 'leave --bump-revision out' }),
-  testRestoresDiffer: () => ({ next: `${coordinator()} check   # compares the etcds of the nodes` }),
+  noChecksum: () => ({ next: 'use a snapshot; if this file is your only copy, pass --skip-hash-check' }),
+  revisionNotRaised: () => ({ next: 'omit --bump-revision' }),
+  testRestoresDiffer: () => ({ next: `${coordinator()} check   # compares etcd versions across nodes` }),
   restoredKeysDiffer: () => ({
-    cause: 'a disk, or the restore, has damaged the data of one of them',
+    cause: "a disk fault or the restore corrupted one member's data",
     next: `${coordinator()} restore undo`,
   }),
-  /** After what else there is to do about the step that failed. */
+  /** Printed after any advice specific to the failed step. */
   restoreStopped: ({ command, canTakeBack }: { command: string; canTakeBack: boolean }) => ({
-    next: `then: ${storedCommand(command)}${canTakeBack ? `\nor take it back: ${coordinator()} restore undo` : ''}`,
+    next: `then: ${storedCommand(command)}${canTakeBack ? `\nor roll back: ${coordinator()} restore undo` : ''}`,
   }),
   formerDataGone: () => ({
-    next: `what was moved aside is gone on the others: a snapshot is what is left (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
+    next: `the other nodes no longer have the previous data, so restore a snapshot instead (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
   }),
   noRestoreRecorded: () => ({
-    cause: 'there was no restore, or this state is a copy that was made before it',
+    cause: 'no restore was run, or this copy of the state predates it',
     ...stateRefusals.stateOlder(),
   }),
 };

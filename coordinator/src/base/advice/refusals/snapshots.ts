@@ -1,29 +1,29 @@
-/** Refusals about snapshots: taking them, and files that are none. */
+/** Advice for failed snapshots and invalid snapshot files. */
 import { coordinator } from '../coordinator.js';
 import type { About } from '../row.js';
 
 export const snapshotRefusals = {
   noSuchSnapshot: () => ({ next: `${coordinator()} snapshot list` }),
   snapshotDamaged: () => ({
-    next: `another copy of it, or another snapshot: ${coordinator()} snapshot list`,
+    next: `use another copy or a different snapshot: ${coordinator()} snapshot list`,
   }),
   snapshotTooNew: ({ theirs, ours }: { theirs: string; ours: string }) => ({
-    cause: 'an older etcd does not know all that a newer one writes',
-    next: `a snapshot of etcd ${ours} or older; or hosts with etcd ${theirs}`,
+    cause: 'etcd cannot reliably read data written by a newer version',
+    next: `use a snapshot from etcd ${ours} or older, or install etcd ${theirs} on the hosts`,
   }),
   snapshotNotSent: () => ({
-    next: `${coordinator()} status; then the same command again, or another member with --from NODE`,
+    next: `${coordinator()} status; then run the same command again, or choose another member with --from NODE`,
   }),
   snapshotCutShort: () => ({
-    next: 'run the same command again; if it comes again, name another member with --from NODE',
+    next: 'run the same command again; if the error persists, choose another member with --from NODE',
   }),
   diskFullHere: ({ directory }: { directory: string }) => ({
-    next: `make room (df ${directory}), or name a file on another disk`,
+    next: `free up disk space (df ${directory}), or save the file to another disk`,
   }),
   onlyOutOfTouch: ({ node }: About) => ({
     next: [
       `${coordinator()} status`,
-      `what one member has all the same: ${coordinator()} snapshot save --from ${node}`,
+      `to save one member's data anyway: ${coordinator()} snapshot save --from ${node}`,
     ].join('\n'),
   }),
 };

@@ -1,49 +1,49 @@
-/** Refusals about the room that etcd has: quotas, alarms, and what makes its files smaller. */
+/** Advice for quota, alarm, compaction and defragmentation errors. */
 import { adviceOn } from '../advice.js';
 import { coordinator, sameCommand } from '../coordinator.js';
 import type { About } from '../row.js';
 
 export const spaceRefusals = {
   quotaTooSmall: () => ({
-    cause: 'the quota is too small for the data; without etcd.quotaBackendBytes in the topology it is 2 GiB',
+    cause: 'the quota is too small for the data; it defaults to 2 GiB unless the topology sets etcd.quotaBackendBytes',
     next: `choose a larger quota, or shrink the database first: ${coordinator()} compact, then ${coordinator()} defrag`,
   }),
   databaseFull: () => ({
-    next: `${coordinator()} compact, then ${coordinator()} defrag; where all of it is needed: ${coordinator()} quota set SIZE`,
+    next: `${coordinator()} compact, then ${coordinator()} defrag; if you need all the data: ${coordinator()} quota set SIZE`,
   }),
   alarmActive: () => ({
-    cause: 'an alarm is active: etcd takes no writes',
+    cause: 'an alarm is active, so etcd is rejecting writes',
     next: `${coordinator()} alarm list`,
   }),
   alarmOf: ({ type }: { type: string }) => ({ next: alarmNext(type) }),
-  /** There is room again, and the alarm stays until it is disarmed. */
+  /** The alarm stays active until it is disarmed, even after space has been freed. */
   spaceFreed: () => ({ next: `${coordinator()} alarm disarm NOSPACE` }),
   severalAlarms: ({ types }: { types: readonly string[] }) => ({
     next: types.map((type) => `${coordinator()} alarm disarm ${type}`).join('\n'),
   }),
   noSpaceToDefragment: ({ node }: About) => ({
-    next: `make room on ${node}, then ${coordinator()} defrag ${node}`,
+    next: `free up disk space on ${node}, then ${coordinator()} defrag ${node}`,
   }),
   stillDefragmenting: ({ node }: About) => ({
-    next: `it may still be at it: ${coordinator()} health; when all are well: ${coordinator()} defrag ${node}`,
+    next: `defragmentation may still be running: ${coordinator()} health; once all members are healthy: ${coordinator()} defrag ${node}`,
   }),
-  /** Members that are down are all that speaks against it. */
+  /** Defragmentation is blocked only because some members are down. */
   othersDown: () => ({
     next: [
-      `${coordinator()} status; when all is well: ${sameCommand()}`,
-      `the members that are well, where a repair needs it: ${coordinator()} defrag --yes   # etcd may take no writes for seconds`,
+      `${coordinator()} status; once the cluster is healthy: ${sameCommand()}`,
+      `if a repair needs a smaller database, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
     ].join('\n'),
   }),
-  /** `bytes`: what is configured. */
+  /** `bytes` is the configured quota. */
   otherQuotaRuns: ({ bytes }: { bytes: number }) => ({ next: `${coordinator()} quota set ${bytes}` }),
   noSuchQuota: () => ({ next: `${coordinator()} quota set 8GiB` }),
-  noSuchRevision: () => ({ next: `${coordinator()} compact, or with --revision N` }),
+  noSuchRevision: () => ({ next: `${coordinator()} compact, optionally with --revision N` }),
   maybeCompacted: ({ revision }: { revision: string }) => ({
-    next: `${coordinator()} compact --revision ${revision}   # again: it does no harm`,
+    next: `${coordinator()} compact --revision ${revision}   # safe to repeat`,
   }),
 };
 
-/** As `status` says it of what healing waits for. */
+/** Reuses the advice that `status` prints for the same alarm. */
 function alarmNext(type: string): string {
   const about = { node: 'NODE' };
   switch (type) {
@@ -52,6 +52,6 @@ function alarmNext(type: string): string {
     case 'CORRUPT':
       return adviceOn('corruptAlarm', about).next.join('\n');
     default:
-      return `eval "$(${coordinator()} env)"; etcdctl alarm list   # when its cause is gone: etcdctl alarm disarm`;
+      return `eval "$(${coordinator()} env)"; etcdctl alarm list   # after fixing the cause: etcdctl alarm disarm`;
   }
 }

@@ -1,51 +1,51 @@
-/** Refusals on the way to a host by ssh, and of the account there. */
+/** Advice for SSH connection and remote account errors. */
 import { runAgain, runAgainToResume } from '../again.js';
 
-/** The same command, because --manual wants to be told where the package comes from, too. */
-const orByHand = 'or without ssh: the same command with --manual';
+/** Suggests the same command because --manual also needs the package source. */
+const orByHand = 'or rerun with --manual to install without ssh';
 
-/** `byHand`: how a person reaches the host, `ssh -F FILE HOST`. */
+/** `byHand` is the command for connecting manually, such as `ssh -F FILE HOST`. */
 type ByHand = { readonly byHand: string };
 
 export const sshRefusals = {
   sshMissing: () => ({ next: `install openssh-client (openssh-clients), ${orByHand}` }),
-  sshTimedOut: ({ byHand }: ByHand) => ({ next: `${byHand} once and look, then ${runAgainToResume}` }),
+  sshTimedOut: ({ byHand }: ByHand) => ({ next: `check the host with ${byHand}, then ${runAgainToResume}` }),
   sshNotReached: ({ byHand }: ByHand) => ({
-    next: `try by hand: ${byHand}; is sshd running there? Then ${runAgainToResume}`,
+    next: `check that sshd is running and try connecting manually: ${byHand}; then ${runAgainToResume}`,
   }),
   hostKeyChanged: ({ host, byHand }: ByHand & { readonly host: string }) => ({
-    cause: 'the host was installed anew, another host has its address, or something sits in between',
-    next: `find out which; if it was installed anew: ssh-keygen -R ${host}, ${byHand} once by hand, then ${runAgainToResume}`,
+    cause: 'the host was reinstalled, another host has its address, or the connection is being intercepted',
+    next: `find out why the key changed; if the host was reinstalled: ssh-keygen -R ${host}, connect once with ${byHand}, then ${runAgainToResume}`,
   }),
   hostKeyUnknown: ({ byHand }: ByHand) => ({
-    next: `${byHand} once by hand and compare the fingerprint it shows, then ${runAgainToResume}`,
+    next: `connect once with ${byHand} and verify the fingerprint, then ${runAgainToResume}`,
   }),
   hostKeysUnchecked: () => ({
-    cause: 'join tokens go over these connections',
-    next: 'ssh to each host once by hand and compare its fingerprint, or put its key into known_hosts',
+    cause: 'these connections carry join tokens',
+    next: 'ssh to each host once and verify its fingerprint, or add its key to known_hosts',
   }),
   notAnSshOption: () => ({ next: 'man ssh_config' }),
   loginRefused: ({ byHand }: ByHand) => ({
-    next: `ssh-add (ssh-add -l shows what the agent has), --user NAME, or try by hand: ${byHand}; then ${runAgainToResume}`,
+    next: `load your key with ssh-add (ssh-add -l lists loaded keys), pass --user NAME, or try connecting manually: ${byHand}; then ${runAgainToResume}`,
   }),
   hostUnnamed: ({ node }: { node: string }) => ({
-    next: `--host ${node}=HOST, or a Host in the ssh configuration`,
+    next: `pass --host ${node}=HOST, or add a Host entry to your ssh configuration`,
   }),
-  noScp: () => ({ next: `mend that, or without copying: --repo, ${orByHand}` }),
+  noScp: () => ({ next: `fix scp access, use --repo to avoid copying files, ${orByHand}` }),
   uploadDirFull: ({ node }: { node: string }) => ({
-    next: `make room in /var/tmp of ${node}, then ${runAgainToResume}`,
+    next: `free up space in /var/tmp on ${node}, then ${runAgainToResume}`,
   }),
   noShell: () => ({
-    cause: 'the account there has no POSIX shell, or may run one command only',
-    next: `--user NAME with an account that has a shell, ${orByHand}`,
+    cause: 'the remote account has no POSIX shell, or is restricted to a single command',
+    next: `pass --user NAME with an account that has a shell, ${orByHand}`,
   }),
-  noSudo: () => ({ next: `--user root, ${orByHand}` }),
-  sudoForbidden: () => ({ next: `--user with an account that may, ${orByHand}` }),
+  noSudo: () => ({ next: `pass --user root, ${orByHand}` }),
+  sudoForbidden: () => ({ next: `pass --user with an account that has sudo access, ${orByHand}` }),
   sudoWantsTerminal: ({ user }: { user: string }) => ({
-    next: `in its sudoers: Defaults:${user} !requiretty, ${orByHand}`,
+    next: `add "Defaults:${user} !requiretty" to sudoers on the host, ${orByHand}`,
   }),
   sudoWantsPassword: ({ user }: { user: string }) => ({
-    next: `let ${user} use sudo without a password while this runs (NOPASSWD), --user root, ${orByHand}`,
+    next: `give ${user} passwordless sudo (NOPASSWD) during the installation, pass --user root, ${orByHand}`,
   }),
-  failedThere: ({ node }: { node: string }) => ({ next: `mend what it names on ${node}, then ${runAgain}` }),
+  failedThere: ({ node }: { node: string }) => ({ next: `fix the reported error on ${node}, then ${runAgain}` }),
 };

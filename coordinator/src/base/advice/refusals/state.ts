@@ -1,47 +1,47 @@
-/** Refusals about the coordinator's own state directory, its exports, and the record of the cluster in it. */
+/** Advice for problems with the state directory, its exports and the cluster record. */
 import { runAgain } from '../again.js';
 import { coordinator, storedCommand } from '../coordinator.js';
 import { shellWord } from '../shell-word.js';
 
 const importCopy =
-  'bring a copy back into a new directory: coordinator --state NEWDIR state import FILE' as const;
+  'import an exported copy into a new directory: coordinator --state NEWDIR state import FILE' as const;
 
 const noCopy = 'if no such copy exists: follow docs/recovery.md#the-coordinator-is-lost';
 
 export const stateRefusals = {
-  stateForbidden: () => ({ next: 'run as the user who made it' }),
+  stateForbidden: () => ({ next: 'run the command as the owner of the state directory' }),
   ownDiskFull: ({ path }: { path: string }) => ({
-    next: `make room (df ${shellWord(path)}), then ${runAgain}`,
+    next: `free up disk space (df ${shellWord(path)}), then ${runAgain}`,
   }),
   ownFileClosed: ({ path }: { path: string }) => ({
-    next: `look at its owner and mode (ls -ld ${shellWord(path)}), then ${runAgain}`,
+    next: `check the owner and permissions (ls -ld ${shellWord(path)}), then ${runAgain}`,
   }),
-  unforeseen: () => ({ next: 'run again with COORDINATOR_DEBUG=1 for the stack, and report it' }),
+  unforeseen: () => ({ next: 'run again with COORDINATOR_DEBUG=1 to get a stack trace, and report the bug' }),
   stateMissing: () => ({
-    next: `${coordinator()} init -f cluster.yaml, or --state DIR (or COORDINATOR_STATE) where it is\nif the state of a running cluster is lost, do not run init; ${importCopy}\n${noCopy}`,
+    next: `${coordinator()} init -f cluster.yaml, or select an existing state directory with --state DIR (or COORDINATOR_STATE)\nif the state of a running cluster is lost, do not run init; ${importCopy}\n${noCopy}`,
   }),
-  stateLocked: () => ({ next: 'wait until it has ended, then run this again' }),
+  stateLocked: () => ({ next: 'wait for the other command to finish, then try again' }),
   changedMeanwhile: () => ({
-    cause: 'what was asked about may be wrong by now',
-    next: 'run this again: it plans from what is there now',
+    cause: 'the plan you confirmed may be out of date',
+    next: 'rerun the command to plan from the current state',
   }),
   stateDamaged: () => ({
-    cause: 'it is not what the coordinator wrote',
+    cause: 'the file was corrupted or modified outside the coordinator',
     next: `restore it from a backup, or ${importCopy}`,
   }),
   stateExists: () => ({
-    cause: 'its CA keys are the root of that cluster; they are never overwritten',
-    next: `${coordinator()} apply -f FILE   # for an edited topology; --state DIR is for another cluster`,
+    cause: "its CA keys are that cluster's root of trust and are never overwritten",
+    next: `${coordinator()} apply -f FILE   # applies an edited topology; for another cluster, use --state DIR`,
   }),
-  directoryNotEmpty: () => ({ next: 'name an empty or new directory with --state DIR' }),
+  directoryNotEmpty: () => ({ next: 'specify a new or empty directory with --state DIR' }),
   refreshIncomplete: () => ({
-    cause: 'an agent that did not answer may hold a newer generation',
-    next: `${coordinator()} state refresh   # when all agents answer`,
+    cause: 'an unreachable agent may have a newer generation',
+    next: `${coordinator()} state refresh   # once all agents are reachable`,
   }),
   noKnownAgent: () => ({
     cause:
-      'no agent that this state knows answered; if nodes were enrolled or the agent CA was rotated after the export, import again from a newer one',
-    next: `${coordinator()} state refresh   # when the agents answer; if all have moved, add -f with the current topology`,
+      'none of the agents in this state responded; if nodes were enrolled or the agent CA was rotated after the export, import a newer export',
+    next: `${coordinator()} state refresh   # once the agents are reachable; if all have moved, add -f with the current topology`,
   }),
   stateStale: () => ({
     cause: 'the cluster was changed from another copy of this state',
@@ -57,7 +57,7 @@ export const stateRefusals = {
     next: `use the newer state directory, or ${importCopy}`,
   }),
   otherState: () => ({
-    next: `use the state directory that it belongs to, or ${importCopy}\n${noCopy}`,
+    next: `use the state directory that manages this cluster, or ${importCopy}\n${noCopy}`,
   }),
   stateCaOutdated: () => ({
     cause:
@@ -65,30 +65,30 @@ export const stateRefusals = {
     next: `use that state directory, or an export made after the CA change: coordinator --state NEWDIR state import FILE\n${noCopy}`,
   }),
   ownCertificate: () => ({
-    cause: 'it is damaged, expired, or of another state than the agent CA',
-    next: `restore the state dir from a backup, or ${importCopy}`,
+    cause: "the certificate is corrupt, has expired, or was not issued by this state's agent CA",
+    next: `restore the state directory from a backup, or ${importCopy}`,
   }),
   ownCertificateExpired: () => ({ next: `${coordinator()} certs renew` }),
-  stateFileUnusable: () => ({ next: `restore the state dir from a backup, or ${importCopy}` }),
+  stateFileUnusable: () => ({ next: `restore the state directory from a backup, or ${importCopy}` }),
   caOutOfTime: () => ({
     next: `${coordinator()} certs renew   # if date -u shows the correct time; otherwise set the clock`,
   }),
   notAnExport: () => ({
-    cause: 'another file, or cut short',
+    cause: 'this is the wrong file, or it is truncated',
     next: 'on the host that has the state: coordinator state export FILE',
   }),
   exportNotOpened: () => ({
     cause: 'the passphrase is wrong, or the file was altered',
-    next: 'run this again with the passphrase of that export; or export the state once more',
+    next: 'retry with the passphrase for that export, or export the state again',
   }),
   notBootstrapped: () => ({ next: `${coordinator()} bootstrap` }),
   notConfigured: () => ({
-    cause: 'it was enrolled anew and not configured since',
+    cause: 'the node has not been configured since it was re-enrolled',
     next: `${coordinator()} bootstrap`,
   }),
   restoreUnderWay: ({ command, operation }: { command: string; operation: string }) => ({
-    cause: 'it was interrupted, or is still under way; until it has ended nothing else is changed',
-    next: `${storedCommand(command)}\n${coordinator()} audit show ${operation}   # how far it came`,
+    cause: 'the operation was interrupted or is still running; other changes are blocked until it finishes',
+    next: `${storedCommand(command)}\n${coordinator()} audit show ${operation}   # shows its progress`,
   }),
   noSuchNode: ({ subcommand, nodes }: { subcommand: string; nodes: readonly string[] }) => ({
     cause: `its nodes are ${nodes.join(', ')}`,

@@ -1,4 +1,4 @@
-/** `coordinator playground break NODE`: one fault, and the repair that follows it. */
+/** `coordinator playground break NODE`: injects a fault and follows the repair. */
 import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -22,7 +22,7 @@ export interface BreakFlags {
   readonly timeoutMs: number;
 }
 
-/** `tell` shows what happens as it happens. Throws Failure where it is not healthy in time. */
+/** Reports live progress through `tell`. Throws Failure if the member does not recover in time. */
 export async function playgroundBreak(
   name: string,
   flags: BreakFlags,
@@ -33,7 +33,7 @@ export async function playgroundBreak(
     const given = flags.faults.map((each) => `--${each}`).join(' ');
     throw new Failure({
       exit: 'usage',
-      what: fault === undefined ? 'no fault was named' : `${given}: one fault at a time`,
+      what: fault === undefined ? 'no fault specified' : `${given}: specify only one fault at a time`,
       ...refusals.oneFault({ faults }),
     });
   }
@@ -62,7 +62,7 @@ export async function playgroundBreak(
     afterEvent,
     faultAt,
     formerMemberId: losesMember(fault) ? victim.memberId : undefined,
-    // One that hangs may also be woken up by hand; no read goes through it before.
+    // A hung process may be resumed manually instead of replaced. It serves no reads until then.
     formerEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
     tell: add,
     signal: interruption.signal,
@@ -84,19 +84,19 @@ async function openPlayground(dir: string): Promise<Cluster> {
   });
 }
 
-/** Nobody heals without one. */
+/** The node cannot be repaired unless its agent is running. */
 async function requireAgent(dir: string, { nodeAddress }: Victim): Promise<void> {
   const mark = await readMark(layout(dir));
   if (mark !== undefined && (await runningAgents(mark)).has(nodeAddress.name)) return;
   throw new Failure({
     exit: 'failed',
-    what: `the agent of ${nodeAddress.name} does not run, so nothing would be repaired; nothing was broken`,
+    what: `no fault was injected: the agent on ${nodeAddress.name} is not running and could not repair it`,
     ...refusals.playgroundStopped({ dir }),
   });
 }
 
 function undoText({ topology }: Cluster, { etcd }: Victim): string {
-  return `to undo it: kill -CONT ${etcd.pid}; its agent restarts it after ${topology.healing.hang} without an answer`;
+  return `to undo it: kill -CONT ${etcd.pid}; otherwise the agent restarts etcd after ${topology.healing.hang} without a response`;
 }
 
 function brokenView(fault: Fault, { nodeAddress, memberId, etcd }: Victim): View {
@@ -146,7 +146,7 @@ async function healedView(
 function leftAlone({ nodeAddress }: Victim): Failure {
   return new Failure({
     exit: 'interrupted',
-    what: `no longer watching; the agent of ${nodeAddress.name} goes on`,
+    what: `no longer watching; the agent on ${nodeAddress.name} continues the repair`,
     ...refusals.leftAlone({ node: nodeAddress.name }),
   });
 }

@@ -21,7 +21,7 @@ import { onInterruption, settled, untilAborted } from '../interruption.js';
 import { isStoppedSince, layout, playgroundDir, readMark, runningAgents } from '../layout.js';
 import { down, up } from '../playground.js';
 
-/** How soon an `up` that serves in the foreground ends after a `down` elsewhere. */
+/** How often a foreground `up` checks whether another process has run `down`. */
 const stoppedMs = 500;
 
 export interface PlaygroundFlags {
@@ -42,7 +42,7 @@ export async function playgroundUp(
   const dir = playgroundDir(flags.dir);
   setStateFlag(layout(dir).state);
   const before = await readMark(layout(dir));
-  // Ctrl-C takes away what this very run made; what was there before keeps its data.
+  // Ctrl-C removes the playground only if this run created it. An existing playground keeps its data.
   const keep = before !== undefined;
   const interruption = onInterruption();
   const etcd = findEtcd(flags.etcd, before?.etcd);
@@ -61,17 +61,17 @@ export async function playgroundUp(
     );
     return { ...view, notes: [...view.notes, ...more] };
   }
-  const ending = keep ? 'Ctrl-C stops it and keeps its data.' : 'Ctrl-C stops and removes it.';
+  const ending = keep ? 'Press Ctrl-C to stop the playground and keep its data.' : 'Press Ctrl-C to stop and remove the playground.';
   show({ ...view, notes: [...view.notes, ending] });
   const made = await readMark(layout(dir));
   const isStopped = async () => made === undefined || (await isStoppedSince(layout(dir), made));
   while (!interruption.signal.aborted && !(await isStopped()))
     await systemClock.sleep(stoppedMs, interruption.signal).catch(() => {});
-  // Another one may be in its place by now.
+  // The directory may belong to a new playground by now.
   if (await isStopped())
-    return { document: undefined, table: undefined, notes: ['it was stopped by another command'] };
+    return { document: undefined, table: undefined, notes: ['the playground was stopped by another command'] };
   const { table, notes = [] } = await playgroundDown(progress, { dir, keep });
-  // One document has been printed already; there is only one.
+  // A command prints only one document, and it has already been printed.
   return {
     document: undefined,
     table: undefined,
@@ -91,7 +91,7 @@ async function comeUp(dir: string, progress: Progress, etcd: string, nodes: numb
   };
 }
 
-/** Stops what an interrupted `up` has started; agents that ran before it go on. Returns what to tell. */
+/** Stops the processes started by an interrupted `up`, leaving existing agents running. Returns the error to report. */
 async function stopHalfUp(
   dir: string,
   progress: Progress,
@@ -102,17 +102,17 @@ async function stopHalfUp(
   },
 ): Promise<Failure> {
   const { remove, leave, coming } = options;
-  // Without a mark nothing was started and nothing written.
+  // If there is no marker file, nothing has been started or written.
   if ((await readMark(layout(dir))) !== undefined) await down(dir, progress, { remove, leave });
   if (remove) {
-    // A phase that was slow to end may have written once more.
+    // A slow phase may have written more files in the meantime.
     await settled(coming);
     await rm(dir, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
     return new Failure({ exit: 'interrupted', what: 'interrupted; everything was stopped and removed' });
   }
   return new Failure({
     exit: 'interrupted',
-    what: `interrupted; what was started was stopped, ${dir} is kept`,
+    what: `interrupted; stopped the newly started processes and kept ${dir}`,
     ...refusals.playgroundHalfUp({ dir }),
   });
 }
@@ -139,7 +139,7 @@ export async function playgroundStatus(progress: Progress, dirFlag: string | und
       ...(view.notes ?? []),
       ...(dead.length === 0
         ? []
-        : [`agents that do not run: ${dead.join(', ')}; next: ${refusals.playgroundStopped({ dir }).next}`]),
+        : [`agents not running: ${dead.join(', ')}; next: ${refusals.playgroundStopped({ dir }).next}`]),
     ],
   };
 }
@@ -153,7 +153,7 @@ export async function playgroundDown(
   return {
     document: { kind: 'PlaygroundDown', dir, stopped, removed: !flags.keep },
     table: flags.keep
-      ? `Stopped ${stopped} nodes; ${dir} is kept, to go on with the same data.`
+      ? `Stopped ${stopped} nodes and kept their data in ${dir}.`
       : `Stopped ${stopped} nodes and removed ${dir}.`,
     ...(flags.keep ? { notes: [`next: ${refusals.playgroundStopped({ dir }).next}`] } : {}),
   };
