@@ -1,4 +1,4 @@
-/** etcd's access control: whether it is on, and whom it knows. Over the etcd3 library. */
+/** Client for etcd's authentication status and users, built on the etcd3 library. */
 import { randomBytes } from 'node:crypto';
 import type { Etcd3 } from 'etcd3';
 import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';
@@ -16,9 +16,9 @@ export interface AuthSettings {
 }
 
 /**
- * As `connectEtcd`. Every call fails with EtcdError.
- * @param oldest the version of the oldest member. Even reads go through the raft log here, and a member that does not know a request
- * panics on it at every start.
+ * Connects like `connectEtcd`. Failed calls throw EtcdError.
+ * @param oldest the lowest etcd version in the cluster. Even read-only auth requests go through the raft log, and a
+ * member that does not support a request panics on it at every start.
  */
 export async function connectAccess(connection: EtcdConnection, oldest: EtcdVersion): Promise<AccessClient> {
   return new AccessClient(connection.endpoint, await openEtcd3(connection), oldest);
@@ -56,12 +56,15 @@ export class AccessClient {
     });
   }
 
-  /** Servers up to 3.3 have no user without one, though a certificate is enough to be known. */
+  /** etcd 3.3 and older require a password for every user, even one who authenticates by certificate. */
   needsPasswords(): boolean {
     return !featuresOf(this.oldest).passwordless;
   }
 
-  /** The user without whom access control cannot be switched on; it is known by its certificate. What there is already stays. */
+  /**
+   * Creates the root user and role if they are missing; etcd requires both to enable authentication. The root user
+   * authenticates by certificate.
+   */
   async addRoot(): Promise<void> {
     const root = (await this.users()).find(({ name }) => name === 'root');
     await this.call(async () => {
@@ -72,7 +75,7 @@ export class AccessClient {
       if (root === undefined)
         await auth.userAdd({
           name: 'root',
-          // One that nobody knows.
+          // The password is random and never stored.
           ...(needsPassword
             ? { password: randomBytes(20).toString('hex') }
             : { options: { no_password: true } }),
@@ -89,7 +92,7 @@ export class AccessClient {
     return this.call(async () => void (await this.client.auth.authDisable()));
   }
 
-  /** May be called twice. */
+  /** Safe to call more than once. */
   close(): void {
     this.client.close();
   }

@@ -1,101 +1,105 @@
 /**
- * The port to one etcd member as its client: what may be asked of it, what comes back, and how it fails. Plain values,
- * with ids in hex; the adapter over the etcd3 library is in etcd3-admin.ts, and the simulated world brings its own.
+ * The client interface for a single etcd member: its calls, results and errors. Results are plain values with IDs in
+ * hex. etcd3-admin.ts implements it with the etcd3 library; the simulator has its own implementation.
  *
- * One EtcdAdmin speaks to one endpoint and never to another. A call that changes the membership is sent once; after a
- * `deadline` nobody knows whether it happened, and only reading the list again tells.
+ * An EtcdAdmin never fails over to another endpoint. Membership changes are sent only once. After a `deadline` error
+ * the outcome is unknown, and the caller must read the member list again.
  */
 import type { ClusterId, MemberId } from './ids.js';
 
-/** A client of one etcd endpoint. Every call has a deadline, is sent once, and fails only with {@link EtcdError}. */
+/** A client for one etcd endpoint. Every call has a deadline, is never retried, and throws only {@link EtcdError}. */
 export interface EtcdAdmin {
   /** The endpoint's URL, e.g. "https://10.0.0.1:2379". */
   readonly endpoint: string;
   /**
-   * What the member says of itself. Answered locally: works without quorum. With etcd's access control on, late 3.5
-   * (seen with 3.5.30) refuses it to all but the root role: `permissionDenied`, though the member is well.
+   * Served locally, so it works without quorum. With authentication enabled, later 3.5 releases (seen with 3.5.30)
+   * require the root role, so even a healthy member can return `permissionDenied`.
    */
   status(): Promise<MemberStatus>;
   /**
-   * The member list. With `linearizable` it is at least as new as the moment of the call, and needs quorum; without,
-   * it is what this member has applied so far, and may be stale.
+   * With `linearizable`, the list is current as of the call and requires quorum. Otherwise it reflects this member's
+   * applied state and may be stale.
    */
   memberList(options: { readonly linearizable: boolean }): Promise<Member[]>;
   put(key: string, value: string): Promise<void>;
-  /** The key's value by a linearizable read. */
+  /** Performs a linearizable read. */
   get(key: string): Promise<{ readonly kind: 'found'; readonly value: string } | { readonly kind: 'absent' }>;
-  /** Deletes one key; says how many were there (0 or 1). */
+  /** Deletes a single key; `deleted` is 0 or 1. */
   delete(key: string): Promise<{ readonly deleted: number }>;
   /**
-   * Health as `etcdctl endpoint health` sees it: a linearizable read of the key "health" succeeds, or is answered with
-   * permission denied, which also takes quorum. Resolves with how long it took, and whether the key could be read.
+   * The same check as `etcdctl endpoint health`: a linearizable read of the key "health". Permission denied counts as
+   * healthy, because that response also requires quorum. Returns the latency and whether the read was permitted.
    */
   linearizableRead(): Promise<{ readonly tookMs: number; readonly permitted: boolean }>;
-  /** Alarms raised anywhere in the cluster, as this member knows them. */
+  /** Lists the active alarms of the whole cluster, as seen by this member. */
   alarms(): Promise<Alarm[]>;
-  /** Takes back exactly this alarm. */
+  /** Clears only the given alarm. */
   disarm(alarm: Alarm): Promise<void>;
   /**
-   * Adds a member that has not started. A learner does not vote; a voter counts for the quorum at once. A learner is not
-   * even asked for from a server older than 3.4, which would make a voter of it: `other`. Resolves with its new id and
-   * the list as the serving member has applied it.
+   * Adds an unstarted member. A voter counts toward quorum immediately; a learner does not vote. Servers older than 3.4
+   * would add a learner as a voter, so that request fails with `other` and is never sent. Returns the new member ID and
+   * the serving member's view of the member list.
    */
   memberAdd(
     peerURLs: readonly string[],
     role: Member['role'],
   ): Promise<{ readonly id: MemberId; readonly members: readonly Member[] }>;
-  /** Removes a member for good. An id that is not in the list is an error of kind `notFound`. */
+  /** Removes a member permanently. Fails with `notFound` if the ID is not in the member list. */
   memberRemove(id: MemberId): Promise<void>;
-  /** Makes a learner a voter; must be sent to a voter. `notReady` while it lags behind the leader, `conflict` for a voter. */
+  /**
+   * Promotes a learner. Must be sent to a voter. Fails with `notReady` while the learner lags behind the leader, and
+   * with `conflict` if it is already a voter.
+   */
   memberPromote(id: MemberId): Promise<void>;
   /**
-   * Gives a voter these peer URLs; with those that it has, every member writes its row of the database anew. Never for a learner: servers
-   * from 3.4 to 3.5.30 and 3.6.11 show it as a voter afterwards.
+   * Sets a voter's peer URLs. Passing the current URLs makes every member rewrite that voter's database row. Never call
+   * this for a learner: etcd 3.4 through 3.5.30 and 3.6.11 then list it as a voter.
    */
   memberUpdate(id: MemberId, peerURLs: readonly string[]): Promise<void>;
   /**
-   * Hands the leadership to `to`, a voter. `notLeader` from any member but the leader. A `to` that is not in the list is
-   * `notFound`, and from servers older than 3.4 `deadline`.
+   * Transfers leadership to the voter `to`. Fails with `notLeader` unless sent to the leader. If `to` is not a member,
+   * fails with `notFound` (`deadline` before etcd 3.4).
    */
   moveLeader(to: MemberId): Promise<void>;
   /**
-   * The hash of all keys up to `revision` ("0": the newest that this member has), with the revisions it was computed for.
-   * `futureRevision` from a member that has not come that far. Servers from 3.3.
+   * Hashes all keys up to `revision` ("0" means this member's latest). Fails with `futureRevision` if the member has
+   * not reached that revision. Requires etcd 3.3 or later.
    */
   hashKV(revision: string): Promise<KeyHash>;
   /**
-   * Takes a lock that ends by itself after `ttlSeconds`, so that two agents do not change the membership at the same
-   * moment. etcd grants no less than one and a half times its election timeout. The same owner takes it again: what an earlier call has
-   * left, or to renew it. It only avoids collisions: whoever holds it must still read again. Needs to write: `alarmed` while an alarm is active.
+   * Acquires a lock that keeps two agents from changing the membership concurrently. It expires after `ttlSeconds`;
+   * etcd's minimum TTL is 1.5 times the election timeout. The current owner can reacquire the lock, to renew it or to
+   * recover it after an earlier call. The lock is advisory, so the holder must still re-read the cluster state. Locking
+   * is a write and fails with `alarmed` while an alarm is active.
    */
   lock(key: string, owner: string, ttlSeconds: number): Promise<LockOutcome>;
-  /** Closes the connection; calls under way fail. May be called twice. */
+  /** Closes the connection and fails any calls in flight. Safe to call more than once. */
   close(): void;
 }
 
-/** One member's own view. raft numbers are uint64 and stay decimal strings. */
+/** A member's self-reported status. Raft indexes and terms are uint64, kept as decimal strings. */
 export interface MemberStatus {
   /** The server's version, e.g. "3.4.23". */
   readonly version: string;
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
-  /** Who this member takes for the leader, itself included. */
+  /** The leader according to this member; may be the member itself. */
   readonly leader: MemberId | 'none';
   /** Bytes allocated on disk by the backend. */
   readonly dbSizeBytes: number;
   readonly raftIndex: string;
   readonly raftTerm: string;
-  /** What it has applied; "0" from servers older than 3.4, which do not say. */
+  /** Always "0" before etcd 3.4, which added this field. */
   readonly raftAppliedIndex: string;
-  /** The store's revision as this member has it. */
+  /** The store revision on this member. */
   readonly revision: string;
-  /** What it complains of: "no leader", and every active alarm. Empty from servers older than 3.4, which do not say. */
+  /** Lists "no leader" and any active alarms. Always empty before etcd 3.4, which added this field. */
   readonly errors: readonly string[];
-  /** Always false from servers older than 3.4, which have no learners. */
+  /** Always false before etcd 3.4, which introduced learners. */
   readonly isLearner: boolean;
 }
 
-/** A row of the member list. A member that has never started has no name and no client URLs. */
+/** An entry in the member list. A member that has never started has no name and no client URLs. */
 export interface Member {
   readonly id: MemberId;
   readonly name: string;
@@ -105,71 +109,71 @@ export interface Member {
   readonly started: boolean;
 }
 
-/** An active alarm. `memberId` is all zeros when etcd does not say whose (seen with CORRUPT). */
+/** An active alarm. `memberId` is all zeros if etcd does not attribute it to a member (seen with CORRUPT). */
 export interface Alarm {
   readonly memberId: MemberId;
   readonly type: 'NOSPACE' | 'CORRUPT' | (string & {});
 }
 
 /**
- * What one member's keys hash to. Two members can be compared only where both revisions are equal, and only within one
+ * The hash of a member's keys. Two hashes are comparable only if both revisions match and the members run the same
  * minor version.
  */
 export interface KeyHash {
   readonly hash: number;
-  /** The newest revision that went into the hash: the one asked for, else the member's newest. */
+  /** The highest revision covered by the hash: the requested revision, or the member's latest. */
   readonly revision: string;
-  /** The revision below which old values were thrown away, in decimal; "-1" while nothing ever was. */
+  /** The revision of the last compaction, in decimal; "-1" if the store was never compacted. */
   readonly compactRevision: string;
 }
 
 export type LockOutcome =
   | { readonly kind: 'held'; release(): Promise<void> }
-  /** Another owner has it. */
+  /** Another owner holds the lock. */
   | { readonly kind: 'busy'; readonly owner: string };
 
 /** Why a call failed, in terms an operator can act on. */
 export type EtcdErrorKind =
-  /** Nothing answers there: refused, no route, name unknown. Or the connection dropped, maybe after a write was sent. */
+  /** Connection refused, no route or unknown host; or the connection dropped, possibly after a write was sent. */
   | 'unreachable'
-  /** No answer within the deadline, ours or etcd's own: whether a write happened is unknown. */
+  /** The request timed out on the client or the server. A write may or may not have been applied. */
   | 'deadline'
-  /** The member answers, but knows no leader. */
+  /** The member responds but has no leader. */
   | 'noLeader'
-  /** etcd refuses a membership change while it does not see enough healthy members. */
+  /** etcd rejected a membership change because too few members are healthy. */
   | 'unhealthyCluster'
-  /** The learner to be promoted is not up to date with the leader yet, or the cluster has not taken on its members' version yet. */
+  /** The learner has not caught up with the leader, or the cluster version does not yet match the members' version. */
   | 'notReady'
-  /** Only the leader can do this, and the member asked is not it. */
+  /** The request must be sent to the leader. */
   | 'notLeader'
-  /** The member asked is a learner, which serves only its status and local reads. */
+  /** The request went to a learner, which serves only status requests and local reads. */
   | 'learner'
-  /** The member that the call names is not, or no longer, in the list; or no voter, where it is to lead. */
+  /** The target is not in the member list or, for a leadership transfer, is not a voter. */
   | 'notFound'
-  /** The list does not take this change as it stands: the peer URL, a learner, or that voter is there already. */
+  /** The peer URL is already in use, a learner already exists, or the member is already a voter. */
   | 'conflict'
-  /** The member has not applied the revision asked for yet. */
+  /** The member has not yet applied the requested revision. */
   | 'futureRevision'
-  /** The revision asked for was compacted away. */
+  /** The requested revision has been compacted. */
   | 'compacted'
-  /** The request exceeds the limit of the server, or the answer that of this client. */
+  /** The request exceeds the server's size limit, or the response exceeds the client's. */
   | 'tooLarge'
-  /** An alarm is active, so that etcd takes no writes. */
+  /** etcd rejects writes because an alarm is active. */
   | 'alarmed'
-  /** The two sides do not accept each other's certificates. */
+  /** The client or the server rejected the other's certificate. */
   | 'tls'
-  /** etcd's own authentication or roles do not allow the call. */
+  /** etcd authentication or authorization rejected the call. */
   | 'permissionDenied'
   | 'other';
 
-/** The one error that {@link EtcdAdmin} calls fail with; `cause` is the library's error. */
+/** The only error type thrown by {@link EtcdAdmin} calls; `cause` is the underlying library error. */
 export class EtcdError extends Error {
   override readonly name = 'EtcdError';
   readonly kind: EtcdErrorKind;
   readonly endpoint: string;
-  /** The message without the endpoint, for where that is named already. */
+  /** The message without the endpoint, for callers that already display the endpoint. */
   readonly reason: string;
-  /** Whether the same call may succeed later with nothing changed by a person. Re-read before repeating a write. */
+  /** Whether a retry may succeed without operator action. Re-read the state before retrying a write. */
   readonly retryable: boolean;
 
   constructor(kind: EtcdErrorKind, endpoint: string, reason: string, cause?: unknown) {

@@ -1,9 +1,8 @@
 /**
- * What etcd 3.3 to 3.6 keeps in its database, `member/snap/db` or a snapshot of it, read without etcd: how far it goes, whose it
- * is, and the sum that `etcdctl snapshot status` prints.
+ * Reads an etcd 3.3 to 3.6 database (`member/snap/db` or a snapshot) without running etcd: its revision and index, its
+ * members, and the checksum that `etcdctl snapshot status` prints.
  *
- * The database of a stopped member lacks the end of what that member has: entries that its WAL holds and that were not written
- * to it yet, up to a tenth of a second of them.
+ * A stopped member's database can lag behind its WAL by up to 100 ms of entries.
  */
 import type { Alarm, Member } from './admin.js';
 import { type BoltBucket, BoltError, BoltFile, bucketIn, lastTransaction, type ReadAt } from './bolt.js';
@@ -11,40 +10,43 @@ import { crc32c } from './crc32c.js';
 import { memberId, memberIdFromUint64 } from './ids.js';
 import { FieldReader, Malformed } from './wal-record.js';
 
-/** All numbers are uint64 in decimal. */
+/** All numbers are uint64 values as decimal strings. */
 export interface Backend {
-  /** The store's revision: the newest key's, or that of the last compaction. */
+  /** The revision of the newest key or of the last compaction, whichever is higher. */
   readonly revision: string;
-  /** The last raft entry that changed it; "0" where it does not say. Entries that change no key may not count. */
+  /**
+   * Index of the last raft entry applied to the database; "0" if not recorded. Entries that change no key may not
+   * advance it.
+   */
   readonly consistentIndex: string;
-  /** The term of that entry; "0" from servers older than 3.5. */
+  /** Term of the entry at `consistentIndex`; "0" before etcd 3.5. */
   readonly term: string;
   readonly members: readonly BackendMember[];
-  /** Such as "3.4.0"; undefined where the cluster had not agreed on one yet. */
+  /** For example "3.4.0"; undefined if the cluster had not yet agreed on a version. */
   readonly clusterVersion: string | undefined;
   readonly alarms: readonly Alarm[];
 }
 
 /**
- * A row of the member list. Its role may be wrong, and its member gone: raft-members.ts says who votes. Client URLs are left out: some
- * 3.5 versions do not write them there (seen with 3.5.16).
+ * A row in the members bucket. The role may be stale and the member may have been removed, so use raft-members.ts to
+ * determine the voters. Client URLs are omitted because some 3.5 releases do not store them here (seen with 3.5.16).
  */
 type BackendMember = Pick<Member, 'id' | 'name' | 'peerURLs' | 'role'>;
 
-/** More members than any cluster has are not read: a damaged file could claim millions. */
+/** Well above any real cluster size; a damaged file could list millions of members. */
 const membersMax = 100;
 const alarmsMax = 100;
 
-/** Reads a few pages only. Throws {@link BoltError} where the file is not etcd's, or damaged there. */
+/** Reads only a few pages. Throws {@link BoltError} if they are damaged or the file is not an etcd database. */
 export async function readBackend(readAt: ReadAt): Promise<Backend> {
   try {
     const before = await lastTransaction(readAt);
     const backend = await readParts(readAt);
     if (before !== (await lastTransaction(readAt)))
-      throw new BoltError('it was written to while it was read');
+      throw new BoltError('the file changed while it was being read');
     return backend;
   } catch (error) {
-    // An id or a message that cannot be one.
+    // An invalid member ID or a malformed protobuf message.
     if (error instanceof RangeError || error instanceof Malformed) throw new BoltError(error.message);
     throw error;
   }
@@ -53,7 +55,7 @@ export async function readBackend(readAt: ReadAt): Promise<Backend> {
 async function readParts(readAt: ReadAt): Promise<Backend> {
   const file = await BoltFile.open(readAt);
   const [keys, meta] = await Promise.all([file.bucket('key'), file.bucket('meta')]);
-  if (keys === undefined || meta === undefined) throw new BoltError('it is no database of etcd');
+  if (keys === undefined || meta === undefined) throw new BoltError('the file is not an etcd database');
   const [newest, compacted, index, term] = await Promise.all([
     file.last(keys),
     file.get(meta, 'finishedCompactRev'),
@@ -71,23 +73,23 @@ async function readParts(readAt: ReadAt): Promise<Backend> {
   };
 }
 
-/** What `etcdctl snapshot status` says of the same file. */
+/** The values that `etcdctl snapshot status` reports for the same file. */
 export interface BackendSum {
-  /** CRC-32C over the names of all buckets and everything in them. */
+  /** CRC-32C of all bucket names, keys and values. */
   readonly hash: number;
-  /** Entries of all buckets. From 3.6 on etcdutl's own number is that of the keys which exist. */
+  /** The number of entries in all buckets. Since 3.6, etcdutl counts only live keys instead. */
   readonly totalKeys: number;
   readonly revision: string;
 }
 
-/** Goes through the whole file: some seconds for each gigabyte. Throws {@link BoltError} at the first damage. */
+/** Reads the whole file, which takes a few seconds per gigabyte. Throws {@link BoltError} if it is damaged. */
 export async function sumBackend(readAt: ReadAt): Promise<BackendSum> {
   const file = await BoltFile.open(readAt);
   let hash = 0;
   let totalKeys = 0;
   let revision = 0n;
   for await (const bucket of file.entries(file.root)) {
-    if (!bucket.isBucket) throw new BoltError('there is a key outside of every bucket');
+    if (!bucket.isBucket) throw new BoltError('found a key that belongs to no bucket');
     hash = crc32c(bucket.key, hash);
     const isKeys = Buffer.from(bucket.key).toString() === 'key';
     for await (const { key, value } of file.entries(bucketIn(bucket))) {
@@ -104,7 +106,7 @@ async function membersIn(file: BoltFile): Promise<BackendMember[]> {
   for await (const { key, value } of entriesOf(file, 'members', membersMax)) {
     const row = parseJson(value) as Partial<Record<string, unknown>>;
     members.push({
-      // Its number in the JSON is one that JavaScript would round.
+      // Use the key, because JSON.parse would round the numeric ID in the value.
       id: memberId(Buffer.from(key).toString('latin1')),
       name: typeof row.name === 'string' ? row.name : '',
       peerURLs: textsOf(row.peerURLs),
@@ -140,12 +142,12 @@ async function* entriesOf(file: BoltFile, name: string, max: number) {
   let count = 0;
   for await (const entry of file.entries(bucket)) {
     count += 1;
-    if (count > max) throw new BoltError(`there are more than ${max} ${name}`);
+    if (count > max) throw new BoltError(`the ${name} bucket has more than ${max} entries`);
     yield entry;
   }
 }
 
-/** The main revision in the key of a key: 8 bytes, an underscore, 8 bytes for the place in its transaction. */
+/** Extracts the main revision from an MVCC key: 8 bytes of main revision, an underscore, 8 bytes of sub-revision. */
 function revisionOf(key: Uint8Array | undefined): bigint {
   return key === undefined || key.length < 17 ? 0n : bigEndian(key.subarray(0, 8));
 }
@@ -159,9 +161,9 @@ function parseJson(bytes: Uint8Array): object {
     const value: unknown = JSON.parse(Buffer.from(bytes).toString());
     if (typeof value === 'object' && value !== null) return value;
   } catch {
-    // Said below.
+    // Reported below.
   }
-  throw new BoltError('a member in it is not JSON');
+  throw new BoltError('a member entry is not valid JSON');
 }
 
 function textsOf(value: unknown): string[] {

@@ -52,7 +52,7 @@ describe('a bbolt file', () => {
     await fc.assert(
       fc.asyncProperty(content, options, damage, fc.boolean(), async (written, how, flips, cut) => {
         const bytes = boltFile(written, { ...how, pageBytes: 1024 });
-        // Beyond the heads, whose checksums would end it at once.
+        // Skip the meta pages: their checksums would make the read fail immediately.
         for (const [at, value] of flips) bytes[2048 + (at % (bytes.length - 2048))] = value;
         const damaged = cut ? bytes.subarray(0, flips[0]![0] % bytes.length) : bytes;
         for (const read of [everything, (file: BoltFile) => file.check(() => false)]) {
@@ -87,7 +87,7 @@ describe('a bbolt file', () => {
     const branch = [...Array(bytes.length / 1024).keys()].find(
       (id) => id > 3 && bytes.readUInt16LE(id * 1024 + 8) === 1,
     )!;
-    // Its second element leads to where its first one does.
+    // Point the branch's second element at the same child as the first.
     bytes.writeBigUInt64LE(bytes.readBigUInt64LE(branch * 1024 + 24), branch * 1024 + 40);
     await expect(everything(await BoltFile.open(readAtOf(bytes)))).rejects.toThrow('out of order');
   });
@@ -103,7 +103,7 @@ describe('a bbolt file', () => {
     expect((await everything(await BoltFile.open(readAtOf(first)))).has('key')).toBe(true);
     const newer = Buffer.from(bytes);
     newer[4096 + 16 + 30]! ^= 1;
-    // The older head of this file leads to a page that is none.
+    // The older meta page in this file points to an invalid page.
     await expect(everything(await BoltFile.open(readAtOf(newer)))).rejects.toThrow(
       /is no page of a tree|another/,
     );

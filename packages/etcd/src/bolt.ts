@@ -1,38 +1,38 @@
 /**
- * A bbolt file as values: its buckets and what is in them, in the order of their keys. etcd keeps its whole store in one such
- * file, and whoever wants to know what a stopped member has must read it without etcd.
+ * A read-only bbolt parser that yields buckets and entries in key order. etcd keeps its whole store in one bbolt file,
+ * so this is how a stopped member's data is inspected.
  *
- * The bytes come through a port, a page at a time; nothing is kept and nothing written. A damaged file ends in a
- * {@link BoltError}, never in an endless walk: pages lie below the file's own mark, keys only rise, and trees are not deep. A file
- * that is being written to has no moment of its own: see {@link lastTransaction}.
+ * Pages are read one at a time through {@link ReadAt} and are not cached. A damaged file causes a {@link BoltError},
+ * never an infinite loop: page IDs must be below the high-water mark, keys must ascend, and tree depth is limited.
+ * Reads are not isolated from concurrent writes; use {@link lastTransaction} to detect them.
  */
 
-/** Bytes of the file from `offset`: fewer, or none, at its end. */
+/** Reads `length` bytes at `offset`. Returns fewer, possibly none, at the end of the file. */
 export type ReadAt = (offset: number, length: number) => Promise<Uint8Array>;
 
-/** The file is not bbolt's, or damaged; the message says where. */
+/** The file is damaged or is not a bbolt file. The message gives the location. */
 export class BoltError extends Error {
   override readonly name = 'BoltError';
 }
 
-/** One key of a bucket. Both are views of bytes that nobody changes. */
+/** An entry in a bucket. The key and value are views into the page and must not be modified. */
 export interface BoltEntry {
   readonly key: Uint8Array;
-  /** Of a bucket in the bucket: its head. */
+  /** For a nested bucket, the bucket header. */
   readonly value: Uint8Array;
   readonly isBucket: boolean;
 }
 
-/** The tree of one bucket: of pages of its own, or of one page within its parent's. */
+/** A bucket's tree, stored either in its own pages or inline in its parent's page. */
 export type BoltBucket =
   | { readonly kind: 'pages'; readonly root: number }
   | { readonly kind: 'inline'; readonly page: Uint8Array };
 
-/** What both ends of the file say of it; the newer one that is sound holds. */
+/** The contents of a meta page. A file has two, and the newest valid one applies. */
 interface Meta {
   readonly pageBytes: number;
   readonly root: number;
-  /** The first page that was never used. */
+  /** The high-water mark: the ID of the first page that has never been used. */
   readonly end: number;
   readonly transaction: bigint;
 }
@@ -44,9 +44,9 @@ const metaBytes = 64;
 const magic = 0xed0cdaed;
 const formatVersion = 2;
 const flags = { branch: 1, leaf: 2, meta: 4 } as const;
-/** A tree of 2^64 keys with two in each page would not be deeper. */
+/** Enough for a tree of 2^64 keys with only two keys per page. */
 const depthMax = 64;
-/** The largest page that is read: etcd's largest request is a few MiB, and a page with overflow holds one. */
+/** Size limit for a page with its overflow. Such a page holds one value, and etcd requests are a few MiB at most. */
 const pageBytesMax = 256 * 1024 * 1024;
 
 export class BoltFile {
@@ -55,17 +55,17 @@ export class BoltFile {
     private readonly meta: Meta,
   ) {}
 
-  /** Throws {@link BoltError} where neither head of the file is sound. */
+  /** Throws {@link BoltError} if neither meta page is valid. */
   static async open(readAt: ReadAt): Promise<BoltFile> {
     return new BoltFile(readAt, await readMeta(readAt));
   }
 
-  /** The bucket that holds all the others. */
+  /** The root bucket, which contains all other buckets. */
   get root(): BoltBucket {
     return { kind: 'pages', root: this.meta.root };
   }
 
-  /** A bucket of the outermost one, by its name, of which each character is a byte. */
+  /** Looks up a top-level bucket. The name is encoded as latin1. */
   async bucket(name: string): Promise<BoltBucket | undefined> {
     const entry = await this.find(this.root, Buffer.from(name, 'latin1'));
     return entry?.isBucket === true ? bucketIn(entry) : undefined;
@@ -76,11 +76,11 @@ export class BoltFile {
     return entry === undefined || entry.isBucket ? undefined : entry.value;
   }
 
-  /** All entries, by rising keys. */
+  /** Yields all entries in ascending key order. */
   async *entries(bucket: BoltBucket): AsyncGenerator<BoltEntry> {
     let before: Uint8Array | undefined;
     for await (const entry of this.walk(await this.pageOf(bucket), 0)) {
-      // Also what ends a walk through pages that lead in a circle.
+      // This check also stops the traversal if the pages form a cycle.
       if (before !== undefined && Buffer.compare(before, entry.key) >= 0)
         throw new BoltError('keys are out of order');
       before = entry.key;
@@ -99,8 +99,8 @@ export class BoltFile {
   }
 
   /**
-   * Reads every page of every tree once, each as a whole. Throws {@link BoltError} at the first that does not fit; ends early where
-   * `isLate` says so, which is asked before each page.
+   * Reads and validates every page of every tree once. Throws {@link BoltError} on the first invalid page. Calls
+   * `isLate` before each page and stops early if it returns true.
    */
   async check(isLate: () => boolean): Promise<'whole' | 'late'> {
     const read = new Uint8Array(Math.ceil(this.meta.end / 8));
@@ -111,12 +111,12 @@ export class BoltFile {
       const page = await this.page(id, roots.delete(id));
       for (let at = id; at < id + page.length / this.meta.pageBytes; at++) {
         const bit = 1 << (at & 7);
-        if ((read[at >>> 3]! & bit) !== 0) throw new BoltError(`page ${at} belongs to two others`);
+        if ((read[at >>> 3]! & bit) !== 0) throw new BoltError(`page ${at} is referenced twice`);
         read[at >>> 3]! |= bit;
       }
       page.check();
       if (page.isLeaf) for (const root of rootsIn(page)) waiting.push(root) && roots.add(root);
-      // Backwards, so that they are read in the order of their keys, which is roughly that of the file.
+      // Push in reverse so that pages are read in key order, which is roughly file order.
       else for (let at = page.count - 1; at >= 0; at--) waiting.push(page.child(at));
     }
     return 'whole';
@@ -150,32 +150,32 @@ export class BoltFile {
 
   private async page(id: number, isRoot = false): Promise<Page> {
     const { pageBytes, end } = this.meta;
-    if (id < 2 || id >= end) throw new BoltError(`page ${id} is outside of the file's ${end} pages`);
+    if (id < 2 || id >= end) throw new BoltError(`page ${id} is out of range (the file has ${end} pages)`);
     let bytes = await readAll(this.readAt, id * pageBytes, pageBytes);
     const head = viewOf(bytes);
-    if (uint64(head, 0) !== BigInt(id)) throw new BoltError(`page ${id} says that it is another`);
+    if (uint64(head, 0) !== BigInt(id)) throw new BoltError(`page ${id} has the ID of another page`);
     const overflow = head.getUint32(12, true);
     const length = (1 + overflow) * pageBytes;
     if (id + overflow >= end || length > pageBytesMax)
-      throw new BoltError(`page ${id} claims ${length} bytes`);
+      throw new BoltError(`page ${id} has an invalid length of ${length} bytes`);
     if (overflow > 0) bytes = await readAll(this.readAt, id * pageBytes, length);
     return new Page(bytes, `page ${id}`, isRoot);
   }
 }
 
-/** The number of the last transaction, in decimal: the file is as it was while that is the same. */
+/** Returns the last transaction ID in decimal. If the ID is unchanged, so is the file. */
 export async function lastTransaction(readAt: ReadAt): Promise<string> {
   return String((await readMeta(readAt)).transaction);
 }
 
-/** The tree of a bucket, from its entry in another one. */
+/** Decodes a nested bucket from its entry in the parent bucket. */
 export function bucketIn({ value }: BoltEntry): BoltBucket {
-  if (value.length < bucketHeadBytes) throw new BoltError('the head of a bucket is cut off');
+  if (value.length < bucketHeadBytes) throw new BoltError('a bucket header is truncated');
   const root = number(viewOf(value), 0);
   return root === 0 ? { kind: 'inline', page: value.subarray(bucketHeadBytes) } : { kind: 'pages', root };
 }
 
-/** The trees of the buckets in a leaf; what lies within the page itself is looked at here. */
+/** Returns the root page IDs of the buckets in a leaf. Inline buckets are validated here instead. */
 function rootsIn(page: Page): number[] {
   const roots: number[] = [];
   for (let at = 0; at < page.count; at++) {
@@ -187,7 +187,7 @@ function rootsIn(page: Page): number[] {
   return roots;
 }
 
-/** A branch or a leaf. */
+/** A branch or leaf page. */
 class Page {
   readonly count: number;
   readonly isLeaf: boolean;
@@ -198,29 +198,29 @@ class Page {
     private readonly name: string,
     isRoot: boolean,
   ) {
-    if (bytes.length < pageHeadBytes) throw new BoltError(`${name} is cut off`);
+    if (bytes.length < pageHeadBytes) throw new BoltError(`${name} is truncated`);
     this.view = viewOf(bytes);
     const kind = this.view.getUint16(8, true);
     this.count = this.view.getUint16(10, true);
-    if (kind !== flags.leaf && kind !== flags.branch) throw new BoltError(`${name} is no page of a tree`);
+    if (kind !== flags.leaf && kind !== flags.branch) throw new BoltError(`${name} is not a branch or leaf page`);
     this.isLeaf = kind === flags.leaf;
-    // Only a bucket without keys is of an empty page.
+    // Only the root leaf of an empty bucket may have no entries.
     if (this.count === 0 && !(isRoot && this.isLeaf)) throw new BoltError(`${name} is empty`);
     if (pageHeadBytes + this.count * elementBytes > bytes.length)
-      throw new BoltError(`${name} claims ${this.count} entries`);
+      throw new BoltError(`${name} has an invalid entry count of ${this.count}`);
   }
 
   get length(): number {
     return this.bytes.length;
   }
 
-  /** Throws {@link BoltError} where an entry goes beyond the page, or keys do not rise. */
+  /** Throws {@link BoltError} if an entry extends past the page or the keys are out of order. */
   check(): void {
     let before: Uint8Array | undefined;
     for (let at = 0; at < this.count; at++) {
       const key = this.isLeaf ? this.entry(at).key : this.keyAt(at);
       if (before !== undefined && Buffer.compare(before, key) >= 0)
-        throw new BoltError(`the keys of ${this.name} are out of order`);
+        throw new BoltError(`the keys in ${this.name} are out of order`);
       before = key;
     }
   }
@@ -241,12 +241,12 @@ class Page {
     };
   }
 
-  /** The page under a branch's element. */
+  /** Returns the child page ID of a branch element. */
   child(at: number): number {
     return number(this.view, pageHeadBytes + at * elementBytes + 8);
   }
 
-  /** The element with the highest key that is not above `key`; -1 where all are. */
+  /** Returns the index of the last element whose key is at most `key`, or -1 if there is none. */
   lastNotAbove(key: Uint8Array): number {
     let [low, high] = [0, this.count];
     while (low < high) {
@@ -264,12 +264,12 @@ class Page {
   }
 
   private part(from: number, length: number): Uint8Array {
-    if (from + length > this.bytes.length) throw new BoltError(`an entry goes beyond ${this.name}`);
+    if (from + length > this.bytes.length) throw new BoltError(`an entry extends past the end of ${this.name}`);
     return this.bytes.subarray(from, from + length);
   }
 }
 
-/** etcd's pages are of the size of its machine's: the second head lies behind the first page, wherever that ends. */
+/** The page size, and thus the offset of the second meta page, depends on the machine that created the file. */
 async function readMeta(readAt: ReadAt): Promise<Meta> {
   const first = metaIn(await readAt(0, pageHeadBytes + metaBytes));
   const sizes = first === undefined ? pageSizes : [first.pageBytes];
@@ -279,7 +279,7 @@ async function readMeta(readAt: ReadAt): Promise<Meta> {
     if (other === undefined || other.pageBytes !== size) continue;
     if (newest === undefined || other.transaction > newest.transaction) newest = other;
   }
-  if (newest === undefined) throw new BoltError('neither of its two heads is sound');
+  if (newest === undefined) throw new BoltError('both meta pages are invalid');
   return newest;
 }
 
@@ -289,7 +289,7 @@ export async function allocatedBytes(readAt: ReadAt): Promise<number> {
   return end * pageBytes;
 }
 
-/** 1 KiB to 64 KiB: of every machine that there is. */
+/** 1 KiB to 64 KiB covers the page size of every platform. */
 const pageSizes = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 
 function metaIn(bytes: Uint8Array): Meta | undefined {
@@ -306,7 +306,7 @@ function metaIn(bytes: Uint8Array): Meta | undefined {
   return { pageBytes, root: number(view, 16), end: number(view, 40), transaction: uint64(view, 48) };
 }
 
-/** The checksum of a head: 64-bit FNV-1a. */
+/** Meta pages use 64-bit FNV-1a as their checksum. */
 function fnv1a(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
@@ -315,7 +315,7 @@ function fnv1a(bytes: Uint8Array): bigint {
 
 async function readAll(readAt: ReadAt, offset: number, length: number): Promise<Uint8Array> {
   const bytes = await readAt(offset, length);
-  if (bytes.length < length) throw new BoltError(`the file ends before byte ${offset + length}`);
+  if (bytes.length < length) throw new BoltError(`the file is truncated before byte ${offset + length}`);
   return bytes;
 }
 
@@ -327,13 +327,13 @@ function uint64(view: DataView, at: number): bigint {
   return view.getBigUint64(at, true);
 }
 
-/** The number of a page; one that a double does not hold is no page of any file. */
+/** Reads a page ID. No real file has one above the safe integer range. */
 function number(view: DataView, at: number): number {
   const value = uint64(view, at);
-  if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new BoltError(`there is no page ${value}`);
+  if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new BoltError(`invalid page ID ${value}`);
   return Number(value);
 }
 
 function tooDeep(): BoltError {
-  return new BoltError(`its tree is deeper than ${depthMax} pages`);
+  return new BoltError(`a tree is more than ${depthMax} levels deep`);
 }

@@ -1,16 +1,16 @@
 /**
- * Settings from the text of an /etc/etcd/etcd.conf, ours or a person's. It reads what is there, also what would not be
- * written again (a plaintext port, say): judging settings is for checkSettings, in conf-settings.ts.
+ * Parses a generated or hand-written /etc/etcd/etcd.conf into settings. It also accepts values that we would never
+ * write, such as a plaintext port; validation is left to checkSettings in conf-settings.ts.
  */
 import type { EtcdConfSettings, InitialClusterState, InitialMember, TlsFiles } from './conf-settings.js';
 import { parseEnvFile } from './env-file.js';
 
-/** What was read. `others` holds the variables that the settings have no field for. */
+/** The parse result. `others` holds the variables that have no corresponding settings field. */
 export type ParsedEtcdConf =
   | { readonly kind: 'ok'; readonly settings: EtcdConfSettings; readonly others: ReadonlyMap<string, string> }
   | { readonly kind: 'problems'; readonly problems: readonly string[] };
 
-/** Reads a file's text, reporting every problem at once: lines that systemd skips, variables missing or senseless. */
+/** Reports all problems at once: lines that systemd would skip, and missing or invalid variables. */
 export function parseEtcdConf(text: string): ParsedEtcdConf {
   const file = parseEnvFile(text);
   const problems = file.problems.map(({ line, message }) => `line ${line}: ${message}`);
@@ -40,7 +40,7 @@ export function parseEtcdConf(text: string): ParsedEtcdConf {
   return { kind: 'ok', settings, others: values.rest() };
 }
 
-/** Reads "name=url,name=url". Returns undefined when an entry is not such a pair. */
+/** Parses "name=url,name=url". Returns undefined if any entry is malformed. */
 export function parseInitialCluster(text: string): InitialMember[] | undefined {
   const members = new Map<string, string[]>();
   for (const entry of splitList(text)) {
@@ -56,7 +56,7 @@ function splitList(text: string): string[] {
   return text.split(',').map((each) => each.trim());
 }
 
-/** Takes variables out one by one, collecting problems, and knows which nobody asked for. */
+/** Typed access to the variables. Collects problems and tracks which variables were never read. */
 class Variables {
   private readonly asked = new Set<string>();
 
@@ -65,7 +65,7 @@ class Variables {
     private readonly problems: string[],
   ) {}
 
-  /** A value that must be there; an empty one counts as missing, as it does for etcd. */
+  /** An empty value counts as missing, as it does in etcd. */
   required(name: string): string {
     const value = this.take(name);
     if (value === undefined) this.problems.push(`${name} is missing`);
@@ -94,7 +94,7 @@ class Variables {
   members(name: string): InitialMember[] {
     const text = this.required(name);
     const members = text === '' ? [] : parseInitialCluster(text);
-    if (members === undefined) this.problems.push(`${name} is not a list of name=url`);
+    if (members === undefined) this.problems.push(`${name} is not a list of name=url pairs`);
     return members ?? [];
   }
 
@@ -113,7 +113,7 @@ class Variables {
     return {};
   }
 
-  /** The settings always mean client certificates, so a file that does not ask for them cannot be read into them. */
+  /** The settings type implies client certificate authentication, so a file that does not enable it is rejected. */
   tls(prefix: 'ETCD_' | 'ETCD_PEER_'): TlsFiles {
     const auth = this.take(`${prefix}CLIENT_CERT_AUTH`);
     if (!/^(1|t|true)$/i.test(auth ?? '')) this.problems.push(`${prefix}CLIENT_CERT_AUTH is not true`);

@@ -1,7 +1,7 @@
 /**
- * /etc/etcd/etcd.conf from settings: the runbook's file format and sections, and per etcd minor only what that minor
- * needs said. What stays unsaid on purpose: auto-TLS, any plaintext port, the v2 API, and the strict reconfiguration
- * check, whose default (on) is kept.
+ * Renders /etc/etcd/etcd.conf in the runbook's format and sections, with only the variables that each etcd minor
+ * version needs. It deliberately omits auto-TLS, plaintext ports, the v2 API, and the strict reconfiguration check,
+ * which stays enabled by default.
  */
 import type { EtcdConfSettings, InitialMember } from './conf-settings.js';
 import { checkSettings, EtcdConfError } from './conf-settings.js';
@@ -15,7 +15,7 @@ type Variable = readonly [name: `ETCD_${string}`, value: string];
 
 const featureGates = 'ETCD_FEATURE_GATES';
 
-/** What every etcd.conf sets, whatever the settings and the version. */
+/** Variables set in every etcd.conf, regardless of settings and version. */
 export const alwaysInConf: readonly string[] = [
   'ETCD_DATA_DIR',
   'ETCD_LISTEN_PEER_URLS',
@@ -39,8 +39,8 @@ export const alwaysInConf: readonly string[] = [
 ];
 
 /**
- * The whole file, ending in a newline, for a member that runs `version`. Throws {@link EtcdConfError} with every problem
- * when the settings are not sound or a value cannot be written.
+ * Renders the whole file, with a trailing newline, for a member running `version`. Throws {@link EtcdConfError} listing
+ * all problems if the settings are invalid or a value cannot be written.
  */
 export function renderEtcdConf(settings: EtcdConfSettings, version: EtcdVersion): string {
   const problems = checkSettings(settings);
@@ -60,7 +60,7 @@ export function renderEtcdConf(settings: EtcdConfSettings, version: EtcdVersion)
   return `${lines.join('\n')}\n`;
 }
 
-/** `initial-cluster` as etcd reads it: "name=url" pairs, a name repeated for each of its URLs. */
+/** Formats `initial-cluster` as "name=url" pairs, repeating a member's name for each of its URLs. */
 export function renderInitialCluster(members: readonly InitialMember[]): string {
   return members.flatMap(({ name, peerURLs }) => peerURLs.map((url) => `${name}=${url}`)).join(',');
 }
@@ -75,7 +75,7 @@ function memberVariables(settings: EtcdConfSettings, version: EtcdVersion): Vari
     ['ETCD_HEARTBEAT_INTERVAL', String(settings.heartbeatInterval)],
     ['ETCD_ELECTION_TIMEOUT', String(settings.electionTimeout)],
   );
-  // A member that was cut off must not force an election when it returns; from 3.5 on that is the default.
+  // Pre-vote keeps a partitioned member from forcing an election when it reconnects. It is the default since 3.5.
   if (featuresOf(version).preVote === 'offByDefault') variables.push(['ETCD_PRE_VOTE', 'true']);
   return [...variables, ...limitVariables(settings)];
 }
@@ -123,14 +123,16 @@ function loggingVariables(version: EtcdVersion): Variable[] {
   const { logger, logOutputs } = featuresOf(version);
   const variables: Variable[] = [];
   if (logger === 'capnslogByDefault') variables.push(['ETCD_LOGGER', 'zap']);
-  // Left to itself etcd picks the journal or stderr by who started it; under systemd stderr is the journal anyway.
+  // By default etcd picks the journal or stderr based on its parent process. Under systemd, stderr goes to the journal
+  // anyway.
   if (logOutputs) variables.push(['ETCD_LOG_OUTPUTS', 'stderr']);
   return variables;
 }
 
 /**
- * Members compare their data as they compact it, which costs nothing and raises an alarm. The check at a start stays off: whoever is
- * right, it lets no member start while another one's data differs. The agents compare those that run.
+ * Enables the compaction hash check, which adds no cost and raises an alarm on a mismatch. The initial corruption check
+ * stays off because it keeps even healthy members from starting while any peer's data differs. The agents compare
+ * running members instead.
  */
 function integrityVariables(version: EtcdVersion, options: EtcdConfSettings['options'] = {}): Variable[] {
   if (!featuresOf(version).compactHashCheck) return [];

@@ -1,23 +1,23 @@
 /**
- * What an etcd member is told to run with, as values, and the rules that etcd would only enforce by exiting. How it is
- * written to /etc/etcd/etcd.conf is in conf-render.ts; what belongs to a topology or to a host is not known here.
+ * The settings of an etcd member, and validation for the rules that etcd enforces only by exiting. conf-render.ts turns
+ * the settings into /etc/etcd/etcd.conf. Topology and host concerns do not belong here.
  */
 import { optionPattern, whyReserved } from './options.js';
 
-/** Everything that this product sets for a member. Field names are etcd's own. */
+/** All settings that etcd-agent manages for a member. Field names follow etcd's option names. */
 export interface EtcdConfSettings {
   readonly name: string;
   /** Absolute path. */
   readonly dataDir: string;
-  /** Absolute path; inside the data directory when left out. */
+  /** Absolute path. Defaults to a subdirectory of the data directory. */
   readonly walDir?: string;
   /** https URLs with an IP address or localhost, e.g. "https://10.0.0.1:2380". */
   readonly listenPeerURLs: readonly string[];
-  /** https only: this product never opens a plaintext client port. */
+  /** Must be https: etcd-agent never opens a plaintext client port. */
   readonly listenClientURLs: readonly string[];
   readonly initialAdvertisePeerURLs: readonly string[];
   readonly advertiseClientURLs: readonly string[];
-  /** All members of the bootstrap or of the cluster being joined, this one included. */
+  /** All members of the cluster being bootstrapped or joined, including this member. */
   readonly initialCluster: readonly InitialMember[];
   readonly initialClusterToken: string;
   readonly initialClusterState: InitialClusterState;
@@ -25,19 +25,19 @@ export interface EtcdConfSettings {
   readonly heartbeatInterval: number;
   /** Milliseconds without a heartbeat before a follower campaigns; at least five heartbeats, at most 50 s. */
   readonly electionTimeout: number;
-  /** Bytes; etcd's default (2 GiB) when left out. */
+  /** In bytes. etcd's default is 2 GiB. */
   readonly quotaBackendBytes?: number;
-  /** Off when left out. Both or neither. */
+  /** Must be set together with `autoCompactionRetention`. Auto-compaction is off by default. */
   readonly autoCompactionMode?: 'periodic' | 'revision';
-  /** A duration ("1h") for periodic, a number of revisions ("1000") for revision. */
+  /** A duration ("1h") in periodic mode, or a revision count ("1000") in revision mode. */
   readonly autoCompactionRetention?: string;
   readonly snapshotCount?: number;
   readonly maxRequestBytes?: number;
-  /** More options of etcd, by their variables; see options.ts for those that must not be here. */
+  /** Additional etcd options, keyed by environment variable. options.ts lists the reserved ones. */
   readonly options?: Readonly<Record<string, string>>;
-  /** PEM paths of the client port's certificate, its key, and the CA of the clients. */
+  /** TLS files for the client listener. */
   readonly client: TlsFiles;
-  /** The same for the peer port. */
+  /** TLS files for the peer listener. */
   readonly peer: TlsFiles;
 }
 
@@ -47,7 +47,7 @@ export interface InitialMember {
   readonly peerURLs: readonly string[];
 }
 
-/** `new` while a cluster is being bootstrapped, `existing` from the moment its data exists. */
+/** `new` while a cluster is being bootstrapped, `existing` once it has data. */
 export type InitialClusterState = 'new' | 'existing';
 
 /** Absolute paths of PEM files. */
@@ -55,11 +55,11 @@ export interface TlsFiles {
   readonly certFile: string;
   readonly keyFile: string;
   readonly trustedCaFile: string;
-  /** Certificates that the CA has taken back, in DER. etcd looks for one only where it had one at its start. */
+  /** The certificate revocation list, in DER. etcd checks it only if it was configured at startup. */
   readonly crlFile?: string | undefined;
 }
 
-/** An etcd.conf that cannot be written or read, with every problem found. */
+/** An etcd.conf cannot be rendered or parsed. Lists every problem found. */
 export class EtcdConfError extends Error {
   override readonly name = 'EtcdConfError';
 
@@ -74,7 +74,7 @@ export const electionTimeoutMsMax = 50_000;
 /** etcd exits when the election timeout is shorter than this many heartbeats. */
 export const heartbeatsPerElectionMin = 5;
 
-/** Every reason why etcd, or this product, would not run with these settings. Empty when they are sound. */
+/** Returns every reason why etcd or etcd-agent would reject these settings; empty if they are valid. */
 export function checkSettings(settings: EtcdConfSettings): string[] {
   return [
     ...checkName('name', settings.name),
@@ -88,17 +88,17 @@ export function checkSettings(settings: EtcdConfSettings): string[] {
     ...checkNumbers(settings),
     ...checkCompaction(settings),
     ...Object.entries(settings.options ?? {}).flatMap(([name, value]) => {
-      const why = optionPattern.test(name) ? whyReserved(name, value) : 'is no variable of etcd';
+      const why = optionPattern.test(name) ? whyReserved(name, value) : 'is not an etcd variable';
       return why === undefined ? [] : [`options: ${name} ${why}`];
     }),
   ];
 }
 
-/** Names stand in `name=url,name=url` and the token in scripts: neither may hold a separator. */
+/** Names appear in `name=url,name=url` lists and the token appears in scripts, so neither may contain a separator. */
 function checkName(field: string, value: string): string[] {
   return /^[^\s,=]+$/.test(value)
     ? []
-    : [`${field} ${JSON.stringify(value)} is empty or holds a blank, "," or "="`];
+    : [`${field} ${JSON.stringify(value)} is empty or contains whitespace, "," or "="`];
 }
 
 function checkPaths({ dataDir, walDir, client, peer }: EtcdConfSettings): string[] {
@@ -125,15 +125,15 @@ function checkURLs(field: string, urls: readonly string[], use: 'bind' | 'advert
 
 function whyNotURL(url: string, use: 'bind' | 'advertise'): string | undefined {
   const match = /^([a-z]+):\/\/(\[[0-9a-fA-F:.]+\]|[0-9A-Za-z._-]+):(\d{1,5})$/.exec(url);
-  if (match === null) return 'is not https://host:port';
+  if (match === null) return 'must have the form https://host:port';
   const [, scheme, host, port] = match;
-  if (scheme !== 'https') return 'is not https: there is no plaintext port';
-  if (Number(port) < 1 || Number(port) > 65_535) return 'has no valid port';
+  if (scheme !== 'https') return 'must use https: plaintext ports are not supported';
+  if (Number(port) < 1 || Number(port) > 65_535) return 'has an invalid port';
   const isIP = host!.startsWith('[') || /^\d+\.\d+\.\d+\.\d+$/.test(host!);
-  if (isIP && !URL.canParse(url)) return 'has no valid address';
+  if (isIP && !URL.canParse(url)) return 'has an invalid IP address';
   if (use === 'bind' && !isIP && host !== 'localhost')
-    return 'must hold an IP address: etcd does not listen on names';
-  if (use === 'advertise' && (host === '0.0.0.0' || host === '[::]')) return 'cannot be reached by others';
+    return 'must contain an IP address: etcd cannot listen on a host name';
+  if (use === 'advertise' && (host === '0.0.0.0' || host === '[::]')) return 'is a wildcard address that other hosts cannot reach';
   return undefined;
 }
 
@@ -143,16 +143,16 @@ function checkInitialCluster({ name, initialCluster, initialAdvertisePeerURLs }:
     ...checkURLs(`initialCluster ${member.name}`, member.peerURLs, 'advertise'),
   ]);
   for (const twice of repeated(initialCluster.map((member) => member.name))) {
-    problems.push(`initialCluster names ${twice} twice`);
+    problems.push(`initialCluster lists ${twice} twice`);
   }
   for (const twice of repeated(initialCluster.flatMap((member) => member.peerURLs))) {
-    problems.push(`initialCluster has ${twice} twice`);
+    problems.push(`initialCluster lists ${twice} twice`);
   }
   const own = initialCluster.find((member) => member.name === name);
   if (own === undefined) {
-    problems.push(`initialCluster does not name ${name}`);
+    problems.push(`initialCluster does not include ${name}`);
   } else if ([...own.peerURLs].sort().join() !== [...initialAdvertisePeerURLs].sort().join()) {
-    problems.push(`initialCluster has other peer URLs for ${name} than initialAdvertisePeerURLs`);
+    problems.push(`the peer URLs for ${name} in initialCluster do not match initialAdvertisePeerURLs`);
   }
   return problems;
 }
@@ -195,14 +195,14 @@ export function checkCompaction({
 }): string[] {
   if (autoCompactionMode === undefined && autoCompactionRetention === undefined) return [];
   if (autoCompactionMode === undefined || autoCompactionRetention === undefined) {
-    return ['autoCompactionMode and autoCompactionRetention go together'];
+    return ['autoCompactionMode and autoCompactionRetention must be set together'];
   }
   const shape =
     autoCompactionMode === 'revision' ? /^[1-9]\d{0,15}$/ : /^[1-9]\d{0,8}(\.\d+)?(ms|s|m|h)$|^[1-9]\d{0,5}$/;
   return shape.test(autoCompactionRetention)
     ? []
     : [
-        `autoCompactionRetention ${JSON.stringify(autoCompactionRetention)} does not fit mode ${autoCompactionMode}`,
+        `autoCompactionRetention ${JSON.stringify(autoCompactionRetention)} is not valid for mode ${autoCompactionMode}`,
       ];
 }
 

@@ -13,7 +13,7 @@ const runbook = readFileSync(new URL('./testdata/runbook-etcd0.conf', import.met
 const version = (text: string) => parseEtcdVersion(text)!;
 const versions = ['3.3.25', '3.4.23', '3.5.16', '3.6.4', '3.7.1'];
 
-/** The runbook's first member, as this product would set it up. */
+/** The runbook's first member, as etcd-agent would configure it. */
 const etcd0: EtcdConfSettings = {
   name: 'etcd0',
   dataDir: '/var/lib/etcd/default.etcd',

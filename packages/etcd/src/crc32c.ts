@@ -1,9 +1,10 @@
 /**
- * CRC-32C (Castagnoli), the checksum of etcd's WAL. Node has only the other CRC-32, so it is computed here, eight bytes
- * at a step: a segment of 64 MiB has to be checked in well under a second before every start of etcd.
+ * CRC-32C (Castagnoli), the checksum used by etcd's WAL. Node provides only the IEEE variant. This implementation
+ * processes eight bytes per step because a 64 MiB segment must be verified in well under a second before every etcd
+ * start.
  */
 
-/** The checksum of `bytes`, continued from `seed`, the checksum of what came before them (0 at the beginning). */
+/** `seed` is the checksum of the preceding bytes, or 0 for the first chunk. */
 export function crc32c(bytes: Uint8Array, seed: number): number {
   let crc = ~seed;
   let at = 0;
@@ -23,7 +24,7 @@ export function crc32c(bytes: Uint8Array, seed: number): number {
   return ~crc >>> 0;
 }
 
-/** Eight tables of 256 in a row; the n-th takes a byte that is followed by n more of the same step. */
+/** Eight consecutive 256-entry tables for slicing-by-8. Table n handles a byte followed by n more in the same step. */
 const tables = makeTables();
 
 function makeTables(): Int32Array {

@@ -11,7 +11,7 @@ const readAtOf =
   async (offset, length) =>
     bytes.subarray(offset, offset + length);
 
-/** A copy whose fifth page, a leaf, has the length of its first key changed: etcd dies of "slice bounds out of range". */
+/** Returns a copy with a corrupt key length in leaf page 5. etcd panics on it with "slice bounds out of range". */
 function damaged(): Buffer {
   const bytes = Buffer.from(sound);
   bytes.writeUInt32LE(0x8000_0007, 5 * 4096 + 16 + 8);
@@ -30,7 +30,7 @@ test('a file that is not understood, that changes while it is read, or that take
   const bytes = damaged();
   const written: ReadAt = async (offset, length) => {
     const read = Buffer.from(bytes.subarray(offset, offset + length));
-    // Behind the first look at the heads, the newest transaction is another.
+    // Change the latest transaction after the meta pages have been read once.
     if (length > 4096) bytes.fill(0, 4096, 8192);
     return read;
   };

@@ -1,16 +1,17 @@
 /**
- * Whether the database of a stopped member is damaged, for an etcd that ends in words that nobody knows. Only a file that contradicts
- * itself counts: of one without a sound head etcd says so itself, and one of another format looks the same.
+ * Checks a stopped member's database for damage after etcd exits with an unrecognized error. Only internal
+ * inconsistencies count. Invalid meta pages do not: etcd reports those itself, and they are indistinguishable from a
+ * different file format.
  */
 import { BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 
-/** Read at once, and kept: pages are of 4 KiB, and neighbours are mostly read one after the other. */
+/** Read-ahead block size. Pages are 4 KiB, and adjacent pages are usually read in sequence. */
 const blockBytes = 256 * 1024;
 const blocksMax = 64;
 
 /**
- * Where the damage is; undefined where none was found, until `isLate` said to stop. Reads all that is in use, in a few seconds for each
- * gigabyte. What `readAt` throws is thrown.
+ * Describes the damage, or returns undefined if none was found before the scan finished or `isLate` stopped it. Reads
+ * every page in use, which takes a few seconds per gigabyte. Errors from `readAt` propagate.
  */
 export async function databaseDamage(readAt: ReadAt, isLate: () => boolean): Promise<string | undefined> {
   const before = await transactionOf(readAt);
@@ -21,7 +22,7 @@ export async function databaseDamage(readAt: ReadAt, isLate: () => boolean): Pro
     return undefined;
   } catch (error) {
     if (!(error instanceof BoltError)) throw error;
-    // An etcd that was started meanwhile may have written to it.
+    // etcd may have started and written to the file during the scan.
     return before === (await transactionOf(readAt)) ? error.message : undefined;
   }
 }
@@ -35,7 +36,7 @@ async function transactionOf(readAt: ReadAt): Promise<string | undefined> {
   }
 }
 
-/** Reads whole blocks and keeps the last ones. */
+/** Wraps `readAt` in an LRU cache of whole blocks. */
 function inBlocks(readAt: ReadAt): ReadAt {
   const kept = new Map<number, Uint8Array>();
   return async (offset, length) => {

@@ -1,25 +1,28 @@
 /**
- * Going back a minor version, which etcd 3.6 and later can while they serve: they write their data as the version before, whose programs
- * can start on it then. The etcd3 library does not know what a member says of it, so this reads the wire.
+ * Client for the online downgrade in etcd 3.6 and later, which converts the data so that the previous minor version can
+ * start on it. The etcd3 library lacks the relevant status fields, so the messages are decoded here.
  */
 import type { EtcdConnection } from './etcd3-client.js';
 import { type OpenCalls, openQuestions, statusPath } from './member-reader.js';
 import { FieldReader } from './wal-record.js';
 
 export interface DowngradeClient {
-  /** Both minor versions, such as `3.6`: the one that this member's data is written as, and the one that the cluster goes back to. */
+  /** Returns this member's storage version and the cluster's downgrade target, as minor versions such as `3.6`. */
   state(): Promise<{ readonly writtenAs: string; readonly target: string | undefined }>;
-  /** `notReady` where the cluster's own version is not the one after it: it follows that of its members within seconds. */
+  /**
+   * Fails with `notReady` unless the cluster version is one minor above `minor`. The cluster version catches up with
+   * the members' version within seconds.
+   */
   enable(minor: string): Promise<void>;
-  /** The cluster stays at its version, or returns to it. */
+  /** Cancels the downgrade; the cluster keeps or returns to its original version. */
   cancel(): Promise<void>;
   close(): void;
 }
 
-/** DowngradeRequest. */
+/** Values of `DowngradeRequest.action`. */
 const actions = { validate: 0, enable: 1, cancel: 2 } as const;
 
-/** Dials at once, and throws as `connectEtcd` does. */
+/** Connects immediately. Throws the same errors as `connectEtcd`. */
 export function connectDowngrade(connection: EtcdConnection, open: OpenCalls): DowngradeClient {
   const { ask, close } = openQuestions(connection, open);
   const send = (action: keyof typeof actions, minor = '') =>
@@ -51,7 +54,7 @@ export async function cancelDowngrade(connection: EtcdConnection, open: OpenCall
   }
 }
 
-/** StatusResponse. */
+/** Decodes a StatusResponse. */
 function stateIn(reply: Uint8Array) {
   let writtenAs = '';
   let target: string | undefined;
@@ -62,7 +65,7 @@ function stateIn(reply: Uint8Array) {
   return { writtenAs, target };
 }
 
-/** DowngradeInfo. */
+/** Decodes a DowngradeInfo. */
 function targetIn(message: Uint8Array): string | undefined {
   let [isEnabled, target] = [false, ''];
   for (const fields = new FieldReader(message); fields.next(); ) {
@@ -72,7 +75,7 @@ function targetIn(message: Uint8Array): string | undefined {
   return isEnabled ? target : undefined;
 }
 
-/** `3.6` of `3.6.0`. */
+/** Shortens `3.6.0` to `3.6`. */
 function minorIn(text: Uint8Array): string {
   return Buffer.from(text).toString('utf8').split('.').slice(0, 2).join('.');
 }

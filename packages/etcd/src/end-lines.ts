@@ -1,21 +1,21 @@
 /**
- * Reading etcd's log line by line: where a run begins, and which lines are words that it died on. The two formats are
- * capnslog ("2026-01-02 03:04:05.678901 C | wal: …", to 3.3 and by default in 3.4) and zap's JSON; the Go runtime writes
- * its own. What the words mean is in exit-patterns.ts.
+ * Parses etcd log lines to find where each run starts and which lines are fatal. Handles capnslog ("2026-01-02
+ * 03:04:05.678901 C | wal: …", used up to 3.3 and by default in 3.4), zap JSON and Go runtime output. exit-patterns.ts
+ * classifies the messages.
  */
 
 export interface LogLine {
-  /** The message without time and place. */
+  /** The message without timestamp and source location. */
   readonly text: string;
-  /** Whether etcd says it as it dies. */
+  /** Whether this is a fatal message. */
   readonly last: boolean;
-  /** Whether somebody else, systemd, says that it died. */
+  /** Whether this is systemd's report that etcd exited. */
   readonly ended: boolean;
-  /** How far a start has come when this is said, from 1; 0 for what may be said at any time. */
+  /** The startup stage that logs this line, counted from 1; 0 if the line can appear at any time. */
   readonly stage: number;
 }
 
-/** Longer words are cut: a record of them is kept and shown to people. */
+/** Longer messages are truncated, because they are stored and shown to operators. */
 const textCharsMax = 500;
 
 export function readLine(line: string): LogLine {
@@ -34,7 +34,7 @@ export function exitMessage(log: string): string | undefined {
   return (lines.find(({ last }) => last) ?? lines.at(-1))?.text;
 }
 
-/** What is said in every start, in this order; no version says all of it. The first is systemd's, in its journal. */
+/** Startup messages in the order they are logged; no version logs all of them. The first comes from systemd. */
 const stages: readonly RegExp[] = [
   /^Starting .+\.\.\.$/,
   /recognized (and used )?environment variable/,
@@ -44,7 +44,7 @@ const stages: readonly RegExp[] = [
   /^starting an etcd server/,
 ];
 
-/** The stage of which there is a line for each variable. */
+/** The startup stage that logs one line per environment variable. */
 export const variablesStage = 2;
 
 interface Words {
@@ -57,7 +57,7 @@ function readZap(line: string): Words {
   if (entry === undefined) return { text: line, last: false };
   const { level, msg, error } = entry;
   const text = typeof error === 'string' ? `${String(msg)}: ${error}` : String(msg);
-  // Bad flags are only a warning, and it exits with 1 all the same.
+  // etcd logs invalid flags only as a warning, but still exits with status 1.
   return { text, last: level === 'fatal' || level === 'panic' || msg === 'failed to verify flags' };
 }
 
@@ -76,6 +76,6 @@ function readPlain(line: string): Words {
   return { text, last: level === 'C' || (level === 'E' && text.includes('error verifying flags')) };
 }
 
-/** The Go runtime as it dies, and its flag parser. */
+/** Fatal output from the Go runtime and Go's flag parser. */
 const goRuntime =
   /^(panic: |fatal error: |unexpected fault address|flag provided but not defined|invalid value ".*" for flag )/;

@@ -4,7 +4,7 @@ import { parseEnvFile, quoteEnvValue, replaceValues } from './env-file.js';
 
 const valuesOf = (text: string) => Object.fromEntries(parseEnvFile(text).values);
 
-/** Fragments that are hard to read together: whatever text they make must survive an edit. */
+/** Fragments that are tricky to parse in combination. Any text built from them must survive an edit. */
 const nasty = fc
   .array(
     fc.constantFrom(
@@ -132,7 +132,7 @@ describe('environment files', () => {
   });
 });
 
-/** The text between the values of one variable. */
+/** Returns the parts of the text that surround a variable's values. */
 function outsideOf(key: string, text: string): string[] {
   const pieces: string[] = [];
   let kept = 0;

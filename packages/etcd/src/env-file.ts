@@ -1,49 +1,49 @@
 /**
- * Reading and editing text in the grammar of systemd's `EnvironmentFile=`, which is neither shell, dotenv nor INI.
+ * Parses and edits systemd `EnvironmentFile=` syntax, which differs from shell, dotenv and INI.
  *
- * The reader follows systemd character by character: comments begin with # or ;, a value may be bare, quoted, or pieces
- * of both, a backslash escapes, and a quoted value may span lines. It keeps where everything stands in the text, so
- * that an edit changes the values asked for and not one byte else. What the variables mean is not known here.
+ * The parser matches systemd character by character: comments start with # or ;, a value may mix quoted and unquoted
+ * parts, a backslash escapes, and a quoted value may span lines. It records source offsets so that an edit changes only
+ * the requested values. It does not interpret the variables.
  */
 
-/** One assignment. `start`/`end` delimit the value's source text, quotes included, trailing blanks excluded. */
+/** `start` and `end` delimit the value's source text, including quotes but excluding trailing whitespace. */
 export interface EnvAssignment {
   readonly kind: 'assignment';
   readonly key: string;
-  /** The value after quotes and escapes are taken away. */
+  /** The value with quotes and escapes removed. */
   readonly value: string;
   readonly line: number;
   readonly start: number;
   readonly end: number;
 }
 
-/** One thing in the file, in order. `line` counts from 1. */
+/** An assignment or a comment. `line` is 1-based. */
 export type EnvLine =
   | EnvAssignment
   | { readonly kind: 'comment'; readonly text: string; readonly line: number };
 
-/** A spot that systemd skips, or reads otherwise than a person would. */
+/** A line that systemd skips or interprets in a surprising way. */
 export interface EnvProblem {
   readonly line: number;
   readonly message: string;
 }
 
-/** What a file says. `values` holds what the process would see: the last assignment of a name wins. */
+/** A parsed file. `values` is the environment the process would see; the last assignment to a name wins. */
 export interface EnvFile {
   readonly lines: readonly EnvLine[];
   readonly values: ReadonlyMap<string, string>;
   readonly problems: readonly EnvProblem[];
 }
 
-/** Reads a whole file. Never throws: what cannot be read is in `problems`. */
+/** Never throws; syntax errors are returned in `problems`. */
 export function parseEnvFile(text: string): EnvFile {
   return new Reader(text).read();
 }
 
 /**
- * `text` with the values of the named variables replaced, and everything else kept byte for byte. Where a variable is
- * assigned more than once, each assignment is changed. Throws RangeError when a variable is not assigned at all, or a
- * value cannot be written (see {@link quoteEnvValue}).
+ * Replaces the values of the given variables and preserves everything else byte for byte. If a variable is assigned
+ * more than once, every assignment is updated. Throws RangeError if a variable is never assigned or a value cannot be
+ * written (see {@link quoteEnvValue}).
  */
 export function replaceValues(text: string, values: Readonly<Record<string, string>>): string {
   const wanted = new Map(Object.entries(values));
@@ -64,21 +64,24 @@ export function replaceValues(text: string, values: Readonly<Record<string, stri
 }
 
 /**
- * A value as this product writes it: in double quotes, with nothing inside that would need an escape. Throws
- * RangeError for quotes, backslashes, `$`, backticks, control and other invisible characters: no etcd setting needs
- * them, and systemd, a shell that sources the file and a person would each read them differently.
+ * Wraps a value in double quotes without escaping. Throws RangeError for quotes, backslashes, `$`, backticks, and
+ * control or other invisible characters. No etcd setting needs them, and systemd, a shell and a human reader would each
+ * interpret them differently.
  */
 export function quoteEnvValue(value: string): string {
   const bad = unwritable.exec(value);
   if (bad !== null) {
     throw new RangeError(
-      `${JSON.stringify(value)} holds ${describe(bad[0])}, which is never written to etcd.conf`,
+      `${JSON.stringify(value)} contains ${describe(bad[0])}, which is not allowed in etcd.conf`,
     );
   }
   return `"${value}"`;
 }
 
-/** Control, format, surrogate, private and unassigned characters, line separators, and what quoting would escape. */
+/**
+ * Control, format, surrogate, private-use and unassigned characters, line separators, and characters that need
+ * escaping.
+ */
 const unwritable = /[\p{C}\p{Zl}\p{Zp}"'\\$`]/u;
 
 function describe(character: string): string {
@@ -90,7 +93,7 @@ function describe(character: string): string {
 const isNewline = (c: string | undefined) => c === '\n' || c === '\r';
 const isBlank = (c: string | undefined) => c === ' ' || c === '\t' || isNewline(c);
 
-/** The reader's place in the text. One method per part of the grammar. */
+/** A cursor over the text, with one method per grammar rule. */
 class Reader {
   private at = 0;
   private line = 1;
@@ -101,7 +104,7 @@ class Reader {
 
   read(): EnvFile {
     if (this.text.includes('\0'))
-      this.problem(this.line, 'the text holds a NUL byte: systemd refuses the file');
+      this.problem(this.line, 'the file contains a NUL byte, so systemd rejects it');
     while (this.skipBlanks()) {
       const c = this.text[this.at];
       if (c === '#' || c === ';') this.readComment();
@@ -110,7 +113,7 @@ class Reader {
     const values = new Map<string, string>();
     for (const each of this.lines) {
       if (each.kind !== 'assignment') continue;
-      if (values.has(each.key)) this.problem(each.line, `${each.key} is assigned again: the last one counts`);
+      if (values.has(each.key)) this.problem(each.line, `${each.key} is assigned more than once; the last value wins`);
       values.set(each.key, each.value);
     }
     return { lines: this.lines, values, problems: this.problems };
@@ -121,32 +124,32 @@ class Reader {
     while (this.at < this.text.length && !isNewline(this.text[this.at])) this.at++;
     const text = this.text.slice(start, this.at);
     if (text.endsWith('\\')) {
-      // Older systemd takes the next line for more comment, 254 and newer do not.
-      this.problem(line, 'a comment ends in a backslash: what follows depends on the version of systemd');
+      // systemd versions before 254 treat the next line as part of the comment.
+      this.problem(line, 'a comment ends in a backslash; some systemd versions treat the next line as part of the comment');
     }
     this.lines.push({ kind: 'comment', text, line });
   }
 
   private readAssignment(): void {
     const { line, at: keyStart } = this;
-    this.at++; // systemd takes the first character for the name, even when it is "=".
+    this.at++; // systemd treats the first character as part of the name, even "=".
     while (this.at < this.text.length && this.text[this.at] !== '=' && !isNewline(this.text[this.at]))
       this.at++;
     const key = this.text.slice(keyStart, this.at).trimEnd();
     if (this.text[this.at] !== '=') {
-      this.problem(line, `no "=" after ${JSON.stringify(key)}`);
+      this.problem(line, `missing "=" after ${JSON.stringify(key)}`);
       return;
     }
     this.at++;
     const { value, start, end } = this.readValue(line);
     if (!/^[A-Za-z_][A-Za-z0-9_]*$/.test(key)) {
-      this.problem(line, `${JSON.stringify(key)} is not a variable name`);
+      this.problem(line, `${JSON.stringify(key)} is not a valid variable name`);
       return;
     }
     this.lines.push({ kind: 'assignment', key, value, line, start, end });
   }
 
-  /** From after "=" to the newline that ends the value, which stays unread. */
+  /** Reads from just after "=" up to, but not including, the newline that ends the value. */
   private readValue(line: number): { value: string; start: number; end: number } {
     while (this.text[this.at] === ' ' || this.text[this.at] === '\t') this.at++;
     const start = this.at;
@@ -166,7 +169,7 @@ class Reader {
     return { value, start, end };
   }
 
-  /** A bare piece runs to the end of the line: quotes inside are literal, blanks at its end are not part of it. */
+  /** An unquoted part runs to the end of the line. Quotes inside it are literal, and trailing whitespace is dropped. */
   private readBare(): string {
     let value = '';
     let length = 0;
@@ -205,7 +208,7 @@ class Reader {
         this.advance(1);
       }
     }
-    this.problem(line, 'a quote is opened and never closed');
+    this.problem(line, 'missing closing quote');
     return value;
   }
 

@@ -1,6 +1,6 @@
 /**
- * {@link EtcdAdmin} over the etcd3 library, which hands out ids and enums as text: all of that is dealt with here. How the
- * library is opened, so that it does nothing behind the caller's back, is in etcd3-client.ts.
+ * Implements {@link EtcdAdmin} with the etcd3 library and converts the library's string IDs and enums. etcd3-client.ts
+ * configures the library so that it never retries or fails over.
  */
 import type { Etcd3, IHashKVResponse, IMember } from 'etcd3';
 import type { Alarm, EtcdAdmin, KeyHash, LockOutcome, Member, MemberStatus } from './admin.js';
@@ -11,8 +11,8 @@ import { clusterIdFromUint64, type MemberId, memberIdFromUint64, uint64Of } from
 import { featuresOf, parseEtcdVersion } from './versions.js';
 
 /**
- * A client of the etcd at `endpoint`. Nothing is dialled until the first call. Throws RangeError for an endpoint that
- * is not https or a deadline that is not positive, and EtcdError of kind `tls` for PEM that cannot be used.
+ * Creates a client for `endpoint` that connects on the first call. Throws RangeError if the endpoint is not https or
+ * the deadline is not positive, and an EtcdError of kind `tls` if the PEM data is unusable.
  */
 export async function connectEtcd(connection: EtcdConnection): Promise<EtcdAdmin> {
   return new Etcd3Admin(connection.endpoint, await openEtcd3(connection));
@@ -38,7 +38,7 @@ class Etcd3Admin implements EtcdAdmin {
         raftAppliedIndex: (reply as { raftAppliedIndex?: string }).raftAppliedIndex ?? '0',
         revision: reply.header.revision,
         errors: (reply as { errors?: string[] }).errors ?? [],
-        // In the library's .proto, though not in its types.
+        // This field is in the library's .proto but missing from its types.
         isLearner: (reply as { isLearner?: boolean }).isLearner === true,
       };
     });
@@ -46,8 +46,8 @@ class Etcd3Admin implements EtcdAdmin {
 
   memberList({ linearizable }: { readonly linearizable: boolean }): Promise<Member[]> {
     return this.call(async () => {
-      // Up to 3.4 the flag is ignored and the answer is what this member has applied; a linearizable read just before
-      // makes it apply everything that was committed by then, so the list is as new as the call on every version.
+      // etcd 3.4 and older ignore the flag and respond from local state. A linearizable read first forces the member to
+      // apply everything committed so far, so the list is current on every version.
       if (linearizable) await this.readLinearizably(healthKey);
       const reply = await this.client.cluster.memberList({ linearizable });
       return reply.members.map(memberOf);
@@ -95,7 +95,7 @@ class Etcd3Admin implements EtcdAdmin {
       const reply = await hashKvOf(this.client)({ revision });
       return {
         hash: Number(reply.hash),
-        // The header's is the member's newest, whatever revision was asked for.
+        // The header always carries the member's latest revision, not the requested one.
         revision: revision === '0' ? reply.header.revision : revision,
         compactRevision: reply.compact_revision,
       };
@@ -160,14 +160,14 @@ class Etcd3Admin implements EtcdAdmin {
         .else(this.client.get(key))
         .commit();
       if (taken.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
-      // With the new lease it does not end with the old one.
+      // Attach the key to the new lease so that it does not expire with the old one.
       const renewed = await this.client
         .if(key, 'Value', '==', owner)
         .then(this.client.put(key).value(owner).lease(ID))
         .commit();
       if (renewed.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
       await this.revoke(ID);
-      // The comparison and the read are one transaction, so that there is a holder whenever the comparison fails.
+      // The comparison and the read share a transaction, so a failed comparison always yields a holder.
       return { kind: 'busy', owner: String(taken.responses[0]?.response_range.kvs[0]?.value) };
     });
   }
@@ -177,8 +177,8 @@ class Etcd3Admin implements EtcdAdmin {
   }
 
   /**
-   * Being refused the key is as good as reading it: etcd confirms its leadership before it looks at permissions. False: it
-   * was refused.
+   * Returns false if permission was denied. That still proves quorum, because etcd confirms leadership before it checks
+   * permissions.
    */
   private async readLinearizably(key: string): Promise<boolean> {
     try {
@@ -190,7 +190,7 @@ class Etcd3Admin implements EtcdAdmin {
     }
   }
 
-  /** Ends a lease and deletes its keys. One that has expired meanwhile is as good. */
+  /** Revokes a lease, which deletes its keys. An already expired lease is not an error. */
   private async revoke(lease: string): Promise<void> {
     try {
       await this.client.leaseClient.leaseRevoke({ ID: lease });
@@ -199,16 +199,16 @@ class Etcd3Admin implements EtcdAdmin {
     }
   }
 
-  /** A server older than 3.4 skips the field that says "learner" and adds a voter. */
+  /** Servers older than 3.4 ignore the learner field and add a voter. */
   private async assertKnowsLearners(): Promise<void> {
     const { version } = await this.client.maintenance.status().catch((error: unknown) => {
-      // Only servers that have had learners for long refuse to say; see EtcdAdmin.status.
+      // Only versions that support learners can deny a status request; see EtcdAdmin.status.
       if (toEtcdError(this.endpoint, error).kind === 'permissionDenied') return { version: '3.5.0' };
       throw error;
     });
     const parsed = parseEtcdVersion(version);
     if (parsed !== undefined && featuresOf(parsed).learners) return;
-    throw new EtcdError('other', this.endpoint, `etcd ${version} has no learners: nothing was added`);
+    throw new EtcdError('other', this.endpoint, `etcd ${version} does not support learners; no member was added`);
   }
 
   private call<T>(run: () => Promise<T>): Promise<T> {
@@ -217,8 +217,8 @@ class Etcd3Admin implements EtcdAdmin {
 }
 
 /**
- * The library's own `hashKV` calls a method that its gRPC client does not have: the name is "hashKv" there. This goes
- * the same way with the right name.
+ * Works around a library bug: its `hashKV` calls a gRPC client method that does not exist. The correct name is
+ * "hashKv".
  */
 function hashKvOf(client: Etcd3): (request: { revision: string }) => Promise<IHashKVResponse> {
   const { client: pool } = client.maintenance as unknown as {

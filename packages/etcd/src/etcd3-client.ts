@@ -1,29 +1,28 @@
 /**
- * Opens the etcd3 library: one client, one endpoint, nothing repeated behind the caller's back. By default it retries three
- * times, even writes, and sends calls to a random host. It is loaded on first use, because it parses its .proto files when
- * it is loaded.
+ * Creates etcd3 library clients that use a single endpoint and never retry. By default the library retries three times,
+ * even for writes, and picks a random host. It is imported lazily because it parses its .proto files at load time.
  */
 import type { Etcd3, IOptions } from 'etcd3';
 import { EtcdError } from './admin.js';
 
-/** How to reach one etcd endpoint. The PEM texts are fixed for the connection: reconnect after a renewal. */
+/** Connection settings for one etcd endpoint. Certificates are not reloaded, so reconnect after a renewal. */
 export interface EtcdConnection {
-  /** "https://host:port"; the host, name or IP, must be in the server's certificate. */
+  /** "https://host:port". The host name or IP address must be listed in the server's certificate. */
   readonly endpoint: string;
-  /** PEM of the CA that signed the server's certificate. */
+  /** The CA that signed the server's certificate, in PEM. */
   readonly ca: string;
-  /** PEM of the client certificate, and of its key. */
+  /** The client certificate and its key, in PEM. */
   readonly cert: string;
   readonly key: string;
-  /** Longest that any one call may take, in milliseconds, connecting included. */
+  /** Timeout for each call, including the time to connect. */
   readonly deadlineMs: number;
 }
 
-/** Channel settings: an etcd that is just starting is polled, so a failed dial is tried again soon. */
+/** The reconnect backoff is short because callers poll etcd while it starts. */
 const channelOptions: NonNullable<IOptions['grpcOptions']> = {
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 250,
-  // etcd closes connections that ping more often than every 5 s, or that ping while no call is under way.
+  // etcd closes connections that ping more often than every 5 s or with no call in flight.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.keepalive_permit_without_calls': 0,
@@ -33,18 +32,18 @@ const channelOptions: NonNullable<IOptions['grpcOptions']> = {
   'grpc.service_config_disable_resolution': 1,
 };
 
-/** Loads the library ahead of its first use: that takes a tenth of a second, and nothing else runs meanwhile. */
+/** Preloads the library, because loading it blocks the event loop for about 100 ms. */
 export async function loadEtcdClient(): Promise<void> {
   await import('etcd3');
 }
 
-/** The library's client for exactly that endpoint; throws as `connectEtcd` says. `more` are settings of its channel. */
+/** Creates a library client for this endpoint only. `more` adds gRPC channel options. See `connectEtcd` for errors. */
 export async function openEtcd3(
   connection: EtcdConnection,
   more: NonNullable<IOptions['grpcOptions']> = {},
 ): Promise<Etcd3> {
   assertConnection(connection);
-  // It is CommonJS: only its default export is there in a bundle too.
+  // The library is CommonJS, so a bundle exposes only its default export.
   const { Etcd3 } = (await import('etcd3')).default;
   const { endpoint, deadlineMs } = connection;
   try {
@@ -56,7 +55,7 @@ export async function openEtcd3(
         privateKey: Buffer.from(connection.key),
       },
       grpcOptions: { ...channelOptions, ...more },
-      // A function, because a deadline is a moment in time and would otherwise be computed once.
+      // A deadline is an absolute time, so it must be computed for each call.
       defaultCallOptions: () => ({ deadline: Date.now() + deadlineMs }),
       faultHandling: { global: sendOnce, host: () => sendOnce },
     });
@@ -65,7 +64,7 @@ export async function openEtcd3(
   }
 }
 
-/** Replaces the library's retry and circuit breaker: a call is sent once and its failure is the caller's to judge. */
+/** Replaces the library's retries and circuit breaker: each call is sent once, and the caller handles failures. */
 type FaultPolicy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>;
 const sendOnce = {
   execute: async (call: (context: { signal: AbortSignal }) => unknown, signal?: AbortSignal) =>
@@ -74,10 +73,10 @@ const sendOnce = {
   onFailure: () => ({ dispose: () => {} }),
 } as unknown as FaultPolicy;
 
-/** Throws RangeError. */
+/** Throws RangeError if the endpoint or the deadline is invalid. */
 export function assertConnection({ endpoint, deadlineMs }: EtcdConnection): void {
   if (!/^https:\/\/[^/?#@\s]+:\d+$/.test(endpoint)) {
-    throw new RangeError(`an etcd endpoint is https://host:port, not ${JSON.stringify(endpoint)}`);
+    throw new RangeError(`an etcd endpoint must have the form https://host:port, not ${JSON.stringify(endpoint)}`);
   }
   if (!Number.isFinite(deadlineMs) || deadlineMs <= 0) {
     throw new RangeError(`deadlineMs must be positive, not ${deadlineMs}`);

@@ -4,7 +4,7 @@ import { toEtcdError } from './etcd3-errors.js';
 
 const endpoint = 'https://10.0.0.1:2379';
 
-// Texts seen from real servers and from the gRPC channel; the ids and addresses are made up.
+// Messages captured from real servers and the gRPC channel, with made-up IDs and addresses.
 describe('why a call to etcd failed', () => {
   it.each([
     [

@@ -1,33 +1,33 @@
 /**
- * Telling apart why an etcd call failed, from the errors of the etcd3 library and the gRPC channel below it. The library
- * drops gRPC's status code when it casts an error, but keeps the text, which begins with that code; etcd's own reasons
- * are told by their texts on every client.
+ * Classifies errors from the etcd3 library and the underlying gRPC channel. The library drops the gRPC status code when
+ * it wraps an error, but the message still starts with it. Server errors are identified by their message, as in every
+ * etcd client.
  */
 import type { EtcdErrorKind } from './admin.js';
 import { EtcdError } from './admin.js';
 
-/** Wraps whatever an etcd3 call threw. An EtcdError passes unchanged. */
+/** Wraps any error from an etcd3 call. An EtcdError is returned unchanged. */
 export function toEtcdError(endpoint: string, cause: unknown): EtcdError {
   if (cause instanceof EtcdError) return cause;
   const text = cause instanceof Error ? cause.message : String(cause);
   return new EtcdError(kindOf(text), endpoint, plainly(text), cause);
 }
 
-/** Without what differs from call to call, such as how long each part of it took: agents write a reason down when it is new. */
+/** Strips details that vary between calls, such as timings, because agents log a reason whenever it changes. */
 function plainly(text: string): string {
-  // OpenSSL names its source files, and ends with a new line.
+  // OpenSSL errors include source file names and a trailing newline.
   const refused = /:error:[0-9A-F]+:SSL routines:[^:]*:([^:]+):/.exec(text);
   if (refused !== null) return refused[1]!;
   const lastError = /^14 UNAVAILABLE: No connection established\. Last error: (?:Error: )?(?!null)(.+)$/.exec(
     text,
   );
   if (lastError !== null) return lastError[1]!.replace(/\. Resolution note: *$/, '');
-  if (/^4 DEADLINE_EXCEEDED: context deadline exceeded/.test(text)) return 'no answer in time';
+  if (/^4 DEADLINE_EXCEEDED: context deadline exceeded/.test(text)) return 'timed out waiting for a response';
   if (!/^4 DEADLINE_EXCEEDED: Deadline exceeded/.test(text)) return text;
-  return neverConnected.test(text) ? 'no connection in time' : 'no answer in time';
+  return neverConnected.test(text) ? 'no connection in time' : 'timed out waiting for a response';
 }
 
-/** Runs an etcd3 call; what it throws is an EtcdError. */
+/** Runs an etcd3 call and converts any error to an EtcdError. */
 export async function asEtcdError<T>(endpoint: string, run: () => Promise<T>): Promise<T> {
   try {
     return await run();
@@ -36,7 +36,7 @@ export async function asEtcdError<T>(endpoint: string, run: () => Promise<T>): P
   }
 }
 
-/** gRPC status codes that are told apart here. */
+/** The gRPC status codes used for classification. */
 const grpcCode = {
   cancelled: 1,
   deadlineExceeded: 4,
@@ -51,7 +51,7 @@ function kindOf(text: string): EtcdErrorKind {
   if (/etcdserver: /.test(text)) return kindOfServerReply(text);
   switch (code) {
     case grpcCode.deadlineExceeded:
-      // Without a connection nothing was sent, so it is known that nothing happened.
+      // If no connection was established, the request was never sent and cannot have taken effect.
       return neverConnected.test(text) ? 'unreachable' : 'deadline';
     case grpcCode.permissionDenied:
     case grpcCode.unauthenticated:
@@ -63,15 +63,15 @@ function kindOf(text: string): EtcdErrorKind {
     case grpcCode.cancelled:
       return 'unreachable';
     default:
-      // Up to 3.5 a request for a hash is refused in the words of the server's inside, with gRPC's code for "unknown".
+      // etcd 3.5 and older deny a hash request with an internal auth error and the gRPC code UNKNOWN.
       if (/auth: (user not found|user name is empty|permission denied|invalid auth token)/.test(text))
         return 'permissionDenied';
-      // etcd 3.4 without quorum sends its own expired context as it is, with gRPC's code for "unknown".
+      // Without quorum, etcd 3.4 returns its raw context error with the gRPC code UNKNOWN.
       return /context deadline exceeded/.test(text) ? 'deadline' : 'other';
   }
 }
 
-/** etcd answered, with one of its own reasons; the first pattern that fits counts. */
+/** Classifies an error returned by the etcd server. The first matching pattern wins. */
 function kindOfServerReply(text: string): EtcdErrorKind {
   return serverReplies.find(([pattern]) => pattern.test(text))?.[1] ?? 'other';
 }
@@ -98,7 +98,7 @@ const serverReplies: readonly (readonly [RegExp, EtcdErrorKind])[] = [
   [/etcdserver: mvcc: required revision is a future revision/, 'futureRevision'],
   [/etcdserver: mvcc: required revision has been compacted/, 'compacted'],
   [/etcdserver: (mvcc: database space exceeded|corrupt cluster)/, 'alarmed'],
-  // The user is the CN of the client certificate while etcd's access control is on.
+  // With authentication enabled, the user name is the client certificate's CN.
   [
     /etcdserver: (permission denied|user name (is empty|not found)|invalid auth token|authentication failed)/,
     'permissionDenied',
@@ -106,9 +106,12 @@ const serverReplies: readonly (readonly [RegExp, EtcdErrorKind])[] = [
   [/etcdserver: server stopped/, 'unreachable'],
 ];
 
-/** gRPC's text names the remote address once a call has been given a connection; etcd's own deadlines read otherwise. */
+/**
+ * Matches a gRPC timeout without a remote address, which means the call never got a connection. etcd's own timeouts are
+ * worded differently.
+ */
 const neverConnected = /Deadline exceeded after(?!.*remote_addr=)/;
 
-/** What Node's TLS says when either side refuses the other's certificate or protocol. */
+/** Node TLS errors raised when either side rejects the other's certificate or protocol. */
 const tlsTrouble =
   /certificate|altnames|self[- ]signed|unable to (verify|get)|alert|SSL routines|wrong version number|EPROTO|CERT_|ERR_TLS/i;

@@ -1,4 +1,4 @@
-/** {@link KeyClient} over the etcd3 library. */
+/** Implements {@link KeyClient} with the etcd3 library. */
 import type { Etcd3, IKeyValue } from 'etcd3';
 import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';
 import { asEtcdError } from './etcd3-errors.js';
@@ -9,11 +9,11 @@ import { featuresOf, parseEtcdVersion } from './versions.js';
 const leasesAtOnce = 32;
 
 export interface KeyConnection extends EtcdConnection {
-  /** Of one answer; a page or a value that is longer is refused before it is in memory: `tooLarge`. */
+  /** Maximum response size. A larger page or value fails with `tooLarge` before it is read into memory. */
   readonly answerBytesMax: number;
 }
 
-/** As `connectEtcd`. */
+/** Connects and throws like `connectEtcd`. */
 export async function connectKeys(connection: KeyConnection): Promise<KeyClient> {
   const client = await openEtcd3(connection, {
     'grpc.max_receive_message_length': connection.answerBytesMax,
@@ -36,7 +36,8 @@ class Etcd3Keys implements KeyClient {
 
   page(range: KeyRange, limit: number, revision: string): Promise<KeyPage> {
     return this.call(async () => {
-      // Unsorted means in order of the keys. With an order asked for, servers up to 3.4 read everything and cut afterwards.
+      // Results are in key order by default. With an explicit sort order, etcd 3.4 and older read the whole range
+      // before applying the limit.
       const reply = await this.client.kv.range({ ...bounds(range), limit, revision, keys_only: true });
       return {
         keys: reply.kvs.map(factsOf),
@@ -88,7 +89,7 @@ class Etcd3Keys implements KeyClient {
   }
 }
 
-/** One zero byte as an end is etcd's word for "to the last key". */
+/** etcd interprets a range end of one zero byte as "through the last key". */
 function bounds({ from, end }: KeyRange): { key: Buffer; range_end: Buffer } {
   return { key: Buffer.from(from), range_end: end === 'toLast' ? Buffer.of(0) : Buffer.from(end) };
 }

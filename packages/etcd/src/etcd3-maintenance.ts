@@ -1,10 +1,10 @@
-/** {@link RoomClient} over the etcd3 library. */
+/** Implements {@link MaintenanceClient} with the etcd3 library. */
 import type { Etcd3 } from 'etcd3';
 import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';
 import { asEtcdError } from './etcd3-errors.js';
 import type { DatabaseSizes, MaintenanceClient } from './maintenance-client.js';
 
-/** As `connectEtcd`. */
+/** Connects and throws like `connectEtcd`. */
 export async function connectMaintenance(connection: EtcdConnection): Promise<MaintenanceClient> {
   return new Etcd3Maintenance(connection.endpoint, await openEtcd3(connection));
 }
@@ -18,7 +18,8 @@ class Etcd3Maintenance implements MaintenanceClient {
   sizes(): Promise<DatabaseSizes> {
     return this.call(async () => {
       const reply = await this.client.maintenance.status();
-      // In the library's .proto, though not in its types. A database in use is never empty: zero is "not told".
+      // This field is in the library's .proto but missing from its types. A live database is never empty, so zero means
+      // "not reported".
       const used = Number((reply as { dbSizeInUse?: string }).dbSizeInUse ?? 0);
       return { fileBytes: Number(reply.dbSize), usedBytes: used === 0 ? undefined : used };
     });

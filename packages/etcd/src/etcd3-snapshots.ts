@@ -1,6 +1,6 @@
 /**
- * {@link SnapshotClient}: keys are counted over the etcd3 library; the snapshot itself is read off the wire, since the library takes
- * twice the CPU of etcdctl for it and sends no token.
+ * Implements {@link SnapshotClient}. Keys are counted with the etcd3 library, but the snapshot stream is decoded
+ * directly, because the library uses twice as much CPU as etcdctl and sends no auth token.
  */
 import { EtcdError } from './admin.js';
 import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';
@@ -8,7 +8,7 @@ import { asEtcdError, toEtcdError } from './etcd3-errors.js';
 import type { OpenStream, SnapshotChunk, SnapshotClient } from './snapshot-client.js';
 import { FieldReader } from './wal-record.js';
 
-/** As `connectEtcd`; the connection's deadline is not for the snapshot, which takes as long as it takes. */
+/** Connects and throws like `connectEtcd`. The connection's deadline does not apply to the snapshot stream. */
 export async function connectSnapshots(
   connection: EtcdConnection,
   openStream: OpenStream,
@@ -33,7 +33,7 @@ export async function connectSnapshots(
   };
 }
 
-/** From the lowest key to the end of all. */
+/** Selects all keys when used as both the start and the end of a range. */
 const everyKey = Buffer.of(0);
 
 async function* snapshotOf(
@@ -51,7 +51,7 @@ async function* snapshotOf(
     for await (const messages of openStream(call, ends)) {
       clearTimeout(watching);
       const replies = messages.map(replyIn);
-      // However long whoever asks takes with them.
+      // The stall timer is stopped here, so a slow consumer cannot cause a timeout.
       yield {
         pieces: replies.map(({ bytes }) => bytes),
         remainingBytes: replies.at(-1)!.remainingBytes,
@@ -60,7 +60,7 @@ async function* snapshotOf(
     }
   } catch (error) {
     if (stalled.signal.aborted)
-      throw new EtcdError('deadline', endpoint, `nothing came for ${stallMs} ms`, error);
+      throw new EtcdError('deadline', endpoint, `no data received for ${stallMs} ms`, error);
     throw toEtcdError(endpoint, error);
   } finally {
     clearTimeout(watching);

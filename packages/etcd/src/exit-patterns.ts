@@ -1,29 +1,29 @@
 /**
- * The last words of etcd that are known, and what each means for the data of its member. What is not in this table is
- * not acted upon. Most rows were seen on real servers, whose words are kept in testdata; the others are from their sources. The order counts: what lies outside the data is looked for first, because a disk that is full or
- * cannot be read makes etcd say things that look like broken data.
+ * Known fatal etcd messages and what each implies for the member's data. Unlisted messages trigger no action. Most
+ * patterns were captured from real servers (see testdata); the rest come from the etcd source. Order matters: host
+ * problems are matched first, because a full or unreadable disk can produce errors that look like corruption.
  *
- * Not here: finding the last words in a log (end-lines.ts), and deciding what to do.
+ * Finding fatal lines in a log (log-lines.ts) and deciding what to do belong elsewhere.
  */
 
 import type { EtcdMinor } from './versions.js';
 
-/** Broken data, which its member cannot start on again. */
+/** Kinds of data corruption that keep a member from starting. */
 export type CorruptionCode =
-  /** A record of the WAL is not what was written. */
+  /** A WAL record is corrupt. */
   | 'walCrc'
-  /** The WAL is empty, or does not reach what the snapshot needs. */
+  /** The WAL is empty or lacks entries that the snapshot requires. */
   | 'walMissing'
-  /** The backend that a snapshot belongs to is gone. */
+  /** The database that belongs to a raft snapshot is missing. */
   | 'snap'
-  /** The backend is not a database, or its pages do not fit together. */
+  /** The database file is invalid or its pages are inconsistent. */
   | 'bolt'
-  /** Reading the backend was stopped by the kernel: it is cut short, or the disk cannot be read. */
+  /** Reading the database caused a memory fault: the file is truncated or the disk is unreadable. */
   | 'boltFault'
   /** The log lacks entries that this member is known to have had. */
   | 'tocommit';
 
-/** Ends that say nothing against the data. Starting over without it would help none of them. */
+/** Exit causes that do not indicate corruption. Discarding the data would not fix any of them. */
 export type OtherExitCause =
   | 'ioError'
   | 'noSpace'
@@ -38,13 +38,13 @@ export type OtherExitCause =
   | 'alreadyBootstrapped'
   | 'peersUnreachable'
   | 'inconsistent'
-  /** The database is of another version of etcd than the one that was started. */
+  /** The database was written by an incompatible etcd version. */
   | 'otherVersion'
-  /** Its database has more learners than etcd allows: rows of voters that etcd 3.5.1 to 3.5.19 has left as learners. */
+  /** The database lists too many learners, because etcd 3.5.1 to 3.5.19 did not persist promotions. */
   | 'tooManyLearners'
-  /** The cluster no longer has this member. */
+  /** The member was removed from the cluster. */
   | 'removed'
-  /** Somebody or something asked it to stop. */
+  /** etcd was stopped by a signal. */
   | 'stopped';
 
 export type ExitCause = CorruptionCode | OtherExitCause;
@@ -52,9 +52,9 @@ export type ExitCause = CorruptionCode | OtherExitCause;
 interface ExitPattern {
   readonly code: ExitCause;
   readonly pattern: RegExp;
-  /** `last`: only what etcd says as it dies. `any`: wherever in the run. */
+  /** `last` matches only fatal lines; `any` matches every line of the run. */
   readonly where: 'last' | 'any';
-  /** The minors it was seen on here; none for words from the sources. */
+  /** The minor versions on which the message was observed; empty if it comes from the etcd source. */
   readonly seen: readonly EtcdMinor[];
 }
 
@@ -62,18 +62,18 @@ const all = ['3.3', '3.4', '3.5'] as const;
 const untilNow = [...all, '3.6', '3.7'] as const;
 
 export const exitPatterns: readonly ExitPattern[] = [
-  // The disk and the host. A warning about EIO before the end is enough: what follows cannot be trusted.
+  // Disk and host problems. Even an earlier EIO warning counts, because nothing after it can be trusted.
   { code: 'ioError', pattern: /input\/output error/, where: 'any', seen: [] },
   { code: 'noSpace', pattern: /no space left on device|disk quota exceeded/, where: 'last', seen: all },
   { code: 'readOnly', pattern: /read-only file system/, where: 'last', seen: all },
   { code: 'permission', pattern: /permission denied|operation not permitted/, where: 'last', seen: all },
-  // 3.3 does not say why it cannot list the directory.
+  // etcd 3.3 does not log why it cannot list the directory.
   { code: 'permission', pattern: /error listing data dir: \S+$/, where: 'last', seen: ['3.3', '3.4'] },
   { code: 'dataDirInUse', pattern: /file already locked/, where: 'last', seen: [] },
   { code: 'portInUse', pattern: /bind: address already in use/, where: 'last', seen: all },
   { code: 'addressNotHere', pattern: /bind: cannot assign requested address/, where: 'last', seen: all },
 
-  // What etcd was told.
+  // Configuration errors.
   {
     code: 'tls',
     pattern: /\btls: |\bx509: |\.(pem|crt|cer|key): no such file|could not parse.* certificate|asn1: /i,
@@ -95,7 +95,7 @@ export const exitPatterns: readonly ExitPattern[] = [
   },
   { code: 'alreadyBootstrapped', pattern: /has already been bootstrapped/, where: 'last', seen: all },
   { code: 'peersUnreachable', pattern: /cannot fetch cluster info from peer urls/, where: 'last', seen: all },
-  // Any member of a cluster may say these two, or all: a rejoin takes the same rows from the leader.
+  // These two can affect any or all members. A rejoin does not help, because it copies the same rows from the leader.
   { code: 'tooManyLearners', pattern: /too many learner members in cluster/, where: 'last', seen: [] },
   {
     code: 'otherVersion',
@@ -104,10 +104,10 @@ export const exitPatterns: readonly ExitPattern[] = [
     where: 'last',
     seen: [],
   },
-  // Says that members differ, and not which of them is right.
+  // This message shows that members differ, but not which one is correct.
   { code: 'inconsistent', pattern: /found data inconsistency with peers/, where: 'last', seen: [] },
 
-  // The data. What cannot be decoded is of the database where etcd names what it was, and else of the WAL.
+  // Corruption. A decoding error is attributed to the database if etcd names the object type, and otherwise to the WAL.
   {
     code: 'bolt',
     pattern: new RegExp(
@@ -153,7 +153,7 @@ export const exitPatterns: readonly ExitPattern[] = [
     seen: all,
   },
 
-  // Ends in order.
+  // Clean exits.
   {
     code: 'removed',
     pattern: /^(etcdserver|server error): the member has been permanently removed from the cluster/,
@@ -169,42 +169,42 @@ export const exitPatterns: readonly ExitPattern[] = [
 ];
 
 const corruptions: Readonly<Record<CorruptionCode, string>> = {
-  walCrc: 'a record of its WAL is not what was written',
-  walMissing: 'its WAL is empty or does not reach what its snapshot needs',
-  snap: 'the backend of its snapshot is gone',
-  bolt: 'its backend is not a sound database',
-  boltFault: 'its backend is cut short or cannot be read',
-  tocommit: 'its log lacks entries that it is known to have had',
+  walCrc: 'a WAL record is corrupt',
+  walMissing: 'its WAL is empty or lacks entries that its snapshot requires',
+  snap: 'the database for its raft snapshot is missing',
+  bolt: 'its database is corrupt',
+  boltFault: 'its database is truncated or unreadable',
+  tocommit: 'its raft log has lost entries',
 };
 
 const others: Readonly<Record<OtherExitCause, string>> = {
-  ioError: 'the disk reports errors',
+  ioError: 'the disk reports I/O errors',
   noSpace: 'the disk is full',
   readOnly: 'the file system is read-only',
-  permission: 'etcd may not read or write its files',
-  dataDirInUse: 'another process holds the data directory',
-  portInUse: 'another process listens on its port',
-  addressNotHere: 'the address that it should listen on is not one of this host',
+  permission: 'etcd lacks permission to read or write its files',
+  dataDirInUse: 'another process has locked the data directory',
+  portInUse: 'another process is listening on its port',
+  addressNotHere: 'its listen address is not assigned to this host',
   tls: 'its certificates or keys cannot be used',
-  flags: 'its settings contradict each other or are not understood',
-  joinMismatch: 'the members that it was told of are not those of the cluster',
-  alreadyBootstrapped: 'the cluster has had this member before, with data that is not here',
-  peersUnreachable: 'no peer told it of the cluster',
+  flags: 'its settings are invalid or conflict with each other',
+  joinMismatch: 'its configured member list does not match the cluster',
+  alreadyBootstrapped: 'the member was already bootstrapped, but its data is missing',
+  peersUnreachable: 'it could not fetch cluster information from any peer',
   inconsistent: 'its data differs from that of its peers',
-  otherVersion: 'its data is of another version of etcd',
-  tooManyLearners: 'its database lists voters as learners, and this version of etcd refuses that',
-  removed: 'the cluster no longer has this member',
-  stopped: 'it was asked to stop',
+  otherVersion: 'its data was written by an incompatible etcd version',
+  tooManyLearners: 'its database lists voters as learners, which this etcd version rejects',
+  removed: 'the member was removed from the cluster',
+  stopped: 'it was stopped by a signal',
 };
 
-/** What a code means, as the end of a sentence about an etcd. */
+/** Describes an exit cause as a clause that completes a sentence about an etcd member. */
 export function meaningOf(code: ExitCause): string {
   return { ...corruptions, ...others }[code];
 }
 
 /**
- * Whether an end says that the data is broken. `boltFault` is what a failing disk looks like, too: read the backend
- * through before believing it.
+ * Whether an exit cause indicates corrupt data. A failing disk can also cause `boltFault`, so confirm that one by
+ * reading the whole database file.
  */
 export function isCorruption(code: ExitCause): code is CorruptionCode {
   return Object.hasOwn(corruptions, code);

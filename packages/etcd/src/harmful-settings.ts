@@ -1,9 +1,10 @@
 /**
- * Values that etcd accepts but that break agents or clients. Unlike the reserved options in options.ts, they are checked when members
- * are about to get them and not when a topology is read, so a stored topology that has one still opens and can be corrected.
+ * Values that etcd accepts but that break agents or clients. Unlike the reserved options in options.ts, they are
+ * checked just before they are applied, not when a topology is read, so a stored topology that contains one can still
+ * be loaded and corrected.
  */
 
-/** Every cluster must accept a value of this size, which is that of an ordinary Kubernetes object. */
+/** The size of a typical Kubernetes object. Every cluster must accept values of this size. */
 export const typicalValueBytes = 16 * 1024;
 const requestBytesMin = 2 * typicalValueBytes;
 
@@ -85,7 +86,7 @@ function enablesAlphaGate(list: string, gate: string): boolean {
   return isTrue(gates.get(gate) ?? gates.get('AllAlpha'));
 }
 
-/** The spellings of Go's strconv.ParseBool. */
+/** Matches the values that Go's strconv.ParseBool treats as true. */
 function isTrue(value = ''): boolean {
   return /^(1|t|T|true|True|TRUE)$/.test(value);
 }
@@ -95,14 +96,14 @@ function isSetBelow(value: number, minimum: number): boolean {
   return value !== 0 && value < minimum;
 }
 
-/** NaN if malformed. */
+/** Returns NaN if the value is malformed. */
 function integer(value: string): number {
   return value === '' ? Number.NaN : Number(value.replaceAll('_', ''));
 }
 
 const unitMs: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, ms: 1, s: 1e3, m: 60e3, h: 3_600e3 };
 
-/** Parses a Go duration such as `1m30s`. 0 if it has no unit. */
+/** Parses a Go duration such as `1m30s`. Returns 0 if it has no unit. */
 function durationMs(value: string): number {
   const parts = [...value.matchAll(/([\d.]+)(ns|us|ms|s|m|h)/g)];
   const ms = parts.reduce((sum, [, count, unit]) => sum + Number(count) * unitMs[unit!]!, 0);

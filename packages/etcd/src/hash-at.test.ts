@@ -5,7 +5,7 @@ import { hashAt } from './hash-at.js';
 
 const live: KeyHash = { hash: 7, revision: '90', compactRevision: '90' };
 
-/** A member at revision 90 that was compacted there; `atCompacted` is what it answers for that revision by name. */
+/** An idle member compacted at its latest revision, 90. `atCompacted` handles explicit requests for that revision. */
 function resting(atCompacted: () => KeyHash) {
   return {
     status: async () => ({ revision: '90' }) as never,

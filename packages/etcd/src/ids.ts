@@ -1,62 +1,62 @@
 /**
- * Member and cluster ids: how they are written, and how etcd derives them when a cluster is bootstrapped. The ids of a
- * cluster follow from its peer URLs and its token alone, so they can be known before any member has started.
+ * Formats member and cluster IDs and derives them as etcd does at bootstrap. They depend only on the peer URLs and the
+ * cluster token, so they can be computed before any member starts.
  *
- * Not here: ids that `member add` makes; etcd mixes the time into those.
+ * IDs assigned by `member add` cannot be derived, because etcd mixes in the current time.
  */
 import { createHash } from 'node:crypto';
 
 declare const memberIdBrand: unique symbol;
 declare const clusterIdBrand: unique symbol;
 
-/** A member's id: 16 lower-case hex digits. */
+/** 16 lowercase hex digits. */
 export type MemberId = string & { readonly [memberIdBrand]: true };
 
-/** A cluster's id: 16 lower-case hex digits. */
+/** 16 lowercase hex digits. */
 export type ClusterId = string & { readonly [clusterIdBrand]: true };
 
-/** A member id from hex text as etcdctl prints it (leading zeros may be missing). Throws RangeError on other text. */
+/** Parses a hex member ID as printed by etcdctl; leading zeros are optional. Throws RangeError if it is invalid. */
 export function memberId(hex: string): MemberId {
   return normalHex(hex) as MemberId;
 }
 
-/** A cluster id from hex text. Throws RangeError on other text. */
+/** Parses a hex cluster ID. Throws RangeError if it is invalid. */
 export function clusterId(hex: string): ClusterId {
   return normalHex(hex) as ClusterId;
 }
 
-/** A member id from a uint64, as bigint or as the decimal text that gRPC and JSON carry. Throws RangeError. */
+/** Accepts a bigint or the decimal string used by gRPC and JSON. Throws RangeError if it is not a uint64. */
 export function memberIdFromUint64(value: bigint | string): MemberId {
   return uint64Hex(value) as MemberId;
 }
 
-/** A cluster id from a uint64, as bigint or as decimal text. Throws RangeError. */
+/** Accepts a bigint or a decimal string. Throws RangeError if it is not a uint64. */
 export function clusterIdFromUint64(value: bigint | string): ClusterId {
   return uint64Hex(value) as ClusterId;
 }
 
-/** The decimal text of an id, as gRPC carries a uint64. */
+/** Converts an ID to the decimal string that gRPC uses for a uint64. */
 export function uint64Of(id: MemberId | ClusterId): string {
   return BigInt(`0x${id}`).toString();
 }
 
 /**
- * The id that etcd gives a member of a static bootstrap. `peerURLs` are its advertised peer URLs, in any order and
- * written exactly as in `initial-cluster`; `token` is the initial cluster token.
+ * Computes the member ID that etcd assigns in a static bootstrap. `peerURLs` are the advertised peer URLs, in any order
+ * and spelled exactly as in `initial-cluster`; `token` is the initial cluster token.
  */
 export function bootstrapMemberId(peerURLs: readonly string[], token: string): MemberId {
-  if (peerURLs.length === 0) throw new RangeError('a member has at least one peer URL');
+  if (peerURLs.length === 0) throw new RangeError('a member must have at least one peer URL');
   const hash = createHash('sha1');
   for (const url of peerURLs.map((each) => each.trim()).sort(byBytes)) hash.update(url, 'utf8');
   return firstUint64(hash.update(token, 'utf8').digest()) as MemberId;
 }
 
-/** The id that etcd gives the cluster whose bootstrap members have these ids, in any order. */
+/** Computes the cluster ID that etcd derives from the initial member IDs, given in any order. */
 export function clusterIdOf(memberIds: readonly MemberId[]): ClusterId {
-  if (memberIds.length === 0) throw new RangeError('a cluster has at least one member');
-  if (new Set(memberIds).size !== memberIds.length) throw new RangeError('a member id occurs twice');
+  if (memberIds.length === 0) throw new RangeError('a cluster must have at least one member');
+  if (new Set(memberIds).size !== memberIds.length) throw new RangeError('duplicate member ID');
   const hash = createHash('sha1');
-  // Equal-length lower-case hex sorts as the numbers do.
+  // Fixed-width lowercase hex sorts in numeric order.
   for (const id of [...memberIds].sort(byBytes)) hash.update(id, 'hex');
   return firstUint64(hash.digest()) as ClusterId;
 }
@@ -70,13 +70,13 @@ function byBytes(a: string, b: string): number {
 }
 
 function normalHex(hex: string): string {
-  if (!/^[0-9a-fA-F]{1,16}$/.test(hex)) throw new RangeError(`not an etcd id in hex: ${JSON.stringify(hex)}`);
+  if (!/^[0-9a-fA-F]{1,16}$/.test(hex)) throw new RangeError(`not a hexadecimal etcd ID: ${JSON.stringify(hex)}`);
   return hex.toLowerCase().padStart(16, '0');
 }
 
 function uint64Hex(value: bigint | string): string {
   if (typeof value === 'string' && !/^\d{1,20}$/.test(value)) {
-    throw new RangeError(`not a uint64 in decimal: ${JSON.stringify(value)}`);
+    throw new RangeError(`not a decimal uint64: ${JSON.stringify(value)}`);
   }
   const number = BigInt(value);
   if (number < 0n || number > 0xffff_ffff_ffff_ffffn) throw new RangeError(`not a uint64: ${number}`);

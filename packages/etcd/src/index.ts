@@ -1,4 +1,4 @@
-/** `@etcd-agent/etcd`: etcd's own rules as values, and the client of one etcd endpoint. */
+/** `@etcd-agent/etcd`: etcd's rules and file formats, and clients for a single etcd endpoint. */
 export { type AccessClient, type AuthSettings, connectAccess } from './access-client.js';
 export type {
   Alarm,

@@ -9,8 +9,8 @@ const codesOf = (log: string) =>
   judgeExits(log).runs.map((end) => (end.kind === 'known' ? end.code : end.kind));
 
 /**
- * What was done to the data or the host before each run of the logs in testdata/ends: real etcds, one run after another,
- * paths and long traces cut.
+ * The fault injected before each run in the testdata/ends logs. The logs are consecutive runs of real etcd, with paths
+ * and long stack traces trimmed.
  */
 const wounds = {
   'a byte of the WAL flipped': 'walCrc',
@@ -52,15 +52,15 @@ describe('how runs of real etcd ended', () => {
 
   it.each(['3.5.16-zap', '3.5.30-zap'])('is told apart in the log of %s, which starts on more', (name) => {
     const codes = codesOf(logOf(name));
-    // Both were killed while they served. 3.5 cuts the WAL off at the bad length, and starts on half a backend.
+    // Both runs were killed while serving: 3.5 truncates the WAL at the bad length, and starts with half a database.
     const served = {
       'a length in the WAL beyond its end': 'unknown',
       'the second half of the backend cut off': 'unknown',
     };
-    // This one was stopped before it listened to signals.
+    // This run was stopped before etcd had installed its signal handlers.
     const stopped = name === '3.5.30-zap' ? { SIGTERM: 'unknown' } : {};
     const expected = Object.values({ ...wounds, ...served, ...stopped });
-    // 3.5 says what it runs before it looks at its flags, so that both ends by flags are told apart.
+    // 3.5 logs its command line before validating flags, so the two flag errors count as separate runs.
     expected.splice(expected.indexOf('flags'), 0, 'flags');
     expect(codes).toEqual(expected);
   });

@@ -1,31 +1,31 @@
 /**
- * How etcd's last runs ended, from the tail of its log: what it died on, told apart by code. A repair rests on this, so
- * that only known words count, and of those only the ones that a dying etcd writes, never a warning of a healthy one.
+ * Classifies etcd's recent exits from the tail of its log. Repairs depend on the result, so only known fatal messages
+ * count, never warnings from a healthy etcd.
  *
- * Give it enough of the log: the words stand before the traces of all goroutines, which are tens of kilobytes.
+ * Pass a long enough tail: the fatal message precedes the goroutine dump, which can be tens of kilobytes.
  */
 import { readLine, variablesStage } from './end-lines.js';
 import type { ExitCause } from './exit-patterns.js';
 import { exitPatterns } from './exit-patterns.js';
 
 export type ProcessExit =
-  /** The newest run, and nothing says that it ended: it runs, or was killed. */
+  /** The latest run, with no sign of an exit: etcd is still running or was killed. */
   | { readonly kind: 'running'; readonly text: string }
-  /** It ended, and on words that are not known; or without any, as by SIGKILL or a power cut. */
+  /** etcd exited with an unrecognized message, or with none, as after SIGKILL or a power failure. */
   | { readonly kind: 'unknown'; readonly text: string }
-  /** `text` is what etcd said, without time and place. */
+  /** `text` is etcd's message without timestamp and source location. */
   | { readonly kind: 'known'; readonly code: ExitCause; readonly text: string };
 
-/** Judges every run in the text, oldest first. The first may have lost its beginning. No runs for an empty text. */
+/** Classifies every run in the log, oldest first. The first run may be incomplete. An empty log yields no runs. */
 export function judgeExits(logTail: string): { readonly runs: readonly ProcessExit[] } {
   const runs = splitRuns(logTail);
   return { runs: runs.map((run, at) => judge(run, at === runs.length - 1)) };
 }
 
 interface Run {
-  /** Everything that was said, to the last. */
+  /** All messages logged during the run. */
   readonly texts: string[];
-  /** What it died on, in order: a panic is often followed by another. */
+  /** The fatal messages in order; one panic often triggers another. */
   readonly lastWords: string[];
   stage: number;
   ended: boolean;
@@ -49,7 +49,7 @@ function splitRuns(logTail: string): Run[] {
   return runs;
 }
 
-/** A start goes from stage to stage; what goes back, or follows last words, is another one. */
+/** Startup stages only advance, so an earlier stage, or any stage after a fatal message, marks a new run. */
 function beginsAnother(run: Run, stage: number): boolean {
   if (stage === 0) return false;
   if (run.lastWords.length > 0 || run.ended || stage < run.stage) return true;

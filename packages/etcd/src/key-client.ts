@@ -1,50 +1,54 @@
 /**
- * The port to the keys of one etcd member, by bytes: counting, paging through them without their values, reading one,
- * deleting a range. Over the etcd3 library it is in etcd3-keys.ts.
+ * The interface for binary-safe key access on one etcd member: count, list, read and delete. Implemented in
+ * etcd3-keys.ts.
  */
 import type { KeyRange } from './key-range.js';
 
-/** Speaks to one endpoint only, as {@link EtcdAdmin} does: every call has a deadline, is sent once, and fails with EtcdError. */
+/**
+ * Uses a single endpoint, like {@link EtcdAdmin}. Every call has a deadline, is never retried, and throws EtcdError on
+ * failure.
+ */
 export interface KeyClient {
   readonly endpoint: string;
-  /** How many keys there are, by a linearizable look at the index alone. `revision` "0": now. */
+  /** Counts keys with a linearizable, index-only read. Revision "0" means the latest. */
   count(range: KeyRange, revision: string): Promise<{ readonly count: number; readonly revision: string }>;
   /**
-   * The lowest keys of the range, at most `limit`, without values, by a linearizable read. The member looks at the index of
-   * the whole range for it, so that a range of millions costs, whatever the limit. `tooLarge` where the keys together are
-   * longer than one answer may be. `compacted` where `revision` is too long ago; "0": now.
+   * Returns the first `limit` keys in the range, without values, using a linearizable read. etcd scans the index for
+   * the whole range, so a range with millions of keys is expensive regardless of the limit. Revision "0" means the
+   * latest. Fails with `tooLarge` if the keys exceed the response size limit, and with `compacted` if `revision` is too
+   * old.
    */
   page(range: KeyRange, limit: number, revision: string): Promise<KeyPage>;
   /**
-   * What a page does not tell on etcd 3.7: the lease of each key that has one, as it is now, by {@link leasedKey}. Empty on servers
-   * whose pages tell it. A call for each lease.
+   * Maps each leased key (see {@link leasedKey}) to its current lease ID, which etcd 3.7 omits from pages. Makes one
+   * call per lease. Returns an empty map on versions whose pages include the lease.
    */
   leases(): Promise<ReadonlyMap<string, string>>;
-  /** One key with its value, by a linearizable read. */
+  /** Fetches a key and its value with a linearizable read. */
   read(key: Uint8Array): Promise<KeyValue | undefined>;
-  /** Deletes all of the range in one transaction. May be repeated: what is gone stays gone. */
+  /** Deletes the whole range in one transaction. Safe to retry. */
   deleteRange(range: KeyRange): Promise<{ readonly deleted: number; readonly revision: string }>;
-  /** Closes the connection; calls under way fail. May be called twice. */
+  /** Closes the connection and fails any calls in flight. Safe to call more than once. */
   close(): void;
 }
 
 export interface KeyPage {
-  /** In order. */
+  /** Sorted by key. */
   readonly keys: readonly KeyFacts[];
-  /** How many there are in the whole range. */
+  /** The number of keys in the whole range. */
   readonly count: number;
   /** The store's revision as of this read. */
   readonly revision: string;
 }
 
-/** int64 numbers stay decimal strings. */
+/** Key metadata. int64 values are kept as decimal strings. */
 export interface KeyFacts {
   readonly key: Uint8Array;
   readonly createRevision: string;
   readonly modRevision: string;
-  /** How often it was written since it was made. */
+  /** The number of writes since the key was created. */
   readonly version: string;
-  /** The id of its lease in hex; "0": none, or a page of etcd 3.7, which does not tell. */
+  /** The lease ID in hex, or "0" if there is none. Always "0" in pages from etcd 3.7. */
   readonly lease: string;
 }
 
@@ -53,7 +57,7 @@ export interface KeyValue extends KeyFacts {
   readonly revision: string;
 }
 
-/** How {@link KeyClient.leases} names a key: bytes are no keys of a map. */
+/** Encodes a key for the {@link KeyClient.leases} map, since a Map compares byte arrays by identity. */
 export function leasedKey(key: Uint8Array): string {
   return Buffer.from(key).toString('latin1');
 }

@@ -4,7 +4,7 @@ import { compareKeys, foreignRanges, isInRange, type KeyRange, keyAfter, prefixR
 
 const bytes = (...values: number[]) => Uint8Array.of(...values);
 const key = fc.uint8Array({ minLength: 1, maxLength: 4 });
-/** Bytes that make ends carry over are as likely as all others together. */
+/** Half of the bytes are boundary values, which exercise the carry when computing a range end. */
 const oddKey = fc
   .array(fc.oneof(fc.constantFrom(0, 0xfe, 0xff), fc.nat(255)), { maxLength: 4 })
   .map((each) => bytes(...each));

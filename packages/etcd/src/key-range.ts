@@ -1,22 +1,22 @@
 /**
- * Ranges of keys as etcd has them: by bytes, from a key to a key that is not in it any more. Prefixes, the ranges that remain
- * when another is left out, and which keys are this product's own. Pure.
+ * Pure functions on etcd's half-open, byte-ordered key ranges: prefix ranges, range subtraction, and the prefix
+ * reserved for etcd-agent.
  */
 
-/** From `from` to below `end`; `toLast`: to the last key there is. */
+/** `from` is inclusive and `end` is exclusive; `toLast` means there is no upper bound. */
 export interface KeyRange {
   readonly from: Uint8Array;
   readonly end: Uint8Array | 'toLast';
 }
 
-/** What this product keeps in etcd itself lies under this prefix, and nothing of it lasts. */
+/** The prefix of all keys that etcd-agent writes. These keys are temporary. */
 export const ownKeyPrefix = '/etcd-agent/';
 
-/** All keys that begin with these bytes. The empty prefix is every key. */
+/** The range of all keys that start with `prefix`. An empty prefix matches every key. */
 export function prefixRange(prefix: Uint8Array): KeyRange {
-  // etcd has no empty key: the lowest is one zero byte.
+  // etcd does not allow an empty key, so the lowest key is a single zero byte.
   const from = prefix.length === 0 ? Uint8Array.of(0) : prefix;
-  // The next higher prefix: the last byte that can be counted up is, and what comes after it is cut off.
+  // To get the range end, increment the last byte that is not 0xff and drop the bytes after it.
   const last = prefix.findLastIndex((byte) => byte !== 0xff);
   if (last === -1) return { from, end: 'toLast' };
   const end = Uint8Array.from(prefix.subarray(0, last + 1));
@@ -24,12 +24,12 @@ export function prefixRange(prefix: Uint8Array): KeyRange {
   return { from, end };
 }
 
-/** The lowest key that is higher than this one. */
+/** Returns the smallest key greater than `key`. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   return Uint8Array.of(...key, 0);
 }
 
-/** By bytes, as etcd sorts. */
+/** Compares bytewise, matching etcd's sort order. */
 export function compareKeys(a: Uint8Array, b: Uint8Array): number {
   return Buffer.compare(a, b);
 }
@@ -38,7 +38,7 @@ export function isInRange(key: Uint8Array, { from, end }: KeyRange): boolean {
   return compareKeys(key, from) >= 0 && isBelow(key, end);
 }
 
-/** These ranges in order, with those that meet made one, and without the keys of this product. */
+/** Sorts the ranges, merges any that overlap or touch, and excludes etcd-agent's own keys. */
 export function foreignRanges(ranges: readonly KeyRange[]): KeyRange[] {
   const own = prefixRange(Buffer.from(ownKeyPrefix));
   return merged(ranges).flatMap((range) => without(range, own));

@@ -1,26 +1,32 @@
 /**
- * The port to one etcd member for what makes room in its database: its sizes, compaction of the history, defragmentation of
- * the file. Over the etcd3 library it is in etcd3-room.ts.
+ * The interface for reclaiming database space on one etcd member: size queries, compaction and defragmentation.
+ * Implemented in etcd3-maintenance.ts.
  */
 
-/** Speaks to one endpoint only, as {@link EtcdAdmin} does: every call has a deadline, is sent once, and fails with EtcdError. */
+/**
+ * Uses a single endpoint, like {@link EtcdAdmin}. Every call has a deadline, is never retried, and throws EtcdError on
+ * failure.
+ */
 export interface MaintenanceClient {
   readonly endpoint: string;
-  /** Answered locally. */
+  /** Served locally by the member. */
   sizes(): Promise<DatabaseSizes>;
   /**
-   * Throws away what was overwritten or deleted before `revision`, on every member. Returns when this member has done so on
-   * its disk; after a `deadline` it goes on. `compacted` where that was done already, `futureRevision` where it is not there yet.
+   * Discards the key history before `revision` on every member, and returns once this member has done so on disk.
+   * Compaction continues on the server after a `deadline` error. Fails with `compacted` if the revision is already
+   * compacted, and with `futureRevision` if it does not exist yet.
    */
   compact(revision: string, deadlineMs: number): Promise<void>;
-  /** Writes this member's database anew without its gaps. The member serves nothing meanwhile. After a `deadline` it goes on. */
+  /**
+   * Rewrites this member's database to release free space. The member serves no requests in the meantime.
+   * Defragmentation continues on the server after a `deadline` error.
+   */
   defragment(deadlineMs: number): Promise<void>;
   close(): void;
 }
 
 export interface DatabaseSizes {
-  /** The file. */
   readonly fileBytes: number;
-  /** What of it is in use; undefined from servers older than 3.4, which do not say. */
+  /** Undefined before etcd 3.4, which added this field. */
   readonly usedBytes: number | undefined;
 }

@@ -1,4 +1,7 @@
-/** The calls of {@link EtcdAdmin} that short commands need, encoded by hand: loading the etcd3 library takes longer than the calls. */
+/**
+ * The {@link EtcdAdmin} calls used by short-lived commands. They are encoded by hand because loading the etcd3 library
+ * takes longer than the calls themselves.
+ */
 import type { EtcdAdmin, KeyHash, Member, MemberStatus } from './admin.js';
 import { EtcdError } from './admin.js';
 import { assertConnection, type EtcdConnection } from './etcd3-client.js';
@@ -14,8 +17,8 @@ interface MemberCalls extends Pick<EtcdAdmin, 'hashKV' | 'moveLeader'> {
 }
 
 /**
- * Opens a connection for calls of a gRPC server that are answered with one message. A call throws an Error whose text begins as
- * gRPC's own do. Host I/O: whoever connects brings it along.
+ * Opens a connection for unary gRPC calls. A failed call throws an Error whose message starts with the gRPC status. The
+ * caller supplies the implementation because it performs host I/O.
  */
 export type OpenCalls = (server: Omit<EtcdConnection, 'deadlineMs'>) => {
   call(path: string, request: Uint8Array, deadlineMs: number): Promise<Uint8Array>;
@@ -24,7 +27,10 @@ export type OpenCalls = (server: Omit<EtcdConnection, 'deadlineMs'>) => {
 
 type Ask = <T>(method: string, request: Uint8Array, read: (reply: Uint8Array) => T) => Promise<T>;
 
-/** Calls of one member, such as `Maintenance/Status`, that fail with EtcdError. Throws as `connectEtcd` does. */
+/**
+ * Connects to one member for raw RPCs such as `Maintenance/Status`, which throw EtcdError on failure. Connecting throws
+ * the same errors as `connectEtcd`.
+ */
 export function openQuestions(
   connection: EtcdConnection,
   open: OpenCalls,
@@ -46,13 +52,13 @@ export function openQuestions(
 
 export const statusPath = 'Maintenance/Status';
 
-/** Dials at once, and throws as `connectEtcd` does. */
+/** Connects immediately. Throws the same errors as `connectEtcd`. */
 export function connectReader(connection: EtcdConnection, open: OpenCalls): EtcdReader & MemberCalls {
   const { ask, close } = openQuestions(connection, open);
   const linearizableRead = async () => {
     const started = performance.now();
     const permitted = await ask('KV/Range', healthKey, () => true).catch((error: EtcdError) => {
-      // Being refused the key is as good as reading it: etcd confirms its leadership before it looks at permissions.
+      // Permission denied still proves quorum: etcd confirms leadership before it checks permissions.
       if (/etcdserver: permission denied/.test(error.message)) return false;
       throw error;
     });
@@ -66,7 +72,7 @@ export function connectReader(connection: EtcdConnection, open: OpenCalls): Etcd
     moveLeader: (to) => ask('Maintenance/MoveLeader', fieldsOf([uint64Of(to)]), () => undefined),
     hashKV: (revision) => ask('Maintenance/HashKV', fieldsOf([revision]), (reply) => hashIn(reply, revision)),
     async memberList({ linearizable }) {
-      // Up to 3.4 the flag is ignored: see Etcd3Admin.
+      // etcd 3.4 and older ignore the flag; see Etcd3Admin.
       if (linearizable) await linearizableRead();
       return ask('Cluster/MemberList', linearizable ? firstFieldTrue : noFields, membersIn);
     },
@@ -86,16 +92,16 @@ function opened(connection: EtcdConnection, open: OpenCalls): ReturnType<OpenCal
 const noFields = new Uint8Array(0);
 /** MemberListRequest: `linearizable` is field 1. */
 const firstFieldTrue = Uint8Array.of(1 << 3, 1);
-/** RangeRequest: the key, field 1, that `etcdctl endpoint health` reads. It need not exist. */
+/** A RangeRequest for the key (field 1) that `etcdctl endpoint health` reads. The key need not exist. */
 const healthKey = Uint8Array.of((1 << 3) | 2, 6, ...Buffer.from('health'));
 /** Padded so that the request is about as large as a small transaction, such as taking the lock. */
 const probeKey = Buffer.from('/etcd-agent/write-probe'.padEnd(100, '-'));
-/** DeleteRangeRequest: the key, field 1, equals the exclusive end, field 2. */
+/** A DeleteRangeRequest whose key (field 1) equals its exclusive end (field 2), so it deletes nothing. */
 const emptyRange = Uint8Array.from(
   [1, 2].flatMap((field) => [(field << 3) | 2, probeKey.length, ...probeKey]),
 );
 
-/** StatusResponse. Numbers that are zero are left out on the wire. */
+/** Decodes a StatusResponse. Fields with a zero value are omitted on the wire. */
 function statusIn(reply: Uint8Array): MemberStatus {
   let header: Header = { clusterId: '0', memberId: '0', revision: '0' };
   let version = '';
@@ -128,7 +134,7 @@ function statusIn(reply: Uint8Array): MemberStatus {
   };
 }
 
-/** HashKVResponse. Its header has the member's newest revision, whichever one was requested. */
+/** Decodes a HashKVResponse. The header carries the member's latest revision, not the requested one. */
 function hashIn(reply: Uint8Array, requested: string): KeyHash {
   const result = { hash: 0, revision: requested, compactRevision: '0' };
   for (const fields = new FieldReader(reply); fields.next(); ) {
@@ -139,7 +145,7 @@ function hashIn(reply: Uint8Array, requested: string): KeyHash {
   return result;
 }
 
-/** In decimal. */
+/** All values are decimal strings. */
 interface Header {
   readonly clusterId: string;
   readonly memberId: string;
@@ -154,7 +160,7 @@ function headerIn(message: Uint8Array): Header {
   return { clusterId, memberId, revision };
 }
 
-/** MemberListResponse. */
+/** Decodes a MemberListResponse. */
 function membersIn(reply: Uint8Array): Member[] {
   const members: Member[] = [];
   for (const fields = new FieldReader(reply); fields.next(); )

@@ -1,30 +1,31 @@
 /**
- * Options of etcd that a user may set beside those that this product has keys for, by their variables. Which of them an etcd knows, and
- * which values it takes, that etcd says itself: `etcd --max-txn-ops=x --version` starts nothing. Here is only what must not be set.
+ * Users can set extra etcd options as environment variables, in addition to the dedicated topology keys. This file
+ * lists only the options that must not be set. etcd itself validates names and values: `etcd --max-txn-ops=x --version`
+ * parses the flag without starting a server.
  */
 
-/** Why it is not free to set, by the option without `ETCD_`; a name ending in `*` stands for all that begin so. */
+/** Reserved options, grouped by reason. Names omit `ETCD_`, and a trailing `*` matches any suffix. */
 const reserved: readonly (readonly [reason: string, names: string])[] = [
   [
-    'is set by this program for every member',
+    'is managed by etcd-agent on every member',
     'NAME DATA_DIR WAL_DIR LISTEN_PEER_URLS LISTEN_CLIENT_URLS LISTEN_CLIENT_HTTP_URLS ADVERTISE_CLIENT_URLS INITIAL_* DISCOVERY* CONFIG_FILE PROXY* LOGGER LOG_FORMAT LOG_OUTPUT LOG_OUTPUTS ENABLE_LOG_ROTATION LOG_ROTATION_* PRE_VOTE SOCKET_REUSE_* GATEWAY_*',
   ],
   [
-    'would change who is let in, or lock members and clients out',
+    'would change who can connect, or lock out members and clients',
     'CERT_FILE KEY_FILE CA_FILE CLIENT_CERT_* CLIENT_KEY_* CLIENT_CRL_FILE TRUSTED_CA_FILE AUTO_TLS PEER_* EXPERIMENTAL_PEER_* SELF_SIGNED_* CIPHER_SUITES TLS_MAX_VERSION HOST_WHITELIST CORS',
   ],
   [
     'would put acknowledged writes at risk',
     'FORCE_NEW_CLUSTER UNSAFE_NO_FSYNC STRICT_RECONFIG_CHECK V2_DEPRECATION',
   ],
-  ['is the API of etcd 2 on other data, which etcd 3.6 and later do not have', 'EXPERIMENTAL_ENABLE_V2V3'],
+  ['emulates the v2 API on v3 data, which etcd 3.6 and later do not support', 'EXPERIMENTAL_ENABLE_V2V3'],
   [
-    'lets no member start while another one differs; agents compare members and replace the one that differs',
+    'prevents every member from starting while one has diverged; the agents already detect and replace a diverged member',
     'EXPERIMENTAL_INITIAL_CORRUPT_CHECK',
   ],
 ];
 
-/** Options with a key of their own in the topology. */
+/** Options that have a dedicated topology key. */
 const keys: Readonly<Record<string, string>> = {
   HEARTBEAT_INTERVAL: 'heartbeatInterval',
   ELECTION_TIMEOUT: 'electionTimeout',
@@ -35,21 +36,21 @@ const keys: Readonly<Record<string, string>> = {
   MAX_REQUEST_BYTES: 'maxRequestBytes',
 };
 
-/** `ETCD_MAX_TXN_OPS`. */
+/** Matches variable names such as `ETCD_MAX_TXN_OPS`. */
 export const optionPattern = /^ETCD_[A-Z][A-Z0-9_]{1,80}$/;
 
-/** Why this variable may not be set as an option; undefined: it may. */
+/** Returns the reason why this variable cannot be set as an option, or undefined if it is allowed. */
 export function whyReserved(variable: string, value = ''): string | undefined {
-  // Its feature gate is the same check by its newer name.
+  // This feature gate is the newer name for the same check.
   const name = /\bInitialCorruptCheck=true/.test(value)
     ? 'EXPERIMENTAL_INITIAL_CORRUPT_CHECK'
     : variable.slice('ETCD_'.length);
-  if (keys[name] !== undefined) return `has a key of its own: etcd.${keys[name]}`;
+  if (keys[name] !== undefined) return `has a dedicated topology key: etcd.${keys[name]}`;
   const isNamed = (each: string) => (each.endsWith('*') ? name.startsWith(each.slice(0, -1)) : name === each);
   return reserved.find(([, names]) => names.split(' ').some(isNamed))?.[0];
 }
 
-/** `--max-txn-ops=100` for `ETCD_MAX_TXN_OPS`. */
+/** Converts a variable to a flag, e.g. `ETCD_MAX_TXN_OPS` to `--max-txn-ops=100`. */
 export function flagOf(variable: string, value: string): string {
   return `--${variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-')}=${value}`;
 }

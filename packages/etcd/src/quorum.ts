@@ -1,23 +1,23 @@
 /**
- * Quorum arithmetic: how many voters must agree, and how many may be lost. Learners never count. Who the voters are,
- * and which of them are healthy, is for the caller to know.
+ * Quorum arithmetic: how many voters must agree and how many can fail. Learners never count. The caller determines
+ * which members are voters and which are healthy.
  */
 
-/** Voters that must agree for a cluster of `voters` to make progress: a strict majority. */
+/** The number of voters that must agree for the cluster to make progress: a strict majority. */
 export function quorum(voters: number): number {
   assertCount('voters', voters, 1);
   return Math.floor(voters / 2) + 1;
 }
 
-/** Voters that a cluster of `voters` can lose and still make progress. */
+/** The number of voters that the cluster can lose without losing quorum. */
 export function tolerates(voters: number): number {
   return voters - quorum(voters);
 }
 
-/** Whether `healthy` of `voters` is enough to make progress. Throws RangeError when more are healthy than vote. */
+/** Throws RangeError if `healthy` exceeds `voters`. */
 export function hasQuorum(voters: number, healthy: number): boolean {
   assertCount('healthy', healthy, 0);
-  if (healthy > voters) throw new RangeError(`${healthy} healthy voters of ${voters}`);
+  if (healthy > voters) throw new RangeError(`the number of healthy voters (${healthy}) exceeds the number of voters (${voters})`);
   return healthy >= quorum(voters);
 }
 

@@ -7,7 +7,7 @@ import { segmentsFrom } from './wal.js';
 import { Malformed } from './wal-record.js';
 import { WalTailReader } from './wal-tail.js';
 
-/** What real etcds left on their disks, and whom they named as members just before. */
+/** Files captured from a real etcd member, and the member list it reported just before it stopped. */
 interface Disk {
   readonly name: string;
   readonly members: Readonly<Record<string, string>>;

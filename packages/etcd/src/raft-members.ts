@@ -1,10 +1,10 @@
 /**
- * Which members a stopped member knows, and which of them vote: as its own raft will have it at the next start, from the newest
- * file `member/snap/*.snap` and the changes that follow in its WAL.
+ * Reconstructs the voters and learners that a stopped member's raft will load at its next start, from the newest
+ * `member/snap/*.snap` file and the later configuration changes in the WAL.
  *
- * The `members` bucket of the database cannot say it. etcd 3.5.1 to 3.5.19 never write a learner's promotion there, and what
- * `snapshot restore` of 3.3 and 3.4 leaves there is also the members of the cluster that the snapshot is of. `confState` in the `meta`
- * bucket is the former cluster's after a restore, on every version that has it (seen with 3.5.16 to 3.7.4).
+ * The database is not reliable for this. etcd 3.5.1 to 3.5.19 never write a learner's promotion to the `members`
+ * bucket, and `snapshot restore` in 3.3 and 3.4 leaves the source cluster's members in it. After a restore, `confState`
+ * in the `meta` bucket also describes the source cluster, on every version that has it (seen with 3.5.16 to 3.7.4).
  */
 import { crc32c } from './crc32c.js';
 import { type MemberId, memberIdFromUint64 } from './ids.js';
@@ -13,40 +13,40 @@ import type { ConfChangeEntry } from './wal-tail.js';
 
 export type RaftRole = 'voter' | 'learner';
 
-/** The members after the log's entry `index`. */
+/** The membership as of log entry `index`. */
 export interface RaftMembers {
   readonly index: string;
   readonly roles: ReadonlyMap<MemberId, RaftRole>;
 }
 
-/** What an entry of the log changes. */
+/** A membership change in the raft log. */
 interface ConfChange {
   readonly index: number | bigint;
   readonly kind: 'addVoter' | 'addLearner' | 'promote' | 'remove';
   readonly id: MemberId;
-  /** Of a member that is added. */
+  /** Set only when a member is added. */
   readonly peerURLs: readonly string[];
 }
 
-/** What the database adds: etcd refuses some changes when it applies them, and leaves no trace of that in the log. */
+/** Database state used to detect changes that etcd rejected at apply time, which the log does not record. */
 export interface AppliedRows {
-  /** Everything up to this entry is in the rows. */
+  /** The rows reflect all entries up to this index. */
   readonly consistentIndex: string;
   readonly members: readonly { readonly id: MemberId; readonly peerURLs: readonly string[] }[];
 }
 
-/** Of a log that begins with the cluster. */
+/** The initial membership for a log that goes back to the cluster's bootstrap. */
 export const noMembers: RaftMembers = { index: '0', roles: new Map() };
 
-/** The members that a `.snap` file begins with, from all its bytes, and what it holds of the API of etcd 2. Throws {@link Malformed} where it is damaged. */
+/** Reads the membership and the v2 store from a complete `.snap` file. Throws {@link Malformed} if it is damaged. */
 export function readSnapMembers(bytes: Uint8Array): RaftMembers & { readonly store: Uint8Array } {
   const [sum, snapshot] = numberAndBytes(bytes);
   if (snapshot === undefined || BigInt(crc32c(snapshot, 0)) !== BigInt(sum))
-    throw new Malformed('its checksum is wrong');
+    throw new Malformed('checksum mismatch');
   const roles = new Map<MemberId, RaftRole>();
   const metadata = bytesOf(snapshot, 2);
   for (const fields = new FieldReader(bytesOf(metadata, 1)); fields.next(); ) {
-    if (!fields.isNumber) throw new Malformed('a member in it is no number');
+    if (!fields.isNumber) throw new Malformed('a member ID is not a number');
     if (fields.field === 1 || fields.field === 2)
       roles.set(memberIdFromUint64(BigInt(fields.uint64())), fields.field === 1 ? 'voter' : 'learner');
   }
@@ -56,7 +56,7 @@ export function readSnapMembers(bytes: Uint8Array): RaftMembers & { readonly sto
   return { index, roles, store: bytesOf(snapshot, 1) };
 }
 
-/** What an entry of the log changes; undefined where it only changes addresses. Throws {@link Malformed}. */
+/** Decodes a membership change. Returns undefined if it only updates addresses. Throws {@link Malformed}. */
 function readConfChange({ index, data }: ConfChangeEntry): ConfChange | undefined {
   let [type, id]: [number | bigint, number | bigint] = [0, 0];
   let context: Uint8Array = new Uint8Array();
@@ -70,7 +70,7 @@ function readConfChange({ index, data }: ConfChangeEntry): ConfChange | undefine
   return kind === undefined ? undefined : { index, kind, id: memberIdFromUint64(BigInt(id)), peerURLs };
 }
 
-/** The members after the log's entry `commit`. `entries` are those that change the members. Throws {@link Malformed}. */
+/** Applies the membership changes in `entries` up to index `commit`. Throws {@link Malformed}. */
 export function membersAfter(
   before: RaftMembers,
   entries: readonly ConfChangeEntry[],
@@ -91,7 +91,7 @@ export function membersAfter(
   return { index: commit, roles };
 }
 
-/** etcd adds no member whose address another one has. One that it did add has a row, until it is removed. */
+/** etcd rejects a new member whose peer URL is already in use. An accepted member has a row until it is removed. */
 function wasRefused(
   { index, id, peerURLs }: ConfChange,
   roles: ReadonlyMap<MemberId, RaftRole>,
@@ -102,20 +102,20 @@ function wasRefused(
   return members.some((row) => roles.has(row.id) && row.peerURLs.some((url) => peerURLs.includes(url)));
 }
 
-/** By raft's numbers; the third only changes addresses. */
+/** Indexed by raft's ConfChangeType. Type 2 only updates addresses. */
 const kinds = ['addVoter', 'remove', undefined, 'addLearner'] as const;
 
 function contextOf(context: Uint8Array): { isPromote: boolean; peerURLs: string[] } {
   if (context.length === 0) return { isPromote: false, peerURLs: [] };
   try {
-    // The id in it is one that JavaScript would round, and is not read.
+    // The member ID in this JSON is ignored, because JSON.parse would round it.
     const { isPromote, peerURLs } = JSON.parse(Buffer.from(context).toString()) as Record<string, unknown>;
     return {
       isPromote: isPromote === true,
       peerURLs: Array.isArray(peerURLs) ? peerURLs.filter((each) => typeof each === 'string') : [],
     };
   } catch {
-    throw new Malformed('a change of the members is not JSON');
+    throw new Malformed('a membership change is not valid JSON');
   }
 }
 
@@ -132,5 +132,5 @@ function numberAndBytes(message: Uint8Array): [number | bigint, Uint8Array | und
 function bytesOf(message: Uint8Array, field: number): Uint8Array {
   for (const fields = new FieldReader(message); fields.next(); )
     if (fields.field === field) return fields.bytes();
-  throw new Malformed(`field ${field} of it is missing`);
+  throw new Malformed(`field ${field} is missing`);
 }

@@ -30,7 +30,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       member = await RealMember.start(version, settings!, certificates);
       await untilHealthy(member.admin);
       for (let at = 0; at < 150; at++) await member.admin.put(`key/${at % 100}`, 'x'.repeat(at * 7));
-      // Larger than a page, and a key whose newest revision is that of its end.
+      // Add a value larger than a page, and make the latest revision a deletion.
       await member.admin.put('large', 'y'.repeat(50_000));
       await member.admin.delete('key/3');
       path = join(settings!.dataDir, 'member', 'snap', 'db');
@@ -72,7 +72,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       const { hash, revision, totalKey } = JSON.parse(String(status)) as Record<string, number>;
       const sum = await sumBackend(readAtOf(bytes));
       expect(sum).toMatchObject({ hash, revision: String(revision) });
-      // From 3.6 on that number is of keys, and not of entries: 100 and the large one, without the deleted one.
+      // Since 3.6 this counts live keys, not entries: 100, plus the large key, minus the deleted key.
       expect(totalKey).toBe(version < '3.6' ? sum.totalKeys : 100);
     });
 
@@ -94,12 +94,12 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
 );
 
 /**
- * Waits until the file has everything. etcd writes it ten times a second and waits for the disk each time; a
- * cluster may agree on its version as late as five seconds after the start.
+ * Waits until everything is flushed to the file. etcd commits and syncs every 100 ms, and the cluster version may be
+ * set up to five seconds after startup.
  */
 async function untilWritten(path: string, revision: string): Promise<void> {
   for (const end = performance.now() + 30_000; ; ) {
-    // What is read while etcd writes may not fit together.
+    // A read that races with a write may be inconsistent.
     const found = await readBackend(readAtOf(readFileSync(path))).catch((error: unknown) => String(error));
     if (typeof found === 'object' && found.revision === revision && found.clusterVersion !== undefined)
       return;

@@ -16,7 +16,7 @@ const root = mkdtempSync(join(tmpdir(), 'real-etcd-keys-'));
 const certificates = makeCertificates(root);
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-/** Keys of bytes that no text has; `a` followed by ff is where the end of a prefix carries over. */
+/** Binary keys. `a` followed by 0xff exercises the carry when computing the end of a prefix range. */
 const odd = [
   '61',
   '61ff',
@@ -76,7 +76,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       expect(await pageOf('61')).toEqual(['61']);
       for (const range of foreignRanges([everything])) await keys.deleteRange(range);
       expect(await pageOf('')).toEqual(['2f657463642d6167656e742f78']);
-      // As of then they are all still there.
+      // All keys still exist at the earlier revision.
       expect((await keys.count(everything, revision)).count).toBe(odd.length);
     });
 
@@ -120,7 +120,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       await room.compact(revision, deadlineMs);
       await expect(room.compact(revision, deadlineMs)).rejects.toMatchObject({ kind: 'compacted' });
       await expect(keys.count(everything, '1')).rejects.toMatchObject({ kind: 'compacted' });
-      // It writes the whole database anew, and waits for the disk.
+      // Allow extra time: this rewrites the whole database and syncs it to disk.
       await room.defragment(60_000);
       const after = await room.sizes();
       expect(before.fileBytes).toBeGreaterThan(8 * 1024 * 1024);
@@ -131,7 +131,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
   },
 );
 
-/** The admin client writes text only. */
+/** Writes binary data, which the admin client does not support. */
 async function put({ settings }: RealMember, key: Buffer, value: Buffer): Promise<void> {
   const { Etcd3 } = (await import('etcd3')).default;
   const { ca, cert, key: privateKey } = certificates.client;

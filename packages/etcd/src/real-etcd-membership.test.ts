@@ -17,8 +17,8 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
-// The tests of one version follow each other on one cluster, in the order of a repair. What waits for etcd's five
-// seconds comes late, so that the others fill the time.
+// The tests for each version run in sequence on one cluster, in the order of a repair. Tests that need etcd's
+// five-second health interval to pass come late, so the others use the waiting time.
 describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', '3.7.4'))(
   'the membership of real etcd %s',
   (text) => {
@@ -28,9 +28,9 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
     let newcomer: RealMember | undefined;
     const admin = (at: number): EtcdAdmin => members[at]!.admin;
     /**
-     * The member at `at`, when the cluster has let go of the change before. Its leader drops a change that it is asked for
-     * straight after another ("ignoring conf change", seen in 2 of 4,800 pairs), and that call is never answered; a read
-     * goes round the leader's loop once. The agent reads like this before each change.
+     * Returns the client for member `at` once the previous change has settled. The leader drops a change that arrives
+     * right after another ("ignoring conf change", seen in 2 of 4,800 pairs) and never responds to it. A read forces
+     * one pass through the leader's loop. The agent does the same before each change.
      */
     const changing = async (at: number): Promise<EtcdAdmin> => {
       await admin(at).linearizableRead();
@@ -64,7 +64,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         follower.startAgain();
       }
       await untilHealthy(follower.admin);
-      // It is there again, but not yet for five seconds. Where it was slow to come back, those may be over.
+      // The member has been back for less than five seconds, unless its restart was slow.
       if (performance.now() - startedMs < 3_000)
         await expectKind(leader.admin.memberAdd([nobody], role), 'unhealthyCluster');
       else process.stderr.write(`etcd ${text}: too slow to see that five seconds are waited for\n`);
@@ -99,13 +99,13 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       await renewed.release();
       await renewed.release();
       expect(await admin(1).get(key)).toEqual({ kind: 'absent' });
-      // It may end before the next call is answered: nothing is said of it but that it ends.
+      // This lock may expire before the next call returns, so assert only that it eventually expires.
       const short = await admin(1).lock(key, 'b', 1);
       expect(short.kind).toBe('held');
       await expect
         .poll(async () => (await admin(0).lock(key, 'a', 60)).kind, { timeout: 40_000, interval: 250 })
         .toBe('held');
-      // Its owner comes too late, and does not end the lock of the other.
+      // A late release by the previous owner must not release the new owner's lock.
       if (short.kind === 'held') await short.release();
       expect(await admin(1).lock(key, 'b', 1)).toEqual({ kind: 'busy', owner: 'a' });
     });
@@ -115,10 +115,10 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         const [next, other] = members.filter((each) => each !== leader) as [RealMember, RealMember];
         const { memberId: otherId } = await other.admin.status();
         await expectKind(next.admin.moveLeader(otherId), 'notLeader');
-        // 3.3 does not look whether there is such a member, and waits for it to lead.
+        // 3.3 does not check that the member exists, and waits for it to become leader.
         await expectKind(leader.admin.moveLeader(unknownId), learners ? 'notFound' : 'deadline');
       });
-      // An election right before the call or after it takes the leadership elsewhere: then it is moved again.
+      // An election just before or after the call can pick a different leader; if so, retry the transfer.
       const move = async () => {
         const { leader } = await leaderOf(members);
         const next = members.find((each) => each !== leader)!;
@@ -194,7 +194,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         await expectKind(admin(0).lock('/guard/alarm', 'a', 5), 'alarmed');
         await admin(0).linearizableRead();
         await admin(0).disarm({ memberId: type === 'NOSPACE' ? unknownId : memberId, type });
-        // Only the alarm that was named goes.
+        // Only the specified alarm is cleared.
         expect(await admin(1).alarms()).toEqual([alarm]);
         await admin(0).disarm(alarm);
         expect(await admin(1).alarms()).toEqual([]);
@@ -202,7 +202,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       },
     );
 
-    /** Raises an alarm by hand, for which the port has no call. */
+    /** Raises an alarm directly, since EtcdAdmin has no method for that. */
     async function raise(member: RealMember, memberID: string, type: 'NOSPACE' | 'CORRUPT'): Promise<void> {
       const { Etcd3 } = await import('etcd3');
       const { ca, cert, key } = certificates.client;
@@ -227,13 +227,13 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
   },
 );
 
-/** Nobody answers there. */
+/** An address with no listener. */
 const nobody = 'https://127.0.0.1:1';
 const unknownId = memberId('deadbeef');
-/** How etcd writes that an alarm is nobody's. */
+/** The ID that etcd uses for an alarm that belongs to no member. */
 const unowned = memberId('0');
 
-/** Who leads, once all members say the same: on a busy machine there are elections, each with a new term. */
+/** Waits until all members agree on the leader and term. A busy machine can cause extra elections. */
 async function leaderOf(members: readonly RealMember[]): Promise<{ leader: RealMember; term: string }> {
   for (const end = performance.now() + 20_000; ; await sleep(100)) {
     const told = await Promise.all(members.map(({ admin }) => admin.status().catch(() => undefined)));
@@ -244,7 +244,7 @@ async function leaderOf(members: readonly RealMember[]): Promise<{ leader: RealM
   }
 }
 
-/** What `act` finds wrong counts only where one member led all the time; else it is done again. */
+/** Retries `act` if it fails and the leader changed while it ran. */
 async function underOneLeader(
   members: readonly RealMember[],
   act: (leader: RealMember) => Promise<void>,
@@ -261,20 +261,20 @@ async function underOneLeader(
   }
 }
 
-/** Whether the last that etcd said of this peer is that it lost it: from then on the peer does not count. */
+/** Whether etcd last logged this peer as inactive, which means it no longer counts as healthy. */
 function isGone(peer: Member['id'], { process }: RealMember): boolean {
-  // etcd writes an id without leading zeros.
+  // etcd logs IDs without leading zeros.
   const id = BigInt(`0x${peer}`).toString(16);
   const said = process.log.split('\n').filter((line) => line.includes(id) && /became (in)?active/.test(line));
   return said.at(-1)?.includes('became inactive') === true;
 }
 
-/** How often etcd says that it rejected an add: one line for each request that reached it. */
+/** Counts the rejected `member add` requests in etcd's log, which has one line per request. */
 function rejections({ process }: RealMember): number {
   return process.log.split('\n').filter((line) => /reject(ing|ed) member add/.test(line)).length;
 }
 
-/** Adds a member as soon as etcd has seen all others for five seconds. */
+/** Adds a member as soon as etcd has been connected to all peers for five seconds. */
 async function untilAdded(admin: EtcdAdmin, url: string, role: Member['role']) {
   for (const end = performance.now() + 20_000; ; await sleep(250)) {
     try {
@@ -297,7 +297,7 @@ async function untilPromoted(admin: EtcdAdmin, id: Member['id']): Promise<void> 
   }
 }
 
-/** Waits until the member knows itself: a learner serves no linearizable reads, but its status. */
+/** Polls the member's status, because a learner does not serve linearizable reads. */
 async function untilAnswers(admin: EtcdAdmin): Promise<void> {
   for (const end = performance.now() + startTimeoutMs; ; await sleep(50)) {
     try {
@@ -308,7 +308,7 @@ async function untilAnswers(admin: EtcdAdmin): Promise<void> {
   }
 }
 
-/** Starts the added member with the list that the add returned, the one etcd compares with its peers'. */
+/** Starts the new member with the list returned by `member add`, which etcd validates against its peers. */
 function startNewcomer(
   version: string,
   list: readonly Member[],

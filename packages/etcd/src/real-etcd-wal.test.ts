@@ -54,7 +54,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       member.startAgain();
       expect(await member.process.exit(20_000)).not.toBe(0);
 
-      // The last write lost its end to a sector that never reached the disk.
+      // Simulate a torn write whose last sector never reached the disk.
       const torn = Buffer.from(sound);
       torn.fill(0, Math.floor(end / 512) * 512);
       writeFileSync(segment, torn);
@@ -64,7 +64,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         expect(isBehind(tail, { term: status.raftTerm, index: status.raftIndex })).toBe(true);
         member.startAgain();
         await untilHealthy(member.admin);
-        // etcd has gone on from what was read before the tear: it added its own few entries of a new term.
+        // etcd resumed from the position before the torn write and appended a few entries in a new term.
         const after = await member.admin.status();
         expect(Number(after.raftIndex)).toBeGreaterThanOrEqual(Number(tail.lastIndex));
         expect(Number(after.raftIndex)).toBeLessThan(Number(tail.lastIndex) + 5);
@@ -96,7 +96,7 @@ describe('a WAL of several segments of real etcd 3.5.30', () => {
   });
 });
 
-/** One member that is a whole cluster; large enough to write a segment full. */
+/** Starts a single-member cluster with enough capacity to fill a WAL segment. */
 async function startAlone(version: string): Promise<RealMember> {
   const dir = mkdtempSync(join(root, `${version}-`));
   const [settings] = newMembers(await freePorts(2), dir, certificates);
@@ -117,7 +117,7 @@ async function write(member: RealMember, count: number): Promise<MemberStatus> {
 function expectReaches(tail: WalTail, status: MemberStatus): void {
   if (tail.kind !== 'position') expect.unreachable(tail.kind);
   expect(isBehind(tail, { term: status.raftTerm, index: status.raftIndex })).toBe(false);
-  // Alone and idle, a member has written no more than it said, but for what etcd writes by itself.
+  // On an idle single member, only etcd's internal entries can follow the reported index.
   expect(tail.term).toBe(status.raftTerm);
   expect(tail.lastTerm).toBe(status.raftTerm);
   expect(Number(tail.lastIndex) - Number(status.raftIndex)).toBeLessThan(3);

@@ -39,7 +39,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
     const processes: EtcdProcess[] = [];
     const admins: EtcdAdmin[] = [];
     let members: EtcdConfSettings[] = [];
-    /** A second address of the first member, which its certificate does not name. */
+    /** A second address for the first member that is not listed in its certificate. */
     let unnamedEndpoint = '';
 
     beforeAll(async () => {
@@ -92,7 +92,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
 
     it('report one leader, their version and their size', async () => {
       let statuses: MemberStatus[] = [];
-      // A busy machine holds elections of its own, in the midst of which they may differ.
+      // A busy machine can trigger elections, during which the members may disagree.
       const agreedOn = async () => {
         statuses = await Promise.all(admins.map((admin) => admin.status()));
         const ids = statuses.map(({ memberId }) => memberId);
@@ -160,14 +160,14 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       await expectFailure(asClient(unnamedEndpoint), 'tls');
     });
 
-    // On two of the versions only: it takes the five seconds of waiting that it tests.
+    // Runs on only two versions because it has to wait five seconds.
     it.runIf(text === '3.4.23' || text === '3.5.30')(
       'show an added learner as one that has not started',
       async () => {
         const raw = await rawClient(members[0]!);
         const url = 'https://127.0.0.1:1';
         try {
-          // Within five seconds of its start etcd refuses to change the membership.
+          // etcd rejects membership changes for the first five seconds after startup.
           await expect.poll(() => addLearner(raw, url), { timeout: 20_000, interval: 500 }).toBe('added');
           const learner = (await admins[1]!.memberList({ linearizable: true })).find(
             ({ role }) => role === 'learner',
@@ -202,8 +202,8 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         expect(await admins[0]!.memberList({ linearizable: true })).toHaveLength(3);
         if (text === '3.5.30') await expectKind(admins[0]!.status(), 'permissionDenied');
         else expect((await admins[0]!.status()).version).toBe(text);
-        // Who may read and write all keys and is not root can neither compare members nor remove one: an agent that cannot replace its
-        // member does not find out that its keys differ either.
+        // A non-root user with full read and write access can neither compare nor remove members. So an agent that
+        // cannot replace its member cannot detect that the member has diverged either.
         const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
         await asRoot.auth.roleAdd({ name: 'all' });
         await asRoot.auth.roleGrantPermission({
@@ -342,7 +342,7 @@ function walHead(dataDir: string): Uint8Array {
   }
 }
 
-/** A bare etcd3 client, to do to the cluster what the port has no calls for. */
+/** A raw etcd3 client for operations that EtcdAdmin does not expose. */
 async function rawClient(member: EtcdConfSettings, auth?: { username: string; password: string }) {
   const { Etcd3 } = await import('etcd3');
   const { ca, cert, key } = certificates.client;

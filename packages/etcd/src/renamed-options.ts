@@ -7,7 +7,7 @@ import { type EtcdVersion, isAtLeast } from './versions.js';
 type Options = Readonly<Record<string, string>>;
 
 interface Rename {
-  /** The first version with which the old name does not work. */
+  /** The first version that no longer accepts the old name. */
   readonly since: `${number}.${number}.${number}`;
   /** The feature gate that replaces the option. Without one, the option only loses its prefix. */
   readonly gate?: string;
@@ -16,7 +16,7 @@ interface Rename {
 const prefix = 'ETCD_EXPERIMENTAL_';
 const featureGates = 'ETCD_FEATURE_GATES';
 
-/** Listed by name: dropping the prefix from any option would be a way around the reserved ones. */
+/** Listed explicitly, because stripping the prefix from arbitrary options would bypass the reserved list. */
 const graduated =
   `BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES COMPACT_HASH_CHECK_TIME COMPACTION_BATCH_LIMIT COMPACTION_SLEEP_INTERVAL
   CORRUPT_CHECK_TIME DISTRIBUTED_TRACING_ADDRESS DISTRIBUTED_TRACING_INSTANCE_ID DISTRIBUTED_TRACING_SAMPLING_RATE
@@ -25,7 +25,7 @@ const graduated =
 
 const renames = new Map<string, Rename>([
   ['BACKEND_BBOLT_FREELIST_TYPE', { since: '3.5.0' }],
-  // 3.6 still knows this name, but rejects it together with the feature gate that every etcd.conf sets.
+  // 3.6 still recognizes this name, but rejects it in combination with the feature gate that every etcd.conf sets.
   ['COMPACT_HASH_CHECK_ENABLED', { since: '3.6.0', gate: 'CompactHashCheck' }],
   ['ENABLE_LEASE_CHECKPOINT', { since: '3.7.0', gate: 'LeaseCheckpoint' }],
   ['ENABLE_LEASE_CHECKPOINT_PERSIST', { since: '3.7.0', gate: 'LeaseCheckpointPersist' }],
@@ -40,7 +40,7 @@ export function optionsFor(options: Options, version: EtcdVersion): Options {
   for (const [name, { since, gate }] of renames) {
     const value = options[prefix + name];
     if (value === undefined || !isAtLeast(version, since)) continue;
-    // Anything but a boolean could set further gates. It keeps its name, and etcd rejects it.
+    // A non-boolean value could inject other gates. Keep the old name so that etcd rejects it.
     if (gate !== undefined && !/^(true|false|[tf01])$/i.test(value)) continue;
     delete result[prefix + name];
     if (gate === undefined) result[`ETCD_${name}`] ??= value;

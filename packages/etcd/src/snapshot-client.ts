@@ -1,15 +1,15 @@
-/** The port to one etcd member for taking a snapshot of it. Over the etcd3 library it is in etcd3-snapshots.ts. */
+/** The interface for taking a snapshot of one etcd member. Implemented in etcd3-snapshots.ts. */
 
-/** Pieces of a snapshot, in order. */
+/** Consecutive pieces of a snapshot. */
 export interface SnapshotChunk {
   readonly pieces: readonly Uint8Array[];
-  /** Of the database, after these; etcd does not count the seal of 32 bytes that comes last. */
+  /** Database bytes remaining after this chunk, excluding the trailing 32-byte checksum. */
   readonly remainingBytes: number;
 }
 
 /**
- * Opens a call of a gRPC server that answers with a stream of messages, handed on as many at once as have arrived. Throws an
- * Error whose text begins as gRPC's own do. Host I/O: whoever connects brings it along.
+ * Opens a server-streaming gRPC call and yields messages in batches as they arrive. On failure it throws an Error whose
+ * message starts with the gRPC status. The caller supplies the implementation because it performs host I/O.
  */
 export type OpenStream = (
   call: {
@@ -23,16 +23,16 @@ export type OpenStream = (
   signal: AbortSignal,
 ) => AsyncIterable<readonly Uint8Array[]>;
 
-/** Speaks to one endpoint only, as {@link EtcdAdmin} does, and fails only with EtcdError. */
+/** Uses a single endpoint, like {@link EtcdAdmin}, and throws only EtcdError. */
 export interface SnapshotClient {
   readonly endpoint: string;
   /**
-   * The whole database of this member as it is now, sealed by etcd. Answered locally: works without quorum. Nothing is
-   * fetched before it is asked for, and only a few pieces ahead; whoever stops asking ends the call. `deadline` where
-   * nothing comes for `stallMs`; `unreachable` once `signal` is aborted.
+   * Streams this member's current database, followed by etcd's checksum. Served locally, so it works without quorum.
+   * The stream is lazy and buffers only a few pieces; ending the iteration cancels the call. Fails with `deadline` if
+   * no data arrives for `stallMs`, and with `unreachable` if `signal` is aborted.
    */
   snapshot(stallMs: number, signal?: AbortSignal): AsyncIterable<SnapshotChunk>;
-  /** How many keys there were at `revision`, by a local read. `compacted` where that is too long ago. */
+  /** Counts the keys at `revision` with a local read. Fails with `compacted` if the revision is too old. */
   countKeys(revision: string): Promise<number>;
   close(): void;
 }

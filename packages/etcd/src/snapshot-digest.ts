@@ -1,25 +1,25 @@
 /**
- * Checks a snapshot file's seal while it passes by: etcd appends the SHA-256 of the database to the database, whose size is
- * a multiple of 512. A copy of a member's `db` has no checksum at its end. Pure: whoever reads the file feeds it.
+ * Verifies a snapshot's checksum while streaming. etcd appends a SHA-256 to the database, whose size is a multiple of
+ * 512 bytes. A plain copy of a member's `db` file has no checksum. The caller does the I/O and feeds in the bytes.
  */
 import { createHash } from 'node:crypto';
 
 const checksumBytes = 32;
 const blockBytes = 512;
 
-/** `none`: the size is that of a database without one. */
+/** `none` means that the file size indicates a database without a checksum. */
 export type SnapshotChecksum = 'right' | 'wrong' | 'none';
 
 export interface SnapshotSum {
   readonly bytes: number;
-  /** Of the whole file, seal included, lower-case hex: how a snapshot is called everywhere. */
+  /** Lowercase hex digest of the whole file, including the trailing checksum. Used as the snapshot's identifier. */
   readonly sha256: string;
   readonly seal: SnapshotChecksum;
 }
 
 export class SnapshotDigest {
   private readonly body = createHash('sha256');
-  /** The last bytes so far: they may be the seal. */
+  /** The most recent bytes, held back because they may be the checksum. */
   private tail: Buffer = Buffer.alloc(0);
   private total = 0;
 
@@ -37,7 +37,7 @@ export class SnapshotDigest {
     this.tail = joined.subarray(surplus);
   }
 
-  /** To be asked once, at the end. */
+  /** Call once, after the last update. */
   sum(): SnapshotSum {
     const whole = this.body.copy().update(this.tail);
     return { bytes: this.total, sha256: whole.digest('hex'), seal: this.seal() };

@@ -1,15 +1,14 @@
 /**
- * How a distribution's etcd.service hands etcd its settings: by environment, by flags, or by a YAML file. Which it is
- * decides whether an etcd.conf of environment variables works at all: `--config-file` makes etcd ignore all of them,
- * and from 3.4 on etcd exits when an option is given both as flag and as variable.
+ * Detects whether a distribution's etcd.service configures etcd through environment variables, flags or a YAML file.
+ * This determines whether our etcd.conf works: `--config-file` makes etcd ignore all variables, and since 3.4 etcd
+ * exits if an option is set as both a flag and a variable.
  *
- * Pure: the unit's text or properties come in as values. Reading them from systemd, and replacing ExecStart by a
- * drop-in, belong elsewhere.
+ * These functions are pure. Reading the unit from systemd and overriding ExecStart with a drop-in happen elsewhere.
  */
 import { parseEnvFile } from './env-file.js';
 import { commandWords } from './unit-words.js';
 
-/** What matters of a unit. */
+/** The unit settings that affect etcd's configuration. */
 export interface EtcdUnit {
   /** Command lines as written, or as `systemctl show` prints them (`{ path=… ; argv[]=… ; … }`). */
   readonly execStart: readonly string[];
@@ -19,7 +18,10 @@ export interface EtcdUnit {
   readonly environmentFiles: readonly { readonly path: string; readonly optional: boolean }[];
 }
 
-/** How the unit starts etcd. `flags` are names without dashes, in order; `conflicts` are given as flag and variable. */
+/**
+ * How the unit starts etcd. `flags` lists flag names in order, without leading dashes. `conflicts` lists options set as
+ * both a flag and a variable.
+ */
 export interface UnitStyle {
   readonly style: 'environment' | 'flags' | 'configFile';
   readonly flags: readonly string[];
@@ -27,9 +29,9 @@ export interface UnitStyle {
 }
 
 /**
- * Classifies a unit. `environmentText` is the text of its environment files, concatenated in their order (an empty
- * string when they do not exist); give the etcd.conf that is about to be written to learn what it would collide with.
- * A unit whose command runs no etcd has no flags.
+ * `environmentText` is the unit's environment files concatenated in order, or an empty string if none exist. Pass a
+ * proposed etcd.conf to find the conflicts it would cause. If the unit's command does not run etcd, no flags are
+ * reported.
  */
 export function classifyUnit(unit: EtcdUnit, environmentText: string): UnitStyle {
   const environment = new Map([...Object.entries(unit.environment), ...parseEnvFile(environmentText).values]);
@@ -46,12 +48,12 @@ function styleOf(flags: readonly string[], variables: ReadonlySet<string>): Unit
   return flags.length > 0 ? 'flags' : 'environment';
 }
 
-/** "listen-client-urls" is ETCD_LISTEN_CLIENT_URLS, as etcd itself maps them. */
+/** Maps "listen-client-urls" to ETCD_LISTEN_CLIENT_URLS, as etcd does. */
 function variableOf(flag: string): string {
   return `ETCD_${flag.toUpperCase().replaceAll('-', '_')}`;
 }
 
-/** The flags that etcd would be given, whether it is started directly, by env, or from a shell's -c. */
+/** Extracts the flags passed to etcd, whether it is started directly, through `env` or through `sh -c`. */
 function flagsOf(command: string, environment: ReadonlyMap<string, string>): string[] {
   const words = commandWords(command, environment);
   const etcd = words.findIndex((word) => /(^|\/)etcd$/.test(word));
@@ -63,8 +65,8 @@ function flagsOf(command: string, environment: ReadonlyMap<string, string>): str
 }
 
 /**
- * Reads unit text: one file, or `systemctl cat` with its drop-ins, later settings adding to earlier ones and an empty
- * assignment taking them back. Only the [Service] settings of {@link EtcdUnit} are looked at.
+ * Parses a unit file, or `systemctl cat` output including drop-ins. Later assignments add to earlier ones, and an empty
+ * assignment resets the list. Only the [Service] settings in {@link EtcdUnit} are read.
  */
 export function parseUnit(text: string): EtcdUnit {
   const execStart: string[] = [];

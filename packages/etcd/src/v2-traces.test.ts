@@ -1,4 +1,4 @@
-/** What clients of the API of etcd 2 leave, told from what etcd writes there by itself. */
+/** Tests that data from v2 API clients is distinguished from etcd's internal v2 data. */
 import { expect, it } from 'vitest';
 import { countV2Keys, isV2Request } from './v2-traces.js';
 
@@ -23,7 +23,7 @@ it('a request of a client is told from the members and the version that etcd wri
   expect(isV2Request(request('DELETE', '/0/version2'))).toBe(true);
   expect(isV2Request(request('PUT', '/0/version'))).toBe(false);
   expect(isV2Request(request('PUT', '/0/members/8e9e05c52164694d/attributes'))).toBe(false);
-  // A put of the API of etcd 3: its id, then field 4.
+  // A v3 put request: the request ID, then field 4.
   expect(isV2Request(Buffer.concat([Buffer.from([0x08, 0x07]), field(4, 'key')]))).toBe(false);
   expect(isV2Request(new Uint8Array())).toBe(false);
 });

@@ -1,14 +1,14 @@
 /**
- * What clients of the API of etcd 2 leave on the disk of a member. etcd 3.6 and later end at their start where there is any: keys in the
- * store that a `.snap` file holds, and requests in the log behind it, of keys that are long deleted too.
+ * Detects data left on disk by v2 API clients, which makes etcd 3.6 and later exit at startup. This covers keys in a
+ * `.snap` file's v2 store and v2 requests in the WAL after it, even requests for keys that have since been deleted.
  */
 import { FieldReader } from './wal-record.js';
 
-/** How many keys of clients are in the store that came with a `.snap`. */
+/** Counts the client keys in a `.snap` file's v2 store. */
 export function countV2Keys(store: Uint8Array): number {
   if (store.length === 0) return 0;
   const { Root: root } = JSON.parse(Buffer.from(store).toString()) as { Root?: StoreNode };
-  // etcd keeps its own members and version below /0.
+  // Client keys are under /1; etcd stores its membership and version under /0.
   const clients = root?.Children?.['1'];
   return clients !== undefined && hasChildren(clients) ? countLeaves(clients) : 0;
 }
@@ -28,10 +28,10 @@ function hasChildren({ Children }: StoreNode): boolean {
 
 const idField = 0x08;
 const methodField = 0x12;
-/** Members and the cluster's version, which etcd up to 3.5 writes by itself and later ones read. */
+/** Member attributes and the cluster version. etcd 3.5 and older write these internally, and later versions accept them. */
 const ownPath = /^\/0\/(members\/[0-9a-f]+\/attributes|version)$/;
 
-/** Whether what an entry of the log proposes is a request of a client of that API. Asked for each of half a million entries. */
+/** Whether a log entry is a request from a v2 API client. Must be fast: it can run on half a million entries. */
 export function isV2Request(proposal: Uint8Array): boolean {
   if (proposal[0] !== idField) return false;
   let at = 1;

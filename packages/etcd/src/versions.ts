@@ -1,11 +1,11 @@
 /**
- * etcd's versions: reading what `etcd --version` prints, comparing, and what this product may do with each minor.
+ * Parses and compares etcd versions, and lists the features of each minor version.
  *
- * Everything version-dependent elsewhere (etcd.conf, preflight, the admin adapter) asks the table below; nothing else
- * may compare version numbers by hand. Not here: installing etcd, or asking a binary for its version.
+ * All version-dependent code (etcd.conf, preflight, the admin adapter) must use the table below instead of comparing
+ * version numbers itself. Installing etcd and querying a binary's version belong elsewhere.
  */
 
-/** A parsed etcd version. `text` is the version as found, suffix included ("3.4.23+dfsg"). */
+/** A parsed etcd version. `text` is the original version string, including any suffix ("3.4.23+dfsg"). */
 export interface EtcdVersion {
   readonly major: number;
   readonly minor: number;
@@ -13,59 +13,59 @@ export interface EtcdVersion {
   readonly text: string;
 }
 
-/** The etcd minors with a row in the table. */
+/** The minor versions listed in the feature table. */
 export type EtcdMinor = '3.3' | '3.4' | '3.5' | '3.6' | '3.7';
 
-/** How one minor differs from the others, as far as this product uses it. */
+/** The differences between minor versions that matter to etcd-agent. */
 export interface MinorFeatures {
-  /** Non-voting members exist (`member add --learner`). */
+  /** Non-voting members are supported (`member add --learner`). */
   readonly learners: boolean;
-  /** `ETCD_PRE_VOTE`: unknown to this minor, off unless set, or on by default. */
+  /** Support for `ETCD_PRE_VOTE`, and its default. */
   readonly preVote: 'absent' | 'offByDefault' | 'onByDefault';
-  /** `ETCD_LOGGER`: unknown, capnslog unless set to zap, or zap whatever is set. */
+  /** The loggers that `ETCD_LOGGER` can select, and the default. */
   readonly logger: 'capnslogOnly' | 'capnslogByDefault' | 'zapOnly';
-  /** `ETCD_LOG_OUTPUTS` is understood. */
+  /** `ETCD_LOG_OUTPUTS` is supported. */
   readonly logOutputs: boolean;
-  /** The v2 API: on by default, off by default, or gone. Never switched on by this product. */
+  /** Availability of the v2 API. etcd-agent never enables it. */
   readonly v2Api: 'onByDefault' | 'offByDefault' | 'removed';
-  /** Members can compare the hashes that each compaction gives them anyway. */
+  /** Members can compare the hashes that they compute during compaction. */
   readonly compactHashCheck: boolean;
-  /** Variables that begin with `ETCD_EXPERIMENTAL_` are understood. */
+  /** `ETCD_EXPERIMENTAL_*` variables are supported. */
   readonly experimentalPrefix: boolean;
-  /** `ETCD_LISTEN_METRICS_URLS` is understood. */
+  /** `ETCD_LISTEN_METRICS_URLS` is supported. */
   readonly listenMetricsURLs: boolean;
-  /** `ETCD_STRICT_RECONFIG_CHECK` is on by default (everywhere so far; kept, never rendered). */
+  /** `ETCD_STRICT_RECONFIG_CHECK` is on by default. True for all versions so far, so it is never rendered. */
   readonly strictReconfigCheckDefault: boolean;
-  /** The same option as flag and as environment variable: the flag wins with a warning, or etcd exits. */
+  /** If an option is set as both a flag and a variable, either the flag wins with a warning or etcd exits. */
   readonly flagAndVariable: 'flagWins' | 'exits';
-  /** Prefixes of the JSON gateway, the preferred one first. */
+  /** URL prefixes of the JSON gateway, in order of preference. */
   readonly gatewayPaths: readonly string[];
-  /** `ETCDCTL_API` that this minor's etcdctl assumes when it is not set. */
+  /** The API version that etcdctl uses if `ETCDCTL_API` is not set. */
   readonly etcdctlApiDefault: 2 | 3;
-  /** MemberList honours its `linearizable` field; older minors answer from local state whatever is asked. */
+  /** MemberList honors its `linearizable` field. Older versions always respond from local state. */
   readonly memberListLinearizable: boolean;
-  /** Users without a password: they are known by their certificates. */
+  /** Users can be created without a password and authenticate by certificate only. */
   readonly passwordless: boolean;
-  /** A call tells whether access control is on. */
+  /** The AuthStatus RPC is supported. */
   readonly tellsAccess: boolean;
-  /** A member's keys can be hashed at a revision (`HashKV`). Equal keys have equal hashes on all minors. */
+  /** `HashKV` is supported. Identical keys produce the same hash on all minor versions. */
   readonly hashKV: boolean;
-  /** Keys that are read without their values say which lease they have. */
+  /** Keys-only reads include each key's lease ID. */
   readonly keysOnlyTellLease: boolean;
-  /** The programs that have `snapshot restore`, the preferred one first. */
+  /** The tools that provide `snapshot restore`, in order of preference. */
   readonly restorePrograms: readonly ('etcdutl' | 'etcdctl')[];
 }
 
-/** How one version differs: its minor's row, and what patch releases changed. */
+/** The features of a specific release: those of its minor version, plus changes made in patch releases. */
 export interface VersionFeatures extends MinorFeatures {
   /**
-   * Which members the serving one must have been connected to for five seconds before it accepts a new one, learner or
-   * not: every voter, or a quorum of the enlarged set.
+   * Before it accepts a new voter or learner, the serving member must have been connected for five seconds to either
+   * every voter or a quorum of the enlarged cluster.
    */
   readonly addNeeds: 'everyVoter' | 'quorum';
-  /** Its metrics tell the quota it runs with. */
+  /** The metrics include the backend quota. */
   readonly tellsQuota: boolean;
-  /** `snapshot restore` can raise the revision above all that the lost cluster has given out (`--bump-revision`). */
+  /** `snapshot restore --bump-revision` can raise the revision above any that the lost cluster issued. */
   readonly bumpRevision: boolean;
 }
 
@@ -126,7 +126,7 @@ const features: Readonly<Record<EtcdMinor, MinorFeatures>> = {
   '3.7': since37,
 };
 
-/** The minor whose row stands in for versions newer than the table. */
+/** Versions newer than the table are treated as this minor version. */
 const newestMinor: EtcdMinor = '3.7';
 
 /**
@@ -140,12 +140,12 @@ export function parseEtcdVersion(text: string): EtcdVersion | undefined {
   return { major: Number(match[2]), minor: Number(match[3]), patch: Number(match[4]), text: match[1]! };
 }
 
-/** Negative, zero or positive as `a` is older than, the same as, or newer than `b`. Suffixes do not count. */
+/** Returns a negative number if `a` is older than `b`, zero if equal, and positive if newer. Ignores suffixes. */
 export function compareVersions(a: EtcdVersion, b: EtcdVersion): number {
   return a.major - b.major || a.minor - b.minor || a.patch - b.patch;
 }
 
-/** Whether an etcd `next` on data of `last` would leave out a minor version, which etcd neither supports nor refuses. */
+/** Whether upgrading from `last` to `next` skips a minor version, which etcd neither supports nor prevents. */
 export function skipsMinor(last: EtcdVersion, next: EtcdVersion): boolean {
   return next.major === last.major && next.minor > last.minor + 1;
 }
@@ -155,26 +155,28 @@ export function isOlderMinor(a: EtcdVersion, b: EtcdVersion): boolean {
   return (a.major - b.major || a.minor - b.minor) < 0;
 }
 
-/** By minor version, the oldest release that may share a cluster with the next minor version. Source: etcd's upgrade guides. */
+/**
+ * For each minor version, the oldest release that can run in a cluster with the next minor version. Source: etcd's
+ * upgrade guides.
+ */
 export const upgradeFloors: Readonly<Record<string, `${number}.${number}.${number}`>> = {
   '3.5': '3.5.32',
   '3.6': '3.6.11',
 };
 
-/** "3.4" for 3.4.23. Clusters must agree on it; the table is keyed by it. */
+/** Returns "3.4" for 3.4.23. Cluster members must agree on this value, and it is the key of the feature table. */
 export function minorOf(version: EtcdVersion): string {
   return `${version.major}.${version.minor}`;
 }
 
-/** Whether `version` is at least `floor`, written as "3.5.3". */
 export function isAtLeast(version: EtcdVersion, floor: `${number}.${number}.${number}`): boolean {
   const [major, minor, patch] = floor.split('.').map(Number) as [number, number, number];
   return (version.major - major || version.minor - minor || version.patch - patch) >= 0;
 }
 
 /**
- * What a version can do. A minor newer than the table gets the newest row; callers have been warned by
- * {@link judgeVersion} by then. Throws RangeError for anything older than 3.3, which is refused before it gets here.
+ * Versions newer than the table get the newest known features; {@link judgeVersion} warns about them. Throws RangeError
+ * for versions older than 3.3, which callers should already have rejected.
  */
 export function featuresOf(version: EtcdVersion): VersionFeatures {
   if (!isAtLeast(version, '3.3.0')) throw new RangeError(`etcd ${version.text} is older than 3.3`);
@@ -188,7 +190,7 @@ export function featuresOf(version: EtcdVersion): VersionFeatures {
   };
 }
 
-/** It came with 3.6 and was carried back into two older minors. */
+/** Added in 3.6 and backported to 3.4 and 3.5. */
 function bumpsRevision(version: EtcdVersion): boolean {
   switch (minorOf(version)) {
     case '3.4':
@@ -200,7 +202,7 @@ function bumpsRevision(version: EtcdVersion): boolean {
   }
 }
 
-/** The relaxed rule came with 3.7 and was carried back into two older minors. */
+/** The relaxed rule was added in 3.7 and backported to 3.5 and 3.6. */
 function addsWithQuorum(version: EtcdVersion): boolean {
   if (minorOf(version) === '3.5') return isAtLeast(version, '3.5.30');
   return isAtLeast(version, '3.6.11');
@@ -225,23 +227,23 @@ export function authFixedIn(version: EtcdVersion): string | undefined {
   return floor === undefined || isAtLeast(version, floor) ? undefined : floor;
 }
 
-/** What preflight says about running a version. */
+/** The preflight verdict on an etcd version. */
 export type VersionJudgement =
   | { readonly kind: 'ok' }
   | { readonly kind: 'warn'; readonly why: string }
   | { readonly kind: 'refuse'; readonly why: string };
 
 /**
- * Whether this product will run a version. A newer 3.x is only warned about, because etcd keeps its client API and
- * variables within a major version and merely warns of variables it does not know; a new major version is refused.
+ * Decides whether etcd-agent supports a version. A newer 3.x only causes a warning, because etcd keeps its client API
+ * and variables stable within a major version and tolerates unknown variables. A new major version is rejected.
  */
 export function judgeVersion(version: EtcdVersion): VersionJudgement {
   const { text } = version;
   if (!isAtLeast(version, '3.3.0')) {
-    return { kind: 'refuse', why: `etcd ${text} is too old: 3.3 is the oldest that is supported` };
+    return { kind: 'refuse', why: `etcd ${text} is too old: the oldest supported version is 3.3` };
   }
   if (version.major > 3) {
-    return { kind: 'refuse', why: `etcd ${text} is of a major version that is not known to this version` };
+    return { kind: 'refuse', why: `etcd ${text} is a major version that this etcd-agent release does not support` };
   }
   if (isAtLeast(version, '3.5.0') && !isAtLeast(version, '3.5.3')) {
     return {
@@ -253,7 +255,7 @@ export function judgeVersion(version: EtcdVersion): VersionJudgement {
   if (!isListed(minor)) {
     return {
       kind: 'warn',
-      why: `etcd ${minor} is newer than any that is known here: treated as ${newestMinor}`,
+      why: `etcd ${minor} is newer than any known version and is treated as ${newestMinor}`,
     };
   }
   if (/^\d+\.\d+\.\d+[-~]/.test(text)) {

@@ -1,22 +1,22 @@
 /**
- * How etcd's WAL is cut into records, for whoever reads its head or its tail.
+ * The record format of etcd's WAL, shared by the header and tail readers.
  *
- * A segment is a row of frames: an 8-byte little-endian length, whose top byte says how many bytes of padding follow the
- * record, then a protobuf record of type, checksum and data. Checksums are CRC-32C and chained over the data of all
- * records, from segment to segment; the first record of a segment repeats the checksum so far. What a frame of length
- * zero begins was never written: segments are allocated in advance. Nothing here opens files or keeps a position.
+ * A segment is a sequence of frames. Each has an 8-byte little-endian length, whose top byte encodes the padding,
+ * followed by a protobuf record with a type, checksum and data. The CRC-32C checksums are chained over the data of all
+ * records and across segments; a segment's first record repeats the running checksum. Segments are preallocated, so a
+ * zero length marks the start of unwritten space. This file does no I/O and tracks no file position.
  */
 
 /** The types of records that etcd writes. */
 export const recordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 
-/** The length field before each record, in bytes. */
+/** Size of the length field that precedes each record. */
 export const frameHeadBytes = 8;
 
-/** Bytes that are not what etcd writes; the message says how. */
+/** The data is not in etcd's format. The message describes the problem. */
 export class Malformed extends Error {}
 
-/** What the length field at `at` says, both in bytes; or that there is none, so that nothing was written from there on. */
+/** Decodes the length field at `at` into the record length and padding in bytes. Returns `unwritten` if it is zero. */
 export function readFrameHead(
   bytes: Uint8Array,
   at: number,
@@ -24,7 +24,7 @@ export function readFrameHead(
   const low = uint32At(bytes, at);
   const high = uint32At(bytes, at + 4);
   if (low === 0 && high === 0) return 'unwritten';
-  // The sign bit says that there is padding; the three bits at the bottom of that byte say how much.
+  // The sign bit indicates padding, and the low three bits of the same byte give its length.
   const padding = high >>> 31 === 1 ? (high >>> 24) & 7 : 0;
   return { length: (high & 0x00ff_ffff) * 2 ** 32 + low, padding };
 }
@@ -33,12 +33,12 @@ function uint32At(bytes: Uint8Array, at: number): number {
   return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0;
 }
 
-/** A message of numbers only, in the fields from 1 on. Each is a uint64 in decimal. */
+/** Encodes decimal uint64 values as consecutive protobuf fields, starting at field 1. */
 export function fieldsOf(numbers: readonly string[]): Uint8Array {
   return Uint8Array.from(numbers.flatMap((number, at) => [(at + 1) << 3, ...varintOf(BigInt(number))]));
 }
 
-/** One record with its length before it, and padded as etcd does it. `crc` is that of the chain up to and with `data`. */
+/** Encodes a record with etcd's length prefix and padding. `crc` is the running checksum including `data`. */
 export function frameOf(type: number, data: Uint8Array, crc: number): Uint8Array {
   const dataHead = [(3 << 3) | 2, ...varintOf(BigInt(data.length))];
   const record = [...fieldsOf([String(type), String(crc)]), ...dataHead, ...data];
@@ -58,14 +58,14 @@ function varintOf(value: bigint): number[] {
   }
 }
 
-/** One record. `data` is a view of the bytes it was read from. */
+/** A WAL record. `data` is a view into the source buffer, not a copy. */
 export interface WalRecord {
   readonly type: number;
   readonly crc: number;
   readonly data: Uint8Array;
 }
 
-/** Reads a record from exactly its bytes. Throws {@link Malformed}. */
+/** Decodes a record; `bytes` must exclude the length field and padding. Throws {@link Malformed}. */
 export function readRecord(bytes: Uint8Array): WalRecord {
   let type: number | bigint | undefined;
   let crc: number | bigint | undefined;
@@ -76,7 +76,7 @@ export function readRecord(bytes: Uint8Array): WalRecord {
     else if (fields.field === 3) data = fields.bytes();
   }
   if (typeof type !== 'number' || typeof crc !== 'number' || crc > 0xffff_ffff) {
-    throw new Malformed('it is not a record of etcd');
+    throw new Malformed('not an etcd WAL record');
   }
   return { type, crc, data };
 }
@@ -84,11 +84,11 @@ export function readRecord(bytes: Uint8Array): WalRecord {
 const noBytes = new Uint8Array();
 
 /**
- * Goes through the fields of a protobuf message that holds only varints and byte strings. A segment has half a million
- * records, so that numbers are bigint only where a double would not hold them, and nothing is collected.
+ * Iterates over the fields of a protobuf message that contains only varints and byte strings. A segment can hold half a
+ * million records, so fields are not collected and bigint is used only for large numbers.
  */
 export class FieldReader {
-  /** The number of the field that `next` has come to. */
+  /** The current field number. */
   field = 0;
   private at = 0;
   private number: number | bigint = 0;
@@ -96,12 +96,12 @@ export class FieldReader {
 
   constructor(private readonly message: Uint8Array) {}
 
-  /** Goes on to the next field; false when there is none. Throws {@link Malformed}. */
+  /** Advances to the next field, or returns false at the end of the message. Throws {@link Malformed}. */
   next(): boolean {
     if (this.at >= this.message.length) return false;
     const tag = this.varint();
     if (typeof tag !== 'number' || tag < 8 || tag > 0xffff)
-      throw new Malformed('a field has a number that etcd does not use');
+      throw new Malformed('a record has an invalid field number');
     this.field = tag >>> 3;
     this.number = this.varint();
     this.string = undefined;
@@ -112,7 +112,7 @@ export class FieldReader {
       this.string = this.message.subarray(this.at, end);
       this.at = end;
     } else if ((tag & 7) !== 0) {
-      throw new Malformed('a record holds a field of a kind that etcd does not write');
+      throw new Malformed('a record has a field with an unexpected wire type');
     }
     return true;
   }
@@ -127,7 +127,7 @@ export class FieldReader {
   }
 
   bytes(): Uint8Array {
-    if (this.string === undefined) throw new Malformed(`field ${this.field} of a record is a number`);
+    if (this.string === undefined) throw new Malformed(`field ${this.field} of a record is a number, expected bytes`);
     return this.string;
   }
 
@@ -136,7 +136,7 @@ export class FieldReader {
     let factor = 1;
     for (let length = 1; length <= exactVarintBytes; length++) {
       const byte = this.message[this.at++];
-      if (byte === undefined) throw new Malformed('a number in a record is cut off');
+      if (byte === undefined) throw new Malformed('a number in a record is truncated');
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
       factor *= 128;
@@ -148,7 +148,7 @@ export class FieldReader {
     let value = BigInt(low);
     for (let length = exactVarintBytes; length < varintBytesMax; length++) {
       const byte = this.message[this.at++];
-      if (byte === undefined) throw new Malformed('a number in a record is cut off');
+      if (byte === undefined) throw new Malformed('a number in a record is truncated');
       value |= BigInt(byte & 0x7f) << BigInt(7 * length);
       if (byte >= 0x80) continue;
       if (value <= 0xffff_ffff_ffff_ffffn) return value;
@@ -158,6 +158,6 @@ export class FieldReader {
   }
 }
 
-/** Seven bytes of a varint hold 49 bits, which a double holds exactly; ten hold a uint64. */
+/** A 7-byte varint has 49 bits and fits in a double exactly. A uint64 needs up to 10 bytes. */
 const exactVarintBytes = 7;
 const varintBytesMax = 10;

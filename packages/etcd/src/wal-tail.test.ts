@@ -3,11 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { crc32c } from './crc32c.js';
 import { comparePositions, isBehind, type WalPosition, type WalTail, WalTailReader } from './wal-tail.js';
 
-/** Writes segments as etcd does, so that a test can say what is in them. */
+/** Builds WAL segments in etcd's format with contents chosen by the test. */
 class SegmentWriter {
   private bytes = Buffer.alloc(0);
   private crc: number;
-  /** Where each record ends, and how far the log had come by then. */
+  /** The end offset of each record, and the log position at that point. */
   readonly ends: { readonly at: number; readonly position: WalTail }[] = [];
   private state = { term: 0, commit: 0 };
   private last = { term: 0, index: 0 };
@@ -38,7 +38,7 @@ class SegmentWriter {
     return this.record(5, Buffer.concat([field(1, index), field(2, term)]));
   }
 
-  /** A record whose checksum is right and whose content is not etcd's. */
+  /** Appends a record with a valid checksum but invalid contents. */
   nonsense(): this {
     return this.record(2, Buffer.from('ff', 'hex'));
   }
@@ -101,7 +101,7 @@ function varint(value: number): Buffer {
   }
 }
 
-/** Reads segments, each in portions of that many bytes. */
+/** Feeds the segments to a reader in chunks of `portionBytes`. */
 function read(segments: readonly Uint8Array[], portionBytes = 1 << 20): WalTail {
   const reader = new WalTailReader();
   segments.forEach((segment, index) => {
@@ -227,15 +227,15 @@ describe('a damaged WAL', () => {
         const flipped = Buffer.from(segment);
         flipped[bit >> 3]! ^= 1 << (bit & 7);
         const hit = writer.ends.findIndex(({ at }) => at > bit >> 3);
-        // The type of a record is the one thing in it that no checksum covers.
+        // The type is the only part of a record that the checksum does not cover.
         fc.pre(bit >> 3 !== (writer.ends[hit - 1]?.at ?? 0) + 9);
-        // In padding or a length, it leaves its own record whole, and is met only behind it.
+        // A flipped bit in the padding or length can leave its record intact and be detected only at the next one.
         const possible = [hit - 1, hit].map((at) => positionOf(writer.ends[at]?.position));
         const tail = read([flipped], 300);
         if (tail.kind === 'corrupt') {
           if (tail.before !== undefined) expect(possible).toContainEqual(tail.before);
         } else if (JSON.stringify(tail) !== JSON.stringify(writer.position())) {
-          // The rest is what etcd would cut off.
+          // In the remaining cases etcd would truncate the log.
           expect(tail).toMatchObject({ kind: 'position', torn: true });
           expect(possible).toContainEqual(positionOf(tail));
         }

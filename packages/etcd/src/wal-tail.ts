@@ -1,10 +1,10 @@
 /**
- * How far a member had come: the last hard state and the last entry of its WAL, from the bytes of its newest segments.
+ * Determines a member's raft position (last hard state and last entry) from its newest WAL segments.
  *
- * Bytes are fed in any portions and none are kept, so that segments of 64 MiB need little memory. Every checksum is
- * verified. What may be missing at the end is judged as etcd judges it: a last record that is cut off, or of which a
- * sector was never written, is `torn`, and etcd drops it when it starts; anything else that does not fit is `corrupt`,
- * and etcd refuses to start. Nothing here opens files: which segments there are is the caller's to find.
+ * The reader accepts chunks of any size and does not retain them, so 64 MiB segments need little memory. It verifies
+ * every checksum and classifies damage as etcd does. A final record that is truncated or has an unwritten sector is
+ * `torn`, and etcd drops it at startup. Any other damage is `corrupt`, and etcd refuses to start. The caller finds and
+ * reads the segment files.
  */
 import { crc32c } from './crc32c.js';
 import { isV2Request } from './v2-traces.js';
@@ -20,55 +20,55 @@ import {
   recordType,
 } from './wal-record.js';
 
-/** A place in a raft log. Both are uint64 in decimal. */
+/** A position in the raft log. Both fields are uint64 values as decimal strings. */
 export interface RaftPosition {
   readonly term: string;
   readonly index: string;
 }
 
-/** How far a WAL goes. All numbers are uint64 in decimal, "0" where nothing was recorded yet. */
+/** The end position of a WAL. All fields are uint64 values as decimal strings; "0" if nothing was recorded yet. */
 export interface WalPosition {
-  /** The term and the commit index of the last hard state: what this member has promised. */
+  /** The term and commit index from the last hard state that this member persisted. */
   readonly term: string;
   readonly commit: string;
-  /** The last entry, or the last snapshot where that goes further. */
+  /** The position of the last entry or the last snapshot, whichever has the higher index. */
   readonly lastTerm: string;
   readonly lastIndex: string;
 }
 
 export type WalTail =
-  /** `torn`: the end is a write that never finished; the position is that before it. */
+  /** If `torn` is set, the last write is incomplete and the position excludes it. */
   | ({ readonly kind: 'position'; readonly torn: boolean } & WalPosition)
-  /** Nothing was ever written: no bytes, or only the zeros of a preallocated file. */
+  /** Nothing was written: the file is empty or contains only preallocated zeros. */
   | { readonly kind: 'empty' }
-  /** `before` is the position of what could be read before the damage. */
+  /** `before` is the last valid position before the damage. */
   | { readonly kind: 'corrupt'; readonly why: string; readonly before?: WalPosition };
 
-/** The longest record that is waited for. One that claims to be longer than a whole segment goes beyond its end. */
+/** Maximum record length to buffer. A longer record would not fit in a segment. */
 const walRecordBytesMax = 64 * 1024 * 1024;
 
 /**
- * Reads the newest segments of one WAL, oldest first; the last two are enough, because the newest may have been cut a
- * moment ago and hold no entry. Feed the bytes of the first, call `nextSegment`, feed the second, then `end`.
+ * Reads the newest segments of a WAL, oldest first. Use the last two, because the newest may have just been created and
+ * contain no entries. Feed the first segment, call `nextSegment`, feed the second, then call `end`.
  */
 export class WalTailReader {
   private readonly log = new LogEnd();
-  /** The checksum of all data so far. A reader that has just begun takes over that of the first record. */
+  /** The running checksum, initialized from the first record. */
   private crc: number | undefined;
-  /** Bytes of a frame that has not come in full, and how many it takes until it has. */
+  /** The buffered bytes of an incomplete frame, and the total needed to complete it. */
   private pending: Uint8Array[] = [];
   private pendingBytes = 0;
   private wantedBytes = frameHeadBytes;
-  /** Where in the segment the first pending byte stands. */
+  /** The segment offset of the first pending byte. */
   private offset = 0;
-  /** What follows in this segment was never written, or cannot be read. */
+  /** Set when the rest of this segment is unwritten or unreadable. */
   private stopped: 'no' | 'unwritten' | { readonly torn: boolean; readonly why: string } = 'no';
 
-  /** The next bytes of the segment. The reader keeps none of them after `feed` returns. */
+  /** Consumes the next chunk of the segment. The caller may reuse the buffer once this returns. */
   feed(chunk: Uint8Array): void {
     if (this.stopped === 'unwritten' && !isZero(chunk)) {
-      // etcd takes the zeros for the end and clears what follows: writes that reached the disk out of order.
-      this.stopped = { torn: true, why: 'there are records behind a hole' };
+      // Writes reached the disk out of order. etcd treats the zeros as the end of the log and clears the rest.
+      this.stopped = { torn: true, why: 'records follow an unwritten gap' };
     }
     if (this.stopped !== 'no') return;
     this.pending.push(chunk);
@@ -85,10 +85,10 @@ export class WalTailReader {
     this.lookBehindTheEnd();
   }
 
-  /** Says that the segment fed so far has come to its end and is not the newest one. */
+  /** Marks the end of the current segment when another one follows. */
   nextSegment(): void {
     const broken = this.brokenEnd();
-    // Only the newest segment is ever written to, so that only there a write can be unfinished.
+    // etcd writes only to the newest segment, so an older one cannot have a torn write.
     if (broken !== undefined)
       this.stopped = { torn: false, why: `${broken.why}, and a later segment follows` };
     if (typeof this.stopped === 'object') return;
@@ -99,17 +99,17 @@ export class WalTailReader {
     this.offset = 0;
   }
 
-  /** The entries read so far that change the members, by rising index. */
+  /** The membership changes read so far, in index order. */
   get confChanges(): readonly ConfChangeEntry[] {
     return this.log.confChanges;
   }
 
-  /** Indexes of the entries read so far that a client of the API of etcd 2 has asked for. */
+  /** The indexes of the v2 API client requests read so far. */
   get v2Requests(): readonly Uint64[] {
     return this.log.v2Requests;
   }
 
-  /** What the segments fed say. Call it once, after the newest. */
+  /** Returns the result. Call once, after feeding the newest segment. */
   end(): WalTail {
     const broken = this.brokenEnd();
     const position = this.log.position();
@@ -122,8 +122,9 @@ export class WalTailReader {
   }
 
   /**
-   * A record that says that all of this log is committed, and where in the newest segment it goes; what stands there or behind it was
-   * never finished. Undefined where the log cannot be read. Call it after `end`.
+   * Builds a hard state record that marks the whole log as committed, and returns it with its offset in the newest
+   * segment. Any data at or after that offset is an incomplete write. Returns undefined if the log is unreadable. Call
+   * after `end`.
    */
   commitOfAll(): { readonly offset: number; readonly bytes: Uint8Array } | undefined {
     const tail = this.end();
@@ -135,10 +136,10 @@ export class WalTailReader {
   private brokenEnd(): { readonly torn: boolean; readonly why: string } | undefined {
     if (typeof this.stopped === 'object') return this.stopped;
     if (this.stopped === 'unwritten' || this.pending.every(isZero)) return undefined;
-    return { torn: true, why: `the record at byte ${this.offset} is cut off` };
+    return { torn: true, why: `the record at byte ${this.offset} is truncated` };
   }
 
-  /** Reads all frames that are there in full; says how many bytes they take. */
+  /** Reads all complete frames and returns the number of bytes consumed. */
   private readFrames(bytes: Uint8Array): number {
     let at = 0;
     while (bytes.length - at >= frameHeadBytes) {
@@ -149,8 +150,9 @@ export class WalTailReader {
       }
       const { length, padding } = head;
       if (length > walRecordBytesMax) {
-        // etcd cuts off from here since 3.5, as for any record that goes beyond the end; older ones refuse to start.
-        this.stopped = { torn: true, why: `the record at byte ${this.offset + at} claims ${length} bytes` };
+        // etcd 3.5 and later truncate the log here, as for any record that runs past the end. Older versions refuse to
+        // start.
+        this.stopped = { torn: true, why: `the record at byte ${this.offset + at} has an invalid length of ${length} bytes` };
         return at;
       }
       this.wantedBytes = frameHeadBytes + length + padding;
@@ -159,7 +161,7 @@ export class WalTailReader {
       const why = this.problemOf(frame, length);
       if (why !== undefined) {
         const torn = hasUnwrittenSector(frame, this.offset + at + frameHeadBytes);
-        this.stopped = { torn, why: `the record at byte ${this.offset + at}: ${why}` };
+        this.stopped = { torn, why: `invalid record at byte ${this.offset + at}: ${why}` };
         return at;
       }
       at += this.wantedBytes;
@@ -168,7 +170,7 @@ export class WalTailReader {
     return at;
   }
 
-  /** Takes the record in; or says why it cannot be one. */
+  /** Consumes the record, or returns the reason why it is invalid. */
   private problemOf(frame: Uint8Array, length: number): string | undefined {
     return malformation(() => this.take(readRecord(frame.subarray(0, length))));
   }
@@ -176,18 +178,18 @@ export class WalTailReader {
   private take({ type, crc, data }: WalRecord): void {
     if (type === recordType.crc) {
       if (this.crc !== undefined && crc !== this.crc)
-        throw new Malformed('it does not continue what came before');
+        throw new Malformed('the checksum chain is broken');
       this.crc = crc;
       return;
     }
     if (this.crc === undefined) throw new Malformed('the first record is not a checksum');
     const sum = crc32c(data, this.crc);
-    if (sum !== crc) throw new Malformed('its checksum is wrong');
+    if (sum !== crc) throw new Malformed('checksum mismatch');
     this.crc = sum;
     this.log.take(type, data);
   }
 
-  /** Takes the rest of a portion in which the written part ended for what it is. */
+  /** If the written data ended inside this chunk, checks that the rest of the chunk is all zeros. */
   private lookBehindTheEnd(): void {
     if (this.stopped !== 'unwritten') return;
     const rest = this.pending;
@@ -197,10 +199,10 @@ export class WalTailReader {
   }
 }
 
-/** A number as it was read: bigint only where a double would not hold it. The two compare and print alike. */
+/** A decoded integer; only large values are bigint. Both types compare and print the same way. */
 type Uint64 = number | bigint;
 
-/** An entry of raft's type for changes of the members; `data` is the whole entry. */
+/** A raft configuration change entry. `data` is the whole encoded entry. */
 export interface ConfChangeEntry {
   readonly index: Uint64;
   readonly data: Uint8Array;
@@ -208,7 +210,7 @@ export interface ConfChangeEntry {
 
 const confChangeEntry = 1;
 
-/** The last hard state, entry and snapshot. */
+/** Tracks the last hard state, entry and snapshot. */
 class LogEnd {
   private term: Uint64 = 0;
   private commit: Uint64 = 0;
@@ -220,7 +222,7 @@ class LogEnd {
 
   take(type: number, data: Uint8Array): void {
     if (type === recordType.entry) {
-      // An entry replaces those of its index and above: the last one written is the end of the log.
+      // An entry overwrites all entries at or above its index, so the last one written is the end of the log.
       const { kind, term, index, proposal } = readEntry(data);
       this.entry = { term, index };
       while ((this.confChanges.at(-1)?.index ?? -1) >= index) this.confChanges.pop();
@@ -235,11 +237,11 @@ class LogEnd {
       const [index, term] = firstThree(data);
       this.snapshot = { term, index };
     } else if (type === recordType.metadata) {
-      // Every segment repeats it.
+      // Every segment repeats the metadata.
       this.metadata ??= Buffer.from(data);
-      if (!this.metadata.equals(data)) throw new Malformed('the metadata is not that of the WAL’s beginning');
+      if (!this.metadata.equals(data)) throw new Malformed('the metadata differs between WAL segments');
     } else {
-      throw new Malformed(`it is of the unknown type ${type}`);
+      throw new Malformed(`unknown record type ${type}`);
     }
   }
 
@@ -254,7 +256,7 @@ class LogEnd {
   }
 }
 
-/** The numbers in the fields 1 to 3 of a message; zero where one is absent or a string, as protobuf has it. */
+/** Reads fields 1 to 3 of a protobuf message as numbers. Missing and non-numeric fields default to zero. */
 function firstThree(message: Uint8Array): [Uint64, Uint64, Uint64] {
   const numbers: [Uint64, Uint64, Uint64] = [0, 0, 0];
   for (const fields = new FieldReader(message); fields.next(); ) {
@@ -276,7 +278,7 @@ function readEntry(message: Uint8Array) {
   return entry;
 }
 
-/** What is wrong with the bytes that `read` reads, if anything. */
+/** Runs `read` and returns the error message if it throws {@link Malformed}. */
 function malformation(read: () => void): string | undefined {
   try {
     read();
@@ -290,7 +292,7 @@ function malformation(read: () => void): string | undefined {
 /** Disks write whole sectors of at least this many bytes. */
 const sectorBytes = 512;
 
-/** Whether a sector of the record, which stands at `offset` of its file, holds nothing but zeros: it was never written. */
+/** Whether any sector of the record at file offset `offset` is all zeros, which means it was never written. */
 function hasUnwrittenSector(record: Uint8Array, offset: number): boolean {
   let at = 0;
   while (at < record.length) {
@@ -304,8 +306,8 @@ function hasUnwrittenSector(record: Uint8Array, offset: number): boolean {
 const zeros = Buffer.alloc(64 * 1024);
 
 /**
- * Most of a segment is zeros, tens of megabytes of them. They are compared in native code: a loop over the bytes takes a
- * second and more a segment where V8 does not optimise, as in an agent.
+ * A segment usually contains tens of megabytes of zeros, so they are compared in native code. A JavaScript loop takes a
+ * second or more per segment when V8 optimization is disabled, as it is in the agent.
  */
 function isZero(bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length; at += zeros.length) {
@@ -315,15 +317,15 @@ function isZero(bytes: Uint8Array): boolean {
   return true;
 }
 
-/** Negative, zero or positive as `a` is older than, the same as, or newer than `b`: by term first, as raft compares logs. */
+/** Compares by term, then by index, as raft does. Negative if `a` is older than `b`, zero if equal, positive if newer. */
 export function comparePositions(a: RaftPosition, b: RaftPosition): number {
   const [terms, indexes] = [BigInt(a.term) - BigInt(b.term), BigInt(a.index) - BigInt(b.index)];
   return Number(terms === 0n ? (indexes > 0n ? 1n : indexes < 0n ? -1n : 0n) : terms > 0n ? 1n : -1n);
 }
 
 /**
- * Whether a WAL lacks what its member is known to have had: a term that it has been seen in, or an entry that it has been
- * seen to have applied. Neither can go back unless the disk did; the two are compared each for itself.
+ * Whether the WAL is behind a term or applied index previously observed on its member. Neither can decrease unless the
+ * disk was rolled back. Term and index are compared independently.
  */
 export function isBehind(wal: WalPosition, seen: RaftPosition): boolean {
   return BigInt(wal.term) < BigInt(seen.term) || BigInt(wal.lastIndex) < BigInt(seen.index);

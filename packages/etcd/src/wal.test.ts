@@ -2,7 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isWalSegment, readWalMetadata } from './wal.js';
 
-// The first two records of a segment, the same from real etcd 3.3.25, 3.4.23, 3.5.16 and 3.5.30; the ids are from their logs.
+// The first two records of a segment, identical on real etcd 3.3.25, 3.4.23, 3.5.16 and 3.5.30. The expected IDs come
+// from the server logs.
 const segment = Buffer.from(
   '040000000000008408041000000000001f00000000000081080110d1d4d7e9061a1508bcb69eace8ce8491d60110828b9abf86d7bfab6600',
   'hex',

@@ -1,8 +1,8 @@
 /**
- * Whose a data directory is: the member and cluster id at the head of an etcd WAL segment, from the bytes alone.
+ * Identifies a data directory by parsing the member ID and cluster ID from the header of a WAL segment.
  *
- * The first record of a segment carries the checksum of the segment before, the second is the metadata. Checksums are
- * chained, so a torn or altered head is told from a sound one. What follows is read in wal-tail.ts.
+ * A segment's first record carries the previous segment's checksum, and the second holds the metadata. The checksum
+ * chain reveals a torn or altered header. wal-tail.ts reads the remaining records.
  */
 import { crc32c } from './crc32c.js';
 import type { ClusterId, MemberId } from './ids.js';
@@ -17,31 +17,31 @@ import {
   recordType,
 } from './wal-record.js';
 
-/** What the head of a WAL segment says. */
+/** The result of parsing a WAL segment header. */
 export type WalMetadata =
   | { readonly kind: 'ok'; readonly nodeId: MemberId; readonly clusterId: ClusterId }
-  /** Nothing was ever written: no bytes, or only the zeros of a preallocated file. */
+  /** Nothing was written: the file is empty or contains only preallocated zeros. */
   | { readonly kind: 'empty' }
   | { readonly kind: 'corrupt'; readonly why: string };
 
-/** As much of a segment's head as has to be read from disk, in bytes; the metadata stands in the first hundred. */
+/** The number of bytes to read from the start of a segment. The metadata is within the first 100. */
 export const walHeadBytes = 4 * 1024;
 
-/** Whether a file in `member/wal` is a segment: not a lock, a temporary or a broken one that etcd set aside. */
+/** Whether a file in `member/wal` is a segment, as opposed to a lock, temporary or `.broken` file. */
 export function isWalSegment(fileName: string): boolean {
   return /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(fileName);
 }
 
 /**
- * Of a WAL's segments, by rising names, those with every entry after `index`; none where the WAL does not go back so far. A segment's
- * name ends in the index of its first entry.
+ * Given segment names in ascending order, returns those needed to read every entry after `index`, or none if the WAL
+ * does not go back that far. A segment's name ends with the index of its first entry.
  */
 export function segmentsFrom(segments: readonly string[], index: string): readonly string[] {
   const first = segments.findLastIndex((name) => BigInt(`0x${name.slice(17, 33)}`) <= BigInt(index) + 1n);
   return first < 0 ? [] : segments.slice(first);
 }
 
-/** Reads the ids from the head of a segment, {@link walHeadBytes} or less of it. */
+/** Reads the IDs from the start of a segment; at most {@link walHeadBytes} bytes are needed. */
 export function readWalMetadata(head: Uint8Array): WalMetadata {
   if (head.every((byte) => byte === 0)) return { kind: 'empty' };
   try {
@@ -55,13 +55,13 @@ export function readWalMetadata(head: Uint8Array): WalMetadata {
 function readHead(head: Uint8Array): WalMetadata {
   const first = recordAt(head, 0);
   if (first.type !== recordType.crc)
-    throw new Malformed(`the first record is of type ${first.type}, not a checksum`);
+    throw new Malformed(`the first record has type ${first.type}, expected a checksum`);
   const second = recordAt(head, first.next);
   if (second.type !== recordType.metadata) {
-    throw new Malformed(`the second record is of type ${second.type}, not the metadata`);
+    throw new Malformed(`the second record has type ${second.type}, expected metadata`);
   }
   if (crc32c(second.data, first.crc) !== second.crc)
-    throw new Malformed('the checksum of the metadata is wrong');
+    throw new Malformed('metadata checksum mismatch');
   return idsOf(second.data);
 }
 
@@ -73,7 +73,7 @@ function idsOf(metadata: Uint8Array): WalMetadata {
     else if (fields.field === 2) cluster = fields.uint64();
   }
   if (node === undefined || cluster === undefined) {
-    throw new Malformed('the metadata lacks the member or the cluster id');
+    throw new Malformed('the metadata lacks the member ID or cluster ID');
   }
   return {
     kind: 'ok',
@@ -82,12 +82,12 @@ function idsOf(metadata: Uint8Array): WalMetadata {
   };
 }
 
-/** The record whose frame begins at `at`, and where the next frame begins. */
+/** Returns the record whose frame starts at `at`, and the offset of the next frame. */
 function recordAt(head: Uint8Array, at: number): WalRecord & { readonly next: number } {
-  if (at + frameHeadBytes > head.length) throw new Malformed(`cut off at byte ${at}`);
+  if (at + frameHeadBytes > head.length) throw new Malformed(`truncated at byte ${at}`);
   const frame = readFrameHead(head, at);
-  if (frame === 'unwritten') throw new Malformed(`nothing but zeros from byte ${at}, before the metadata`);
+  if (frame === 'unwritten') throw new Malformed(`found zeros at byte ${at} instead of the metadata`);
   const end = at + frameHeadBytes + frame.length;
-  if (end + frame.padding > head.length) throw new Malformed(`the record at byte ${at} is cut off`);
+  if (end + frame.padding > head.length) throw new Malformed(`the record at byte ${at} is truncated`);
   return { ...readRecord(head.subarray(at + frameHeadBytes, end)), next: end + frame.padding };
 }

@@ -1,6 +1,6 @@
 /**
- * The second half of issuing: reads back what was just built, with node:crypto, and compares it with what was asked.
- * A certificate that does not say exactly that never leaves this package.
+ * Self-check after issuing: parses the new certificate with node:crypto and compares it with the request. A certificate
+ * that does not match exactly never leaves this package.
  */
 import type { KeyObject } from 'node:crypto';
 import type { Validity } from './expiry.js';
@@ -11,7 +11,7 @@ import { type ParsedCertificate, parseCertificate } from './read-certificate.js'
 import type { X509Usages } from './usages.js';
 
 export interface IssuedExpectation {
-  /** The certificate whose key signed; undefined for a self-signed one. */
+  /** The signing certificate; undefined if self-signed. */
   readonly issuer: ParsedCertificate | undefined;
   readonly publicKey: KeyObject;
   readonly serial: Uint8Array;
@@ -21,9 +21,9 @@ export interface IssuedExpectation {
   readonly isCA: boolean;
 }
 
-/** Returns `pem` when it reads back as asked; throws PkiError `selfCheckFailed` when not. */
+/** Returns `pem` if it matches the request; otherwise throws PkiError `selfCheckFailed`. */
 export function assertIssued(pem: string, asked: IssuedExpectation): string {
-  const made = parseCertificate(pem, 'the certificate just made');
+  const made = parseCertificate(pem, 'the new certificate');
   const { x509, extensions } = made;
   const issuer = asked.issuer?.x509 ?? x509;
   const { dns, emails, ips, uris } = extensions.altNames;
@@ -38,15 +38,16 @@ export function assertIssued(pem: string, asked: IssuedExpectation): string {
     ['notBefore', Date.parse(x509.validFrom) === asked.validity.notBefore.getTime()],
     ['notAfter', Date.parse(x509.validTo) === asked.validity.notAfter.getTime()],
     ['DNS names', sameList(dns, asked.altNames.dns)],
-    ['mail addresses', sameList(emails, asked.altNames.emails)],
+    ['email addresses', sameList(emails, asked.altNames.emails)],
     ['IP addresses', sameList(ips, asked.altNames.ips)],
     ['URIs', sameList(uris, asked.altNames.uris)],
-    // What a TLS peer will find, by node:crypto's own matching and not by our reader. It takes no wildcard as input.
+    // Check the names as a TLS peer would, with node:crypto instead of our parser. checkHost does not accept a wildcard
+    // as input.
     [
-      'DNS names as a peer sees them',
+      'host name verification',
       dns.every((name) => name.startsWith('*') || x509.checkHost(name) !== undefined),
     ],
-    ['IP addresses as a peer sees them', ips.every((ip) => x509.checkIP(ip) !== undefined)],
+    ['IP address verification', ips.every((ip) => x509.checkIP(ip) !== undefined)],
     ['key usage', sameList(extensions.usages.keyUsageBits, asked.usages.keyUsageBits)],
     ['extended key usage', sameList(x509.keyUsage ?? [], asked.usages.extended)],
     ['CA flag', x509.ca === asked.isCA],
@@ -55,7 +56,7 @@ export function assertIssued(pem: string, asked: IssuedExpectation): string {
   if (failed.length === 0) return pem;
   throw new PkiError(
     'selfCheckFailed',
-    `the certificate just made does not read back as asked (${failed.join(', ')}); it was thrown away, and nothing was issued`,
+    `the new certificate does not match the request (${failed.join(', ')}) and was discarded; nothing was issued`,
   );
 }
 

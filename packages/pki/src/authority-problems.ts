@@ -1,4 +1,7 @@
-/** Static diagnosis of a user's CA chain: what Go (etcd), OpenSSL at security level 2 or this package would reject. */
+/**
+ * Statically checks a user-supplied CA chain for anything that Go (etcd), OpenSSL at security level 2 or this package
+ * would reject.
+ */
 import { children, DerError, readOnly, tags } from './der-read.js';
 import { describeKey } from './key.js';
 import { describeNameConstraints } from './name-constraints.js';
@@ -11,14 +14,17 @@ import { extendedUsageOid, keyUsageBits } from './usages.js';
 import { issuerPath, whyNotCa } from './verify-chain.js';
 
 export interface AuthorityProblem {
-  /** Names the certificate and the property. */
+  /** Identifies the certificate and the offending property. */
   readonly problem: string;
   readonly remedy: string;
   /** False if only some clients, names or operations are affected. */
   readonly fatal: boolean;
 }
 
-/** Every problem of a chain (signing CA first, root last), fatal ones first. An unreadable chain is a problem, not an exception. */
+/**
+ * Lists all problems in a chain (signing CA first, root last), with fatal problems first. An unreadable chain is
+ * reported as a problem instead of throwing.
+ */
 export function authorityProblems(chainPem: string, now: Date): AuthorityProblem[] {
   try {
     const path = issuerPath(chainPem);
@@ -52,9 +58,9 @@ interface Link extends ParsedCertificate {
 
 type Problems = Iterable<AuthorityProblem>;
 
-/** Gives the daily renewal three attempts. */
+/** Leaves time for three daily renewal attempts. */
 const remainingMsMin = 3 * 24 * 3_600_000;
-/** The fields of authorityKeyIdentifier and policyConstraints, by their context tags. */
+/** Context tags of fields in authorityKeyIdentifier and policyConstraints. */
 const fieldTags = { issuerSerial: 0x82, requireExplicitPolicy: 0x80 } as const;
 
 const fatal = (problem: string, remedy: string) => ({ problem, remedy, fatal: true });
@@ -118,7 +124,7 @@ function* usages(link: Link): Problems {
       'has a key usage without cRLSign: etcd accepts its revocation lists, but other verifiers do not',
       withKeyUsage,
     );
-  // OpenSSL does not accept anyExtendedKeyUsage in their place.
+  // OpenSSL does not accept anyExtendedKeyUsage as a substitute for serverAuth and clientAuth.
   const missing = (['server', 'client'] as const).filter(
     (side) => !extended.includes(extendedUsageOid[`${side} auth`]),
   );

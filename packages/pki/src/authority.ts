@@ -1,6 +1,4 @@
-/**
- * Certificate authorities: made self-signed as `cfssl gencert -initca` makes them, and opened again to issue.
- */
+/** Creates self-signed CAs, like `cfssl gencert -initca`, and loads existing CAs for signing. */
 import crypto from 'node:crypto';
 import { assertIssued } from './assert-issued.js';
 import { type Validity, validityFor } from './expiry.js';
@@ -13,7 +11,7 @@ import { checkSubject, type Subject } from './subject.js';
 import { signCertificate } from './to-be-signed.js';
 import { x509Usages } from './usages.js';
 
-/** A CA: certificate and private key, both PEM. The key is a secret of whoever holds the CA. */
+/** A CA's certificate and private key, both in PEM. The key must be kept secret. */
 export interface Authority {
   readonly certificate: string;
   readonly key: string;
@@ -23,9 +21,9 @@ const noAltNames = { dns: [], emails: [], ips: [], uris: [] } as const;
 const pathLengthMax = 127;
 
 /**
- * A new self-signed CA: critical keyUsage certSign and crlSign, critical basicConstraints CA, a subject key id, no
- * alternative names. `expiry` is a Go duration and counts from NotBefore, five minutes before `now`. `pathLength` is
- * how many CAs may stand below; left out, the certificate sets no limit, as with cfssl.
+ * Creates a self-signed CA with critical keyUsage (certSign, crlSign), critical basicConstraints, a subject key ID and
+ * no SANs. `expiry` is a Go duration counted from NotBefore, which is five minutes before `now`. `pathLength` limits
+ * the depth of intermediate CAs and defaults to unlimited, as in cfssl.
  * Throws PkiError `badSubject`, `badKeyRequest` or `badExpiry`.
  */
 export async function createAuthority(input: {
@@ -74,8 +72,9 @@ async function signedByItself(
 }
 
 /**
- * The same CA with a later end: key and name stay, so that what it has signed stays good, for those who know the former certificate too. Throws
- * PkiError `badCertificate`, `badKey`, `keyMismatch` or `badExpiry`.
+ * Reissues the CA certificate with a new expiry. The key and subject are unchanged, so issued certificates verify
+ * against both the old and the new CA certificate. Throws PkiError `badCertificate`, `badKey`, `keyMismatch` or
+ * `badExpiry`.
  */
 export async function renewAuthority(authority: Authority, expiry: string, now: Date): Promise<Authority> {
   const { certificate: former, key } = matching(authority);
@@ -85,15 +84,15 @@ export async function renewAuthority(authority: Authority, expiry: string, now: 
 }
 
 /**
- * Cross-signs the CA `other`, so that verifiers that trust `authority` accept the chains below it. The certificate keeps the name, key identifier
- * and constraints of `other`, and expires with the earlier of the two. Throws as `openAuthority`, and PkiError `authorityUnusable` if `authority`
- * has path length 0.
+ * Cross-signs the CA `other`, so that verifiers that trust `authority` accept its certificates. The result keeps the
+ * name, key identifier and constraints of `other`, and expires when either CA does. Throws the same errors as
+ * `openAuthority`, and PkiError `authorityUnusable` if `authority` has path length 0.
  */
 export async function crossCertify(authority: Authority, other: string, now: Date): Promise<string> {
   const { certificate: issuer, key, notAfter } = openAuthority(authority, now);
   const subject = parseCertificate(other, 'the other CA certificate');
   if (issuer.extensions.pathLength === 0)
-    throw new PkiError('authorityUnusable', `the CA ${nameOf(issuer)} allows no other CA below it`);
+    throw new PkiError('authorityUnusable', `the CA ${nameOf(issuer)} has path length 0 and cannot sign another CA`);
   const usages = { ...x509Usages(['cert sign', 'crl sign']), extended: subject.extensions.usages.extended };
   const { pathLength, all } = subject.extensions;
   const serial = newSerial();
@@ -106,7 +105,7 @@ export async function crossCertify(authority: Authority, other: string, now: Dat
     {
       ...{ serial, validity, publicKey, usages, altNames: noAltNames },
       issuerName: issuer.extensions.subjectName,
-      // To the byte: Go compares names so.
+      // Copy the raw DER, because Go compares names byte for byte.
       subject: subject.extensions.subjectName,
       subjectKeyId: subject.extensions.subjectKeyId,
       basicConstraints: { isCA: true, pathLength: pathLength && Math.min(pathLength, pathLengthMax) },
@@ -141,7 +140,7 @@ export function openAuthority(authority: Authority, now: Date): OpenAuthority {
     const period = `from ${notBefore.toISOString()} to ${notAfter.toISOString()}`;
     throw new PkiError(
       'authorityUnusable',
-      `the CA ${nameOf(certificate)} is valid ${period}; now it is ${now.toISOString()}`,
+      `the CA ${nameOf(certificate)} is valid ${period}, but the current time is ${now.toISOString()}`,
     );
   }
   return { certificate, key, notAfter };
@@ -154,12 +153,12 @@ function matching(authority: Authority): Omit<OpenAuthority, 'notAfter'> {
   if (!x509.ca)
     throw new PkiError(
       'authorityUnusable',
-      `${nameOf(certificate)} is not a CA certificate; it cannot issue others`,
+      `${nameOf(certificate)} is not a CA certificate and cannot issue certificates`,
     );
   if (!x509.checkPrivateKey(key)) {
     throw new PkiError(
       'keyMismatch',
-      `the CA key does not belong to the CA certificate ${nameOf(certificate)}: files of two CAs were mixed`,
+      `the CA key does not match the CA certificate ${nameOf(certificate)}: the files come from different CAs`,
     );
   }
   return { certificate, key };

@@ -1,7 +1,6 @@
 /**
- * The extensions of a certificate, read from its DER: alternative names by type, usages, constraints, key identifiers.
- * Names are taken byte by byte here because the text form of node:crypto joins them with commas, and a name may
- * contain one.
+ * Parses certificate extensions from DER: SANs by type, usages, constraints and key identifiers. SANs are read from the
+ * raw bytes because node:crypto joins them with commas, which a name can also contain.
  */
 import { children, DerError, expectTag, oidText, readOnly, type Tlv, tags } from './der-read.js';
 import type { SubjectAltNames } from './hosts.js';
@@ -14,14 +13,14 @@ export interface CertificateExtensions {
   readonly usages: X509Usages;
   readonly pathLength: number | undefined;
   readonly subjectKeyId: Buffer | undefined;
-  /** DER of the subject's name, which a certificate issued by this one repeats as its issuer. */
+  /** The DER-encoded subject, which is copied into the issuer field of certificates signed by this one. */
   readonly subjectName: Buffer;
   readonly issuerName: Buffer;
   readonly publicKeyInfo: Buffer;
   readonly signatureAlgorithm: Tlv;
   /** Every extension, undecoded, by OID. */
   readonly all: ReadonlyMap<string, Extension>;
-  /** Critical extensions that nothing here understands; such a certificate must not be trusted (RFC 5280, 4.2). */
+  /** Unrecognized critical extensions. A certificate that has any must not be trusted (RFC 5280, 4.2). */
   readonly unknownCritical: readonly string[];
 }
 
@@ -29,7 +28,7 @@ export interface CertificateExtensions {
 export function readExtensions(der: Buffer): CertificateExtensions {
   const certificate = children(readOnly(der, tags.sequence));
   const fields = children(expectTag(certificate[0], tags.sequence));
-  // The version is left out in a certificate of version 1, which has no extensions either.
+  // Version 1 certificates omit the version field and have no extensions.
   const shift = fields[0]?.tag === tags.explicit0 ? 0 : -1;
   const list = fields.find((field) => field.tag === tags.explicit3);
   const extensions = list === undefined ? [] : readList(list);
@@ -68,7 +67,7 @@ function readList(list: Tlv): Extension[] {
     return { oid: oidText(parts[0]), critical, value: expectTag(parts.at(-1), tags.octetString).content };
   });
   const oids = new Set(extensions.map(({ oid }) => oid));
-  if (oids.size !== extensions.length) throw new DerError('an extension stands there twice');
+  if (oids.size !== extensions.length) throw new DerError('duplicate extension');
   return extensions;
 }
 
@@ -88,10 +87,10 @@ function readAltNames(value: Buffer | undefined): SubjectAltNames {
   };
 }
 
-/** A zero byte or a line break in a name has fooled many a reader; such a certificate is refused as a whole. */
+/** NUL bytes and line breaks in names are a known spoofing technique, so reject the whole certificate. */
 function asciiText(bytes: Buffer): string {
   if (bytes.some((byte) => byte < 0x20 || byte > 0x7e)) {
-    throw new DerError('an alternative name has a byte that is not printable ASCII');
+    throw new DerError('a subject alternative name contains a byte that is not printable ASCII');
   }
   return bytes.toString('ascii');
 }

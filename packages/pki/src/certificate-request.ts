@@ -1,6 +1,6 @@
 /**
- * PKCS#10 certificate requests: made by whoever needs a certificate, read by whoever holds a CA. The reader takes
- * from a request nothing but its public key: names and usages come from the topology, never from the asking side.
+ * Creates and parses PKCS#10 certificate requests. Only the public key is taken from a request: names and usages come
+ * from the topology, never from the requester.
  */
 import crypto from 'node:crypto';
 import { children, DerError, expectTag, oidText, readOnly, tags, wholeBitString } from './der-read.js';
@@ -13,20 +13,20 @@ import { signatureAlgorithmByOid } from './signature-algorithm.js';
 import { checkSubject, type Subject } from './subject.js';
 import { signRequest } from './to-be-signed.js';
 
-/** What a certificate authority may take from a request. */
+/** The parts of a request that a CA may use. */
 export interface RequestedKey {
   /** SPKI PEM ("PUBLIC KEY"). */
   readonly publicKey: string;
   /** Lower-case hex SHA-256 of the DER SubjectPublicKeyInfo. */
   readonly publicKeySha256: string;
   readonly key: KeyRequest;
-  /** Lower-case hex SHA-256 of what it says: each signature of it may be another one. */
+  /** Lower-case hex SHA-256 of the request body. Excludes the signature, which can differ each time. */
   readonly contentSha256: string;
 }
 
 /**
- * A request for `key` (private key PEM), signed with SHA-2 as cfssl does; PEM. Subject and hosts are for the eyes of
- * people and of other authorities: ours ignores them. Throws PkiError `badKey`, `badSubject` or `badHost`.
+ * Creates a PEM request for the PEM private key `key`, signed with SHA-2 as in cfssl. The subject and hosts are for
+ * operators and external CAs; our CA ignores them. Throws PkiError `badKey`, `badSubject` or `badHost`.
  */
 export async function createRequest(input: {
   key: string;
@@ -39,9 +39,9 @@ export async function createRequest(input: {
 }
 
 /**
- * Reads a request and verifies its own signature, which proves that the asking side holds the private key. Refused
- * with PkiError `badRequest`: over 16 KiB (before any parsing), damaged, not signed by its own key, signed with
- * anything but SHA-2, or a key of a kind, size or encoding that this product does not use.
+ * Parses a request and verifies its signature, which proves that the requester holds the private key. Throws PkiError
+ * `badRequest` if the request exceeds 16 KiB (checked before parsing), is damaged, is not signed by its own key with
+ * SHA-2, or has an unsupported key type, size or encoding.
  */
 export async function readRequest(pem: string): Promise<RequestedKey> {
   const der = decodePem(pem, {
@@ -58,7 +58,7 @@ export async function readRequest(pem: string): Promise<RequestedKey> {
   }
   if (!(await verifySignature(algorithm.hash, parts.info, publicKey, parts.signature))) {
     throw bad(
-      'is not signed by its own key: it was changed on the way, or its maker does not hold the private key',
+      'is not signed by its own key: it was modified in transit, or the requester does not hold the private key',
     );
   }
   return {
@@ -80,7 +80,7 @@ interface RequestParts {
 function takeApart(der: Buffer): RequestParts {
   try {
     const request = children(readOnly(der, tags.sequence));
-    if (request.length !== 3) throw new DerError(`${request.length} parts where 3 are expected`);
+    if (request.length !== 3) throw new DerError(`expected 3 elements, found ${request.length}`);
     const info = expectTag(request[0], tags.sequence);
     const fields = children(info);
     const version = expectTag(fields[0], tags.integer);

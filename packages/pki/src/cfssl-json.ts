@@ -1,7 +1,7 @@
 /**
- * Reads cfssl's JSON files as they are: certificate requests (`cfssl gencert ... csr.json`) and signing configuration
- * (`-config`). Stricter than cfssl, which ignores what it does not know: a misspelt "hosts" would make a certificate
- * without names, so every unknown key is an error, and so is one that cfssl obeys and this product does not.
+ * Parses unmodified cfssl JSON files: certificate requests (`cfssl gencert ... csr.json`) and signing configuration
+ * (`-config`). Unlike cfssl, it rejects unknown keys, since a misspelled "hosts" would produce a certificate without
+ * SANs. It also rejects cfssl keys that etcd-agent does not support.
  */
 import * as z from 'zod';
 import {
@@ -17,35 +17,35 @@ import { PkiError, type Problem, throwProblems } from './pki-error.js';
 import type { Subject } from './subject.js';
 import type { Usage } from './usages.js';
 
-/** A cfssl request file. `CN` and `names` make it a Subject. */
+/** A cfssl request file. `CN` and `names` form the subject. */
 export interface CsrJson extends Subject {
   readonly hosts: readonly string[];
   readonly key: KeyRequest;
   readonly ca: {
-    /** Go duration; undefined where the file has none, which is five years to cfssl. */
+    /** A Go duration; undefined if not set, in which case cfssl defaults to five years. */
     readonly expiry: string | undefined;
-    /** From `pathlen` and `pathlenzero`; undefined is no limit. */
+    /** Derived from `pathlen` and `pathlenzero`; undefined means unlimited. */
     readonly pathLength: number | undefined;
   };
 }
 
-/** A signing profile. `usages` may be empty in `default`, as in cfssl; nothing can be issued from it then. */
+/** As in cfssl, the `default` profile may have no `usages`, but it then cannot issue certificates. */
 export interface SigningProfile {
   readonly usages: readonly Usage[];
   readonly expiry: string;
-  /** Go duration that NotBefore is put back; undefined is cfssl's five minutes. */
+  /** How far to backdate NotBefore, as a Go duration. Defaults to five minutes, as in cfssl. */
   readonly backdate: string | undefined;
 }
 
 /** A cfssl signing configuration. */
 export interface ConfigJson {
   readonly default: SigningProfile;
-  /** False: the file has no `default`, and cfssl's own stands there. */
+  /** False if the file has no `default` profile and cfssl's built-in one is used instead. */
   readonly hasDefault: boolean;
   readonly profiles: ReadonlyMap<string, SigningProfile>;
 }
 
-/** cfssl's defaults, where a file leaves them out. */
+/** cfssl's defaults for omitted fields. */
 const defaultKey: KeyRequest = { algo: 'ecdsa', size: 256 };
 const defaultProfile: SigningProfile = {
   usages: ['signing', 'key encipherment', 'server auth', 'client auth'],
@@ -55,14 +55,14 @@ const defaultProfile: SigningProfile = {
 
 const jsonBytesMax = 1024 * 1024;
 
-/** Reads a request file. `label` is the file's name in errors. Throws PkiError `badJson` listing every problem. */
+/** Parses a request file. `label` identifies the file in errors. Throws PkiError `badJson` listing every problem. */
 export function readCsrJson(text: string, label: string): CsrJson {
   const { ca, ...rest } = read(csrSchema, text, label);
   const pathLength = ca.pathlen === 0 && !ca.pathlenzero ? undefined : ca.pathlen;
   return { ...rest, ca: { expiry: ca.expiry || undefined, pathLength } };
 }
 
-/** Reads a configuration file; as `readCsrJson`. */
+/** Parses a signing configuration. Errors are reported as in `readCsrJson`. */
 export function readConfigJson(text: string, label: string): ConfigJson {
   const { signing } = read(configSchema, text, label);
   return {
@@ -123,7 +123,7 @@ function read<T>(schema: z.ZodType<T>, text: string, label: string): T {
 
 function parseJson(text: string, label: string): unknown {
   if (Buffer.byteLength(text) > jsonBytesMax)
-    throw new PkiError('badJson', `${label}: is larger than ${jsonBytesMax} bytes`);
+    throw new PkiError('badJson', `${label}: the file is larger than ${jsonBytesMax} bytes`);
   try {
     return JSON.parse(text.replace(/^\uFEFF/, ''));
   } catch (cause) {
@@ -131,7 +131,7 @@ function parseJson(text: string, label: string): unknown {
     const position = /at position (\d+)/.exec(why)?.[1];
     const before = position === undefined ? undefined : text.slice(0, Number(position)).split('\n');
     const where = before === undefined ? '' : ` line ${before.length}, column ${before.at(-1)!.length + 1}:`;
-    throw new PkiError('badJson', `${label}:${where} is not JSON: ${why}`, { cause });
+    throw new PkiError('badJson', `${label}:${where} invalid JSON: ${why}`, { cause });
   }
 }
 
@@ -167,12 +167,12 @@ const cfsslOnlyKeys =
 
 function unknownKeyMessage(key: string): string {
   if (cfsslOnlyKeys.split(' ').includes(key)) {
-    return 'cfssl has this key, this product does not support it; take it out if it does not matter to you';
+    return 'etcd-agent does not support this cfssl key; remove it if you do not need it';
   }
-  // Go matches the names of keys in any case; here a key is written as cfssl documents it.
+  // Go matches JSON keys case-insensitively, but we require the spelling that cfssl documents.
   const meant = knownKeys
     .split(' ')
     .find((known) => known !== key && known.toLowerCase() === key.toLowerCase());
-  const hint = meant === undefined ? 'cfssl would silently ignore it' : `write it ${JSON.stringify(meant)}`;
-  return `unknown key, or not in its place; ${hint}`;
+  const hint = meant === undefined ? 'cfssl would silently ignore it' : `did you mean ${JSON.stringify(meant)}?`;
+  return `unknown or misplaced key; ${hint}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Schemas of the pieces of cfssl's vocabulary. The readers of cfssl's files are built from them, and so can be any
- * other file that speaks it. Each checks one value fully, so that one reading reports all problems.
+ * Schemas for individual cfssl fields, shared by the cfssl file parsers and any other file that uses these fields. Each
+ * schema validates its value completely, so a single pass reports all problems.
  */
 import * as z from 'zod';
 import { parseExpiry } from './expiry.js';
@@ -10,7 +10,7 @@ import { PkiError } from './pki-error.js';
 import { subjectFieldProblem } from './subject.js';
 import { isUsage, knownUsages, type Usage } from './usages.js';
 
-/** cfssl's `key`. */
+/** Validates cfssl's `key` field. */
 export const keyRequestSchema = z
   .strictObject({ algo: z.string(), size: z.number() })
   .transform((value, context): KeyRequest => {
@@ -23,12 +23,12 @@ export const keyRequestSchema = z
     return z.NEVER;
   });
 
-/** cfssl's `CN`. */
+/** Validates cfssl's `CN` field. */
 export const commonNameSchema = subjectField('CN').refine((text) => text.trim() !== '', {
-  message: 'is empty; every certificate has a common name',
+  message: 'is empty; a common name is required',
 });
 
-/** One entry of cfssl's `names`. */
+/** Validates an entry in cfssl's `names` list. */
 export const subjectNameSchema = z.strictObject({
   C: subjectField('C').optional(),
   ST: subjectField('ST').optional(),
@@ -37,13 +37,13 @@ export const subjectNameSchema = z.strictObject({
   OU: subjectField('OU').optional(),
 });
 
-/** One entry of cfssl's `hosts`. */
+/** Validates an entry in cfssl's `hosts` list. */
 export const hostSchema = z.string().superRefine((text, context) => {
   const host = readHost(text);
   if (host.kind === 'bad') context.addIssue({ code: 'custom', message: host.message });
 });
 
-/** cfssl's `expiry`, still as text. */
+/** Validates cfssl's `expiry` field and keeps it as a string. */
 export const expirySchema = z.string().superRefine((text, context) => {
   try {
     parseExpiry(text);
@@ -53,12 +53,12 @@ export const expirySchema = z.string().superRefine((text, context) => {
   }
 });
 
-/** One entry of cfssl's `usages`. */
+/** Validates an entry in cfssl's `usages` list. */
 export const usageSchema = z.string().transform((word, context): Usage => {
   if (isUsage(word)) return word;
   context.addIssue({
     code: 'custom',
-    message: `${JSON.stringify(word)} is unknown; known are: ${knownUsages.join(', ')}`,
+    message: `${JSON.stringify(word)} is unknown; valid usages: ${knownUsages.join(', ')}`,
   });
   return z.NEVER;
 });

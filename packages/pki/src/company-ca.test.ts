@@ -1,4 +1,4 @@
-/** CA hierarchies created by openssl: their diagnosis, and signing with them. */
+/** Tests diagnosing and signing with CA hierarchies created by openssl. */
 import { expect, test } from 'vitest';
 import { crossCertify } from './authority.js';
 import { authorityProblems } from './authority-problems.js';

@@ -1,17 +1,17 @@
 /**
- * A strict reader of DER: definite minimal lengths, low tag numbers, no trailing bytes. It gives slices of the
- * original bytes, so that what is verified is what was signed. It reads only what node:crypto does not tell; what is
- * trusted is decided with node:crypto.
+ * A strict DER parser that requires minimal definite lengths, low tag numbers and no trailing bytes. It returns slices
+ * of the input, so signatures are verified over the original bytes. It is used only for fields that node:crypto does
+ * not expose; trust decisions use node:crypto.
  */
 
-/** One tag-length-value. `der` is all of it, `content` the value; both are views of the input. */
+/** A tag-length-value element. `der` is the full encoding and `content` is the value; both are views into the input. */
 export interface Tlv {
   readonly tag: number;
   readonly der: Buffer;
   readonly content: Buffer;
 }
 
-/** Tags this package reads, class and constructed bit included. */
+/** The tag bytes used by this package, including the class and constructed bits. */
 export const tags = {
   boolean: 0x01,
   integer: 0x02,
@@ -24,22 +24,22 @@ export const tags = {
   explicit3: 0xa3,
 } as const;
 
-/** Not DER, or not the structure expected. Callers turn it into their own PkiError. */
+/** Invalid DER or an unexpected structure. Callers convert this to a PkiError. */
 export class DerError extends Error {}
 
-/** The one value that `bytes` is. */
+/** Parses `bytes` as exactly one element with the given tag. */
 export function readOnly(bytes: Buffer, tag: number): Tlv {
   const tlv = readAt(bytes, 0);
-  if (tlv.der.length !== bytes.length) throw new DerError('bytes are left over after the end');
+  if (tlv.der.length !== bytes.length) throw new DerError('unexpected trailing bytes');
   return expectTag(tlv, tag);
 }
 
-/** The values inside a constructed one. */
+/** Parses the children of a constructed element. */
 export function children(parent: Tlv): Tlv[] {
   return readAll(parent.content);
 }
 
-/** Consecutive values. */
+/** Parses a series of consecutive elements. */
 export function readAll(bytes: Buffer): Tlv[] {
   const found: Tlv[] = [];
   for (let offset = 0; offset < bytes.length; ) {
@@ -51,22 +51,22 @@ export function readAll(bytes: Buffer): Tlv[] {
 }
 
 export function expectTag(tlv: Tlv | undefined, tag: number): Tlv {
-  if (tlv === undefined) throw new DerError(`a part with tag 0x${tag.toString(16)} is missing`);
+  if (tlv === undefined) throw new DerError(`missing element with tag 0x${tag.toString(16)}`);
   if (tlv.tag !== tag)
-    throw new DerError(`tag 0x${tlv.tag.toString(16)} where 0x${tag.toString(16)} is expected`);
+    throw new DerError(`expected tag 0x${tag.toString(16)}, found 0x${tlv.tag.toString(16)}`);
   return tlv;
 }
 
-/** Dotted text of an OID value. */
+/** Formats an OID in dotted notation. */
 export function oidText(tlv: Tlv | undefined): string {
   const { content } = expectTag(tlv, tags.oid);
   const arcs: number[] = [];
   let value = 0;
   for (const [index, byte] of content.entries()) {
-    if (value > 2 ** 45) throw new DerError('an OID has too large a number');
+    if (value > 2 ** 45) throw new DerError('an OID component is too large');
     value = value * 128 + (byte & 0x7f);
     if (byte & 0x80) {
-      if (index === content.length - 1) throw new DerError('an OID is cut short');
+      if (index === content.length - 1) throw new DerError('an OID is truncated');
       continue;
     }
     arcs.push(value);
@@ -78,30 +78,30 @@ export function oidText(tlv: Tlv | undefined): string {
   return [root, first - root * 40, ...arcs].join('.');
 }
 
-/** The bytes of a bit string that is a whole number of bytes. */
+/** Returns the contents of a bit string, which must have no unused bits. */
 export function wholeBitString(tlv: Tlv | undefined): Buffer {
   const { content } = expectTag(tlv, tags.bitString);
-  if (content[0] !== 0) throw new DerError('a bit string has unused bits where whole bytes are expected');
+  if (content[0] !== 0) throw new DerError('a bit string has unexpected unused bits');
   return content.subarray(1);
 }
 
 function readAt(bytes: Buffer, offset: number): Tlv {
   const tag = bytes[offset];
   const first = bytes[offset + 1];
-  if (tag === undefined || first === undefined) throw new DerError('it ends in the middle of a value');
-  if ((tag & 0x1f) === 0x1f) throw new DerError('a tag number above 30');
+  if (tag === undefined || first === undefined) throw new DerError('unexpected end of data');
+  if ((tag & 0x1f) === 0x1f) throw new DerError('tag numbers above 30 are not supported');
   let length = first;
   let start = offset + 2;
   if (first >= 0x80) {
     const count = first & 0x7f;
-    if (count === 0 || count > 3) throw new DerError('a length that is indefinite or too large');
-    if (start + count > bytes.length) throw new DerError('it ends in the middle of a value');
+    if (count === 0 || count > 3) throw new DerError('a length is indefinite or too large');
+    if (start + count > bytes.length) throw new DerError('unexpected end of data');
     length = bytes.readUIntBE(start, count);
     if (length < 0x80 || (count > 1 && length < 2 ** (8 * (count - 1))))
-      throw new DerError('a length that is not minimal');
+      throw new DerError('a length is not minimally encoded');
     start += count;
   }
   const end = start + length;
-  if (end > bytes.length) throw new DerError('it ends in the middle of a value');
+  if (end > bytes.length) throw new DerError('unexpected end of data');
   return { tag, der: bytes.subarray(offset, end), content: bytes.subarray(start, end) };
 }

@@ -1,16 +1,16 @@
 /**
- * Builds DER with node-forge's ASN.1 part, the only use of node-forge. It is loaded when the first certificate or
- * request is built: agents that only check certificates never pay for it. Decides nothing and never reads untrusted
- * bytes; `embed` is for DER that node:crypto has already accepted.
+ * Encodes DER with node-forge's ASN.1 module, our only use of node-forge. The module is loaded on first use, so agents
+ * that only verify certificates never load it. It makes no trust decisions and never parses untrusted input: pass
+ * `embed` only DER that node:crypto has already accepted.
  */
 import type { asn1 as Asn1Lib } from 'node-forge';
 
-/** A piece of ASN.1 under construction. */
+/** An ASN.1 node that has not been encoded yet. */
 export type Asn1 = Asn1Lib.Asn1;
 
 export interface DerWriter {
   sequence(...parts: Asn1[]): Asn1;
-  /** SET OF: the parts in the order of their encodings, as DER wants them. */
+  /** SET OF, with the elements sorted by their encoding as DER requires. */
   setOf(...parts: Asn1[]): Asn1;
   /** A non-negative integer from its big-endian bytes. */
   integer(bigEndian: Uint8Array): Asn1;
@@ -20,13 +20,13 @@ export interface DerWriter {
   octetString(bytes: Uint8Array): Asn1;
   /** A bit string; `unusedBits` (0 to 7) are at the end of the last byte. */
   bitString(bytes: Uint8Array, unusedBits?: number): Asn1;
-  /** Text: PrintableString where its alphabet allows, else UTF8String, which is Go's choice and so cfssl's. */
+  /** Uses PrintableString if the characters allow it and UTF8String otherwise, matching Go and cfssl. */
   directoryString(text: string): Asn1;
   /** UTCTime through 2049, GeneralizedTime from 2050 (RFC 5280, 4.1.2.5). */
   time(date: Date): Asn1;
-  /** `[tag]` around parts. */
+  /** Wraps `parts` in an explicit `[tag]`. */
   explicit(tag: number, ...parts: Asn1[]): Asn1;
-  /** `[tag] IMPLICIT` bytes of a primitive type. */
+  /** A primitive value tagged `[tag] IMPLICIT`. */
   implicit(tag: number, bytes: Uint8Array): Asn1;
   embed(der: Uint8Array): Asn1;
   encode(node: Asn1): Buffer;
@@ -42,7 +42,7 @@ export function loadDerWriter(): Promise<DerWriter> {
 function createDerWriter(lib: typeof Asn1Lib): DerWriter {
   const { UNIVERSAL, CONTEXT_SPECIFIC } = lib.Class;
   const { Type } = lib;
-  // forge's strings hold one byte in each character.
+  // node-forge uses binary strings with one byte per character.
   const binary = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
   const primitive = (type: Asn1Lib.Type, bytes: Uint8Array) =>
     lib.create(UNIVERSAL, type, false, binary(bytes));

@@ -1,27 +1,25 @@
-/**
- * How long a certificate lives: cfssl's `expiry` strings (Go durations) and the validity period that follows from one.
- */
+/** Parses cfssl `expiry` strings (Go durations) and computes certificate validity periods from them. */
 import { PkiError } from './pki-error.js';
 
 const unitMs = { h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
-/** Go holds a duration as 63 bits of nanoseconds, about 292 years; cfssl refuses a longer one, and so is it here. */
+/** The same limit as cfssl: a Go duration is 63 bits of nanoseconds, or about 292 years. */
 export const expiryMsMax = Math.floor(2 ** 63 / 1e6);
 
-/** NotBefore is put back this far, so that a host whose clock is a little behind accepts the certificate at once. */
+/** NotBefore is backdated so that a host with a slightly slow clock accepts a new certificate immediately. */
 const backdateMsDefault = 5 * unitMs.m;
 
 /**
- * Milliseconds of a Go duration in hours, minutes and seconds: `87600h`, `1h30m`, `1.5h`.
- * Throws PkiError `badExpiry` when it is malformed, zero or less, or longer than `expiryMsMax`.
+ * Converts a Go duration in hours, minutes and seconds (`87600h`, `1h30m`, `1.5h`) to milliseconds.
+ * Throws PkiError `badExpiry` if it is malformed, not positive, or longer than `expiryMsMax`.
  */
 export function parseExpiry(text: string): number {
   const fail = (why: string): never => {
     throw new PkiError('badExpiry', `bad expiry ${JSON.stringify(text.slice(0, 40))}: ${why}`);
   };
-  if (/^[+-]/.test(text)) fail('write it without a sign; it must be more than zero');
+  if (/^[+-]/.test(text)) fail('it must be greater than zero and have no sign');
   if (/^[\d.hms]*\d[dwyDWY]/.test(text)) {
-    fail('there are no days, weeks or years in it; write hours, for example 8760h for one year');
+    fail('days, weeks and years are not supported; use hours, for example 8760h for one year');
   }
   if (text.length > 40 || !/^(?:(?:\d+\.?\d*|\.\d+)[hms])+$/.test(text)) {
     fail('expected hours, minutes and seconds, for example 87600h or 1h30m');
@@ -30,41 +28,41 @@ export function parseExpiry(text: string): number {
   for (const [, amount, unit] of text.matchAll(/([\d.]+)([hms])/g)) {
     ms += Number(amount) * unitMs[unit as keyof typeof unitMs];
   }
-  if (ms > expiryMsMax) fail('it is longer than 292 years, the most that cfssl takes');
+  if (ms > expiryMsMax) fail('it is longer than 292 years, the maximum that cfssl accepts');
   const rounded = Math.round(ms);
-  if (rounded <= 0) fail('it must be more than zero');
+  if (rounded <= 0) fail('it must be greater than zero');
   return rounded;
 }
 
-/** When a certificate is valid, both to the second, as X.509 holds them. */
+/** A certificate's validity period, in whole seconds as stored by X.509. */
 export interface Validity {
   readonly notBefore: Date;
   readonly notAfter: Date;
 }
 
-/** The last moment that X.509 can say (RFC 5280, GeneralizedTime). */
+/** The latest time that X.509 can represent (RFC 5280, GeneralizedTime). */
 const notAfterMsMax = Date.UTC(9999, 11, 31, 23, 59, 59);
-/** The first moment that a two-digit year (UTCTime) can say. */
+/** The earliest time that UTCTime, with its two-digit year, can represent. */
 const notBeforeMsMin = Date.UTC(1950, 0, 1);
 
 /**
- * The validity period as cfssl reckons it: NotBefore is `now` rounded to the minute and put back, NotAfter is
- * `expiry` after NotBefore. Throws PkiError `badExpiry` when it would be over already or cannot be written.
+ * Computes the validity period as cfssl does: NotBefore is `now` rounded to the minute and backdated, and NotAfter is
+ * NotBefore plus `expiry`. Throws PkiError `badExpiry` if the period has already passed or cannot be encoded.
  */
 export function validityFor(input: { expiry: string; now: Date; backdateMs?: number | undefined }): Validity {
   const nowMs = input.now.getTime();
-  if (!Number.isFinite(nowMs)) throw new PkiError('badExpiry', 'the time "now" is not a valid date');
+  if (!Number.isFinite(nowMs)) throw new PkiError('badExpiry', 'the current time is not a valid date');
   const minute = Math.floor((nowMs + unitMs.m / 2) / unitMs.m) * unitMs.m;
   const notBeforeMs = wholeSecond(minute - (input.backdateMs ?? backdateMsDefault));
   const notAfterMs = wholeSecond(notBeforeMs + parseExpiry(input.expiry));
   if (notAfterMs <= nowMs) {
     throw new PkiError(
       'badExpiry',
-      `expiry ${input.expiry} is too short: it counts from NotBefore, ${new Date(notBeforeMs).toISOString()}, so the certificate would be over already`,
+      `expiry ${input.expiry} is too short: it is counted from NotBefore (${new Date(notBeforeMs).toISOString()}), so the certificate would already be expired`,
     );
   }
   if (notBeforeMs < notBeforeMsMin || notAfterMs > notAfterMsMax) {
-    throw new PkiError('badExpiry', `expiry ${input.expiry} reaches outside the years 1950 to 9999 of X.509`);
+    throw new PkiError('badExpiry', `expiry ${input.expiry} results in a date outside the X.509 range of 1950 to 9999`);
   }
   return { notBefore: new Date(notBeforeMs), notAfter: new Date(notAfterMs) };
 }

@@ -7,8 +7,8 @@ import { PkiError, type PkiErrorCode } from './pki-error.js';
 import { parseCertificate } from './read-certificate.js';
 
 /**
- * The distinct certificates in a PEM, DER, base64 or PKCS#7 file, each as PEM. Other PEM blocks are ignored. `what` names the file in errors.
- * Throws PkiError `badCertificate` if there is none, or one is damaged.
+ * Extracts the distinct certificates from a PEM, DER, base64 or PKCS#7 file, each as PEM. Other PEM blocks are ignored.
+ * `what` identifies the file in errors. Throws PkiError `badCertificate` if no certificate is found or any is damaged.
  */
 export function decodeCertificateFile(bytes: Uint8Array, what: string): string[] {
   const blocks = readBlocks(bytes, what, 'badCertificate');
@@ -106,13 +106,13 @@ function lacks(wanted: 'certificate' | 'private key', blocks: readonly Block[]):
     : `contains no ${wanted}, only: ${labels.join(', ')}`;
 }
 
-/** Decides by content: Active Directory Certificate Services labels PKCS#7 as CERTIFICATE. */
+/** Detects the format from the content, because Active Directory Certificate Services labels PKCS#7 as CERTIFICATE. */
 function certificatesIn(value: Tlv, what: string): string[] {
   const [type, content] = children(value);
   const all = (type?.tag === tags.oid ? pkcs7Certificates(content) : [value]).map(
     ({ der }) => parseCertificate(certificatePem(der), what).x509,
   );
-  // PKCS#7 is unordered, so move the issuers behind the end of the chain.
+  // PKCS#7 is unordered, so put the leaf first and its issuers after it.
   const rank = (one: crypto.X509Certificate) =>
     Number(all.some((other) => other !== one && other.issuer === one.subject));
   return [...all].sort((a, b) => rank(a) - rank(b)).map(({ raw }) => certificatePem(raw));

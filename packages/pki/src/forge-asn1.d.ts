@@ -1,4 +1,4 @@
-// Only node-forge's ASN.1 part is loaded: the whole library costs 10 MB and 40 ms, this one a tenth of both.
+// Only node-forge's ASN.1 module is loaded. The full library costs 10 MB and 40 ms, about ten times as much.
 declare module 'node-forge/lib/asn1.js' {
   import type { asn1 } from 'node-forge';
 

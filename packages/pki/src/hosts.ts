@@ -1,11 +1,11 @@
 /**
- * cfssl's `hosts`: one list in which an entry is a DNS name, an IP address or a mail address, sorted here into the
- * subject alternative names of a certificate. URIs come in a list of their own: the `hosts` of cfssl 1.2 has none.
+ * Converts cfssl's `hosts`, a mixed list of DNS names, IP addresses and email addresses, to subject alternative names.
+ * URIs are passed separately because cfssl 1.2 does not support them in `hosts`.
  */
 import { formatIp, looksLikeIp, parseIp } from './ip-address.js';
 import { type Problem, throwProblems } from './pki-error.js';
 
-/** Subject alternative names by type, each in the order given. `ips` are in canonical text. */
+/** Subject alternative names grouped by type, in input order. IP addresses are in canonical form. */
 export interface SubjectAltNames {
   readonly dns: readonly string[];
   readonly emails: readonly string[];
@@ -13,7 +13,7 @@ export interface SubjectAltNames {
   readonly uris: readonly string[];
 }
 
-/** One entry of `hosts`, understood. */
+/** A parsed `hosts` entry. */
 export type Host =
   | { readonly kind: 'dns'; readonly name: string }
   | { readonly kind: 'email'; readonly name: string }
@@ -24,8 +24,8 @@ const nameCharactersMax = 253;
 const uriCharactersMax = 1024;
 
 /**
- * Sorts hosts and URIs into alternative names, repeated entries once. Throws PkiError `badHost` or `badUri` that
- * lists every bad entry with its index.
+ * Groups hosts and URIs by SAN type and removes duplicates. Throws PkiError `badHost` or `badUri`, listing every
+ * invalid entry with its index.
  */
 export function sortHosts(hosts: readonly string[], uris: readonly string[]): SubjectAltNames {
   throwProblems('badHost', 'bad hosts', hostProblems(hosts));
@@ -36,7 +36,7 @@ export function sortHosts(hosts: readonly string[], uris: readonly string[]): Su
   return { dns: namesOf('dns'), emails: namesOf('email'), ips: namesOf('ip'), uris: unique(uris) };
 }
 
-/** Everything wrong with a list of hosts; `path` is `hosts[2]`. */
+/** Returns a problem for each invalid host, with a path such as `hosts[2]`. */
 export function hostProblems(hosts: readonly string[]): Problem[] {
   return hosts.flatMap((text, index) => {
     const host = readHost(text);
@@ -44,7 +44,7 @@ export function hostProblems(hosts: readonly string[]): Problem[] {
   });
 }
 
-/** What one entry of `hosts` is. Anything that looks like an IP address but is none is bad, never a DNS name. */
+/** Classifies a `hosts` entry. A malformed IP address is rejected, never treated as a DNS name. */
 export function readHost(text: string): Host {
   const bad = (message: string): Host => ({
     kind: 'bad',
@@ -54,20 +54,20 @@ export function readHost(text: string): Host {
   if (ip !== undefined) return { kind: 'ip', name: formatIp(ip) };
   if (text === '') return bad('is empty');
   if (/[^\x21-\x7e]/.test(text)) {
-    return bad('has a space or a non-ASCII character; write an international name in its xn-- form');
+    return bad('contains a space or a non-ASCII character; use the xn-- form for internationalized names');
   }
-  if (text.includes('/')) return bad('is a URL or a network; hosts are plain names and addresses');
-  if (/^[^@]+@[^@]+$/.test(text)) return readEmail(text) ?? bad('is not a mail address');
+  if (text.includes('/')) return bad('is a URL or a network; specify a host name or IP address');
+  if (/^[^@]+@[^@]+$/.test(text)) return readEmail(text) ?? bad('is not a valid email address');
   if (looksLikeIp(text)) {
     return /^[^:]+:\d+$/.test(text) || text.includes(']')
-      ? bad('has brackets or a port; write the name or address alone')
-      : bad('looks like an IP address but is not a valid one');
+      ? bad('contains brackets or a port; specify only the name or address')
+      : bad('is not a valid IP address');
   }
   if (text.length > nameCharactersMax) return bad(`is longer than ${nameCharactersMax} characters`);
   return isDnsName(text) ? { kind: 'dns', name: text } : bad('is neither a DNS name nor an IP address');
 }
 
-/** Letters, digits, hyphens and the underscore that Go tolerates; `*` only as the whole first label. */
+/** Allows letters, digits, hyphens and, like Go, underscores. `*` is allowed only as the entire first label. */
 function isDnsName(text: string): boolean {
   const label = '[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?';
   return new RegExp(`^(?:\\*\\.)?${label}(?:\\.${label})*$`).test(text);

@@ -1,4 +1,7 @@
-/** Certificates as values: cfssl's vocabulary in, PEM out. No file, no network; node-forge is used here only. */
+/**
+ * Creates and verifies PEM certificates from cfssl-style settings, without file or network I/O. No other package uses
+ * node-forge.
+ */
 export { type Authority, createAuthority, crossCertify, renewAuthority } from './authority.js';
 export { type AuthorityProblem, authorityProblems, signatureProblem } from './authority-problems.js';
 export { createRequest, type RequestedKey, readRequest } from './certificate-request.js';

@@ -1,4 +1,7 @@
-/** The runbook's files, which ask for RSA 4096, and RSA 3072: a minute for new keys, made by cfssl and by us. */
+/**
+ * Interoperability tests for RSA 3072 and the runbook's RSA 4096 files. Generating the keys, both here and in cfssl,
+ * takes about a minute.
+ */
 import { expect, test } from 'vitest';
 import { compareWithCfssl, fieldsOf, fixture } from './testdata/beside-cfssl.js';
 import { file, openssl, useScratchDirectory } from './testdata/tools.js';
@@ -11,7 +14,7 @@ test("the runbook's three files make the same CA and the same certificate, field
     config: fixture('etcd-gencert.json'),
     csr: fixture('etcd-csr.json'),
   });
-  // Named here as well, so that the comparison itself cannot have compared nothing.
+  // Also assert explicit values, so that the comparison cannot pass vacuously.
   expect(fieldsOf(made.certificate)).toMatchObject({
     signatureAlgorithms: ['sha512WithRSAEncryption', 'sha512WithRSAEncryption'],
     key: ['rsaEncryption', '(4096 bit)', '65537 (0x10001)'],

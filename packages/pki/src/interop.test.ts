@@ -1,6 +1,6 @@
 /**
- * Our certificates and requests beside those of the real cfssl, and before the eyes of the real openssl. interop-rsa.test.ts has the
- * long keys.
+ * Compares our certificates and requests with those from real cfssl and verifies them with real openssl. Large keys are
+ * tested in interop-rsa.test.ts.
  */
 import { describe, expect, test } from 'vitest';
 import { crossCertify } from './authority.js';

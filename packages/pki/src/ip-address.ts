@@ -1,8 +1,9 @@
 /**
- * IP addresses as text and as the 4 or 16 bytes that a certificate holds. Strict: no leading zeros, no zones, no ports.
+ * Converts IP addresses between text and the 4 or 16 bytes stored in a certificate. Rejects leading zeros, zones and
+ * ports.
  */
 
-/** The bytes of an address; an IPv4-mapped IPv6 address becomes its 4 bytes, as in Go. Undefined when it is not one. */
+/** Returns undefined for an invalid address. An IPv4-mapped IPv6 address is reduced to 4 bytes, as in Go. */
 export function parseIp(text: string): Uint8Array | undefined {
   if (!text.includes(':')) return parseIpv4(text);
   const bytes = parseIpv6(text);
@@ -11,7 +12,7 @@ export function parseIp(text: string): Uint8Array | undefined {
   return mapped ? bytes.slice(12) : bytes;
 }
 
-/** The canonical text of 4 or 16 bytes: dotted decimal, or RFC 5952 lower-case hex. */
+/** Formats 4 bytes as dotted decimal, and 16 bytes in the canonical form of RFC 5952. */
 export function formatIp(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join('.');
   const groups = Array.from({ length: 8 }, (_, i) => (bytes[2 * i]! << 8) | bytes[2 * i + 1]!);
@@ -19,8 +20,9 @@ export function formatIp(bytes: Uint8Array): string {
 }
 
 /**
- * Text that means to be an address: digits in its last label (RFC 1123 host names never end so), a colon, or brackets.
- * A DNS name must not look like this: `999.1.1.1` in a certificate would be a name that nobody can resolve.
+ * Whether the text was probably meant as an IP address: it has a colon, brackets or a numeric last label, which RFC
+ * 1123 host names never have. This keeps a typo such as `999.1.1.1` from becoming an unresolvable DNS name in a
+ * certificate.
  */
 export function looksLikeIp(text: string): boolean {
   const lastLabel = text.replace(/\.$/, '').split('.').at(-1) ?? '';
@@ -46,7 +48,7 @@ function parseIpv6(text: string): Uint8Array | undefined {
   return Uint8Array.from(Buffer.from(head.padEnd(32 - tail.length, '0') + tail, 'hex'));
 }
 
-/** The URL parser validates an IPv6 address and prints it as RFC 5952 does. */
+/** The URL parser validates an IPv6 address and normalizes it according to RFC 5952. */
 function canonicalIpv6(text: string): string | undefined {
   return /^[0-9a-f:.]+$/i.test(text) ? URL.parse(`http://[${text}]`)?.hostname.slice(1, -1) : undefined;
 }

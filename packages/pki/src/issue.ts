@@ -1,6 +1,4 @@
-/**
- * Issues leaf certificates: everything in one is what the holder of the CA asked for, never what the receiver asked.
- */
+/** Issues leaf certificates. Their contents are chosen by the CA's owner, never by the requester. */
 import type crypto from 'node:crypto';
 import { assertIssued } from './assert-issued.js';
 import { type Authority, openAuthority } from './authority.js';
@@ -17,42 +15,42 @@ import { type Usage, x509Usages } from './usages.js';
 
 export interface IssueInput {
   readonly authority: Authority;
-  /** SPKI PEM, as `readRequest` returns it. */
+  /** SPKI PEM, as returned by `readRequest`. */
   readonly publicKey: string;
   readonly subject: Subject;
-  /** DNS names, IP addresses, mail addresses: cfssl's `hosts`. */
+  /** DNS names, IP addresses and email addresses, as in cfssl's `hosts`. */
   readonly hosts: readonly string[];
   readonly uris: readonly string[];
   readonly usages: readonly Usage[];
-  /** Go duration from NotBefore, which is five minutes before `now`. */
+  /** A Go duration counted from NotBefore, which is five minutes before `now`. */
   readonly expiry: string;
   readonly now: Date;
 }
 
 /**
- * A leaf certificate, PEM, read back and verified before it is returned. It ends with its CA at the latest: a longer
- * `expiry` is cut to the CA's NotAfter. It is cut and not refused because the usual case is a CA and leaves of the
- * same expiry, where every leaf, made minutes after its CA, would be refused.
- * Throws PkiError: any `bad...` code for an input, `keyMismatch`, `authorityUnusable`, `selfCheckFailed`.
+ * Issues a PEM leaf certificate and verifies it before returning. The expiry is capped at the CA's NotAfter. A longer
+ * `expiry` is not an error, because a CA and its leaves commonly share one expiry setting, and every leaf issued after
+ * the CA would then be rejected.
+ * Throws PkiError with a `bad...` code for invalid input, `keyMismatch`, `authorityUnusable` or `selfCheckFailed`.
  */
 export async function issue(input: IssueInput): Promise<string> {
   return issueLeaf(input, { mayOutliveAuthority: false });
 }
 
-/** As `issue`, with cfssl's own latitude where `likeCfssl` has to reproduce it. Not exported by the package. */
+/** Like `issue`, with options that let `likeCfssl` reproduce cfssl's behavior. Internal to this package. */
 export async function issueLeaf(
   input: IssueInput,
   options: { mayOutliveAuthority: boolean; backdateMs?: number | undefined },
 ): Promise<string> {
   const { subject, now, expiry } = input;
-  // etcd takes the common name for that of a user: some clients must have none.
+  // etcd treats the common name as a user name, so some client certificates must omit it.
   checkSubject(subject, 'the certificate', false);
   const altNames = sortHosts(input.hosts, input.uris);
   const usages = x509Usages(input.usages);
   if (input.usages.some((usage) => usage === 'cert sign' || usage === 'crl sign')) {
     throw new PkiError(
       'badUsage',
-      'a leaf certificate cannot have the usages "cert sign" or "crl sign"; they make a CA',
+      'a leaf certificate cannot have the usages "cert sign" or "crl sign"; they are reserved for CAs',
     );
   }
   const publicKey = publicKeyOf(input.publicKey);
@@ -79,14 +77,14 @@ export async function issueLeaf(
   if (parseCertificate(certificate).extensions.subjectName.equals(issuer.extensions.subjectName)) {
     throw new PkiError(
       'badSubject',
-      'the subject is the same as that of the CA; a leaf with the name of its CA looks self-signed',
+      "the subject is the same as the CA's subject, which would make the certificate look self-signed",
     );
   }
   return assertIssued(certificate, { issuer, publicKey, serial, validity, altNames, usages, isCA: false });
 }
 
 function publicKeyOf(pem: string): crypto.KeyObject {
-  // createPublicKey alone would also take a private key or a certificate; neither has any business here.
+  // Check the PEM label first, because createPublicKey would also accept a private key or a certificate.
   const what = 'the public key';
   const der = decodePem(pem, { what, labels: ['PUBLIC KEY'], bytesMax: requestBytesMax, code: 'badKey' });
   return readPublicKey(der, what, 'badKey').publicKey;

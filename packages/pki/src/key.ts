@@ -1,12 +1,13 @@
-/**
- * Keys: which kinds this product uses, how they are made, and what a key that came from elsewhere is.
- */
+/** Supported key types, key generation, and inspection of externally supplied keys. */
 import crypto from 'node:crypto';
 import { promisify } from 'node:util';
 import { PkiError } from './pki-error.js';
 import { signatureAlgorithmFor, signingKinds } from './signature-algorithm.js';
 
-/** cfssl's `key` object, `size` in bits. Only these kinds are generated and certified; a user's CA may have others. */
+/**
+ * cfssl's `key` object, with `size` in bits. Only these key types are generated and certified; a user-supplied CA may
+ * use others.
+ */
 export type KeyRequest =
   | { readonly algo: 'rsa'; readonly size: 2048 | 3072 | 4096 }
   | { readonly algo: 'ecdsa'; readonly size: 256 | 384 };
@@ -23,8 +24,8 @@ const curveOfSize = { 256: 'prime256v1', 384: 'secp384r1' } as const;
 const generateKeyPair = promisify(crypto.generateKeyPair);
 
 /**
- * A new private key as unencrypted PKCS#8 PEM, the only encoding that Java clients read.
- * Made off the event loop; RSA 4096 takes 1 to 7 seconds of CPU, P-256 about 10 ms.
+ * Generates a private key as unencrypted PKCS#8 PEM, the only encoding that Java clients read. Does not block the event
+ * loop. RSA 4096 takes 1 to 7 seconds of CPU time, and P-256 about 10 ms.
  */
 export async function generateKey(request: KeyRequest): Promise<string> {
   switch (request.algo) {
@@ -43,13 +44,13 @@ export async function generateKey(request: KeyRequest): Promise<string> {
   }
 }
 
-/** Reads a private key PEM (PKCS#1, SEC1 or PKCS#8). Throws PkiError `badKey`; the message shows nothing of the key. */
+/** Parses a PEM private key (PKCS#1, SEC1 or PKCS#8). Throws PkiError `badKey`, which never includes key material. */
 export function readPrivateKey(pem: string): crypto.KeyObject {
   let key: crypto.KeyObject;
   try {
     key = crypto.createPrivateKey(pem);
   } catch {
-    // The cause is left out on purpose: no part of a private key may travel with an error.
+    // Omit the cause so that key material cannot leak through the error.
     throw new PkiError(
       'badKey',
       'the private key cannot be read: it is damaged, encrypted, or not a PEM private key',
@@ -64,7 +65,7 @@ export function signingKey(key: crypto.KeyObject, what: string): crypto.KeyObjec
   throw new PkiError('badKey', `${what} is ${describeKey(key)}; a key must be ${signingKinds}`);
 }
 
-/** The same private key as PKCS#8 PEM. Throws PkiError `badKey`. */
+/** Converts a private key to PKCS#8 PEM. Throws PkiError `badKey`. */
 export function toPkcs8(pem: string): string {
   return pkcs8Pem(readPrivateKey(pem));
 }
@@ -78,7 +79,7 @@ export function isLeafKey(pem: string): boolean {
   return isPrivateKey(pem) && keyRequestOf(readPrivateKey(pem)) !== undefined;
 }
 
-/** Whether {@link readPrivateKey} would take it. */
+/** Whether {@link readPrivateKey} accepts `pem`. */
 export function isPrivateKey(pem: string): boolean {
   try {
     readPrivateKey(pem);
@@ -89,7 +90,7 @@ export function isPrivateKey(pem: string): boolean {
   }
 }
 
-/** What a key is in cfssl's words, or undefined for a kind that this product does not use. */
+/** Returns the key's cfssl algorithm and size, or undefined for an unsupported key type. */
 export function keyRequestOf(key: crypto.KeyObject): KeyRequest | undefined {
   const details = key.asymmetricKeyDetails ?? {};
   return keyRequests.find((request) =>
@@ -99,14 +100,14 @@ export function keyRequestOf(key: crypto.KeyObject): KeyRequest | undefined {
   );
 }
 
-/** The kind and size of any key, for a message: "RSA 1024", "ED25519", "EC secp521r1". */
+/** Describes a key's type and size for messages: "RSA 1024", "ED25519", "EC secp521r1". */
 export function describeKey(key: crypto.KeyObject): string {
-  const type = (key.asymmetricKeyType ?? 'of an unknown kind').toUpperCase();
+  const type = (key.asymmetricKeyType ?? 'unknown').toUpperCase();
   const size = key.asymmetricKeyDetails?.modulusLength ?? key.asymmetricKeyDetails?.namedCurve;
   return size === undefined ? type : `${type} ${size}`;
 }
 
-export const supportedKinds = 'supported are RSA 2048, 3072 and 4096, ECDSA P-256 and P-384';
+export const supportedKinds = 'use RSA 2048, 3072 or 4096, or ECDSA P-256 or P-384';
 
 /** Lower-case hex SHA-256 over the DER SubjectPublicKeyInfo. */
 export function publicKeySha256(key: crypto.KeyObject): string {

@@ -3,7 +3,7 @@ import { children, DerError, readOnly, type Tlv, tags } from './der-read.js';
 import { formatIp } from './ip-address.js';
 import { generalNameTags } from './oids.js';
 
-/** `isKnownToGo`: it constrains only DNS names, IP addresses, email addresses and URIs. Throws DerError. */
+/** `isKnownToGo` is true if only DNS names, IP addresses, email addresses and URIs are constrained. Throws DerError. */
 export function describeNameConstraints(value: Buffer): { text: string; isKnownToGo: boolean } {
   const groups = children(readOnly(value, tags.sequence)).map((group) => ({
     kind: group.tag === tags.explicit0 ? 'permitted' : 'excluded',

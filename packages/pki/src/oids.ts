@@ -1,4 +1,4 @@
-/** Object identifiers of the name parts and extensions that this package writes and reads (RFC 5280). */
+/** OIDs of the name attributes and extensions that this package reads and writes (RFC 5280). */
 
 export const nameOids = {
   C: '2.5.4.6',
@@ -19,7 +19,7 @@ export const extensionOids = {
   crlNumber: '2.5.29.20',
 } as const;
 
-/** What a company's CA may be bound by: every TLS library enforces it, and nothing here has to. */
+/** Constraints that a corporate CA may carry. TLS libraries enforce them, so this package does not have to. */
 export const constraintOids = {
   nameConstraints: '2.5.29.30',
   certificatePolicies: '2.5.29.32',

@@ -1,22 +1,22 @@
 /**
- * The one error class of this package. Every failure that a caller or an operator can cause ends here, with a code
- * to switch on and a message that says what, where and the likely cause. Private keys never enter a message.
+ * The error class for every failure that a caller or operator can cause in this package. It has a code to switch on and
+ * a message with the problem, its location and the likely cause. Messages never contain private keys.
  */
 
-/** One thing wrong with an input. `path` is a JSON path such as `$.names[0].C`, or a field name. */
+/** A single validation problem. `path` is a field name or a JSON path such as `$.names[0].C`. */
 export interface Problem {
   readonly path: string;
   readonly message: string;
 }
 
 /**
- * What kind of thing went wrong:
- * - `badSubject`, `badHost`, `badUri`, `badUsage`, `badExpiry`, `badKeyRequest`: an input in cfssl's vocabulary is wrong;
- * - `badJson`: a cfssl JSON file is wrong (`problems` has every finding);
- * - `badKey`, `badCertificate`, `badRequest`: a PEM text cannot be used;
- * - `keyMismatch`: a key and a certificate that should belong together do not;
- * - `authorityUnusable`: the CA certificate is expired, not valid yet, or not a CA;
- * - `selfCheckFailed`: what was just built does not read back as asked, a defect here; nothing was returned.
+ * Error codes:
+ * - `badSubject`, `badHost`, `badUri`, `badUsage`, `badExpiry`, `badKeyRequest`: a cfssl-style input is invalid;
+ * - `badJson`: a cfssl JSON file is invalid (see `problems`);
+ * - `badKey`, `badCertificate`, `badRequest`: PEM input is unusable;
+ * - `keyMismatch`: a key does not match its certificate;
+ * - `authorityUnusable`: the CA certificate is expired, not yet valid, or not a CA;
+ * - `selfCheckFailed`: a new certificate did not match the request and was discarded; this is a bug in this package.
  */
 export type PkiErrorCode =
   | 'badSubject'
@@ -35,9 +35,9 @@ export type PkiErrorCode =
 
 export class PkiError extends Error {
   readonly code: PkiErrorCode;
-  /** Every finding, where an input was checked as a whole; otherwise empty. */
+  /** All problems found if an input was validated as a whole; otherwise empty. */
   readonly problems: readonly Problem[];
-  /** The same input fails the same way again. */
+  /** The same input always fails the same way. */
   readonly retryable = false;
 
   constructor(
@@ -52,7 +52,7 @@ export class PkiError extends Error {
   }
 }
 
-/** Throws one error that lists all problems, or nothing when there are none. */
+/** Throws a single error that lists all problems, if there are any. */
 export function throwProblems(code: PkiErrorCode, what: string, problems: readonly Problem[]): void {
   if (problems.length === 0) return;
   const lines = problems.map((problem) => `${problem.path}: ${problem.message}`);

@@ -1,6 +1,4 @@
-/**
- * Public keys that come from elsewhere, let in only in the one form in which this product uses them.
- */
+/** Validates externally supplied public keys, accepting only supported types in their standard encoding. */
 import crypto from 'node:crypto';
 import { describeKey, type KeyRequest, keyRequestOf, supportedKinds } from './key.js';
 import { PkiError, type PkiErrorCode } from './pki-error.js';
@@ -8,9 +6,9 @@ import { PkiError, type PkiErrorCode } from './pki-error.js';
 const publicExponent = 65_537n;
 
 /**
- * Reads a DER SubjectPublicKeyInfo. Refused with `code` and `what` in the message: a kind or size not in use, an RSA
- * exponent other than 65537, and any encoding but the plain one (uncompressed point, named curve): Go, and with it
- * etcd, cannot read the others, and one key must have one fingerprint.
+ * Parses a DER SubjectPublicKeyInfo. Throws a PkiError with `code`, naming `what`, for an unsupported key type or size,
+ * an RSA exponent other than 65537, or a nonstandard encoding. EC keys need a named curve and an uncompressed point,
+ * because Go (and thus etcd) cannot read other encodings and each key must have a single fingerprint.
  */
 export function readPublicKey(
   spki: Buffer,
@@ -24,21 +22,21 @@ export function readPublicKey(
   );
   const key = keyRequestOf(publicKey);
   if (key === undefined)
-    throw new PkiError(code, `${what} is for a key ${describeKey(publicKey)}; ${supportedKinds}`);
+    throw new PkiError(code, `${what} has an unsupported key type (${describeKey(publicKey)}); ${supportedKinds}`);
   const exponent = publicKey.asymmetricKeyDetails?.publicExponent;
   if (exponent !== undefined && exponent !== publicExponent) {
     throw new PkiError(
       code,
-      `${what} is for an RSA key with public exponent ${exponent}; only ${publicExponent} is accepted`,
+      `${what} uses RSA public exponent ${exponent}; only ${publicExponent} is accepted`,
     );
   }
   if (!hasPlainEncoding(publicKey, spki)) {
-    throw new PkiError(code, `${what} holds a public key in an unusual encoding, such as a compressed point`);
+    throw new PkiError(code, `${what} uses an unsupported key encoding, such as a compressed point`);
   }
   return { publicKey, key };
 }
 
-/** Whether `spki` is the encoding that a round trip through JWK gives. */
+/** Whether `spki` is unchanged by a round trip through JWK. */
 export function hasPlainEncoding(publicKey: crypto.KeyObject, spki: Buffer): boolean {
   try {
     const plain = crypto.createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' });
@@ -52,6 +50,6 @@ function attempt(read: () => crypto.KeyObject, what: string, code: PkiErrorCode)
   try {
     return read();
   } catch (cause) {
-    throw new PkiError(code, `${what} holds a public key that cannot be read`, { cause });
+    throw new PkiError(code, `${what} contains key data that cannot be read`, { cause });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Reads a certificate into a small value. node:crypto parses and gives key, dates and names; only the extensions,
- * which it shows as text made for eyes, are read from the DER.
+ * Parses a certificate into a plain object. The key, dates and names come from node:crypto. Extensions are read from
+ * the DER, because node:crypto exposes them only as display text.
  */
 import crypto from 'node:crypto';
 import { type CertificateExtensions, readExtensions } from './certificate-extensions.js';
@@ -11,7 +11,7 @@ import { PkiError } from './pki-error.js';
 import type { Subject, SubjectName } from './subject.js';
 import { usageWords } from './usages.js';
 
-/** What a certificate says. All texts are as in the certificate; addresses in canonical form. */
+/** The fields of a certificate. Strings are verbatim, except that IP addresses are in canonical form. */
 export interface Certificate {
   readonly subject: Subject;
   readonly issuerCN: string;
@@ -23,12 +23,12 @@ export interface Certificate {
   readonly emails: readonly string[];
   readonly ips: readonly string[];
   readonly uris: readonly string[];
-  /** cfssl's words; an extended usage that cfssl has no word for is its OID. */
+  /** cfssl usage names. An extended usage without a cfssl name appears as its OID. */
   readonly usages: readonly string[];
   readonly isCA: boolean;
-  /** How many CAs may stand below this one; undefined is unlimited, or not a CA. */
+  /** Maximum depth of intermediate CAs; undefined if unlimited or if this is not a CA. */
   readonly pathLength: number | undefined;
-  /** The kind of key; a certificate from elsewhere may have one that this product does not use. */
+  /** The key type. An externally issued certificate may have an unsupported type, reported as `other`. */
   readonly key: KeyRequest | { readonly algo: 'other'; readonly description: string };
   /** Lower-case hex SHA-256 of the DER certificate, without colons. */
   readonly fingerprint256: string;
@@ -36,12 +36,12 @@ export interface Certificate {
   readonly publicKeySha256: string;
 }
 
-/** Reads a certificate PEM, the first one of a chain or bundle. Throws PkiError `badCertificate`, also for what stands after it. */
+/** Returns the first certificate in a PEM chain or bundle. Throws PkiError `badCertificate` if any block is invalid. */
 export function readCertificate(pem: string): Certificate {
   return describeCertificate(parseCertificate(pem));
 }
 
-/** The certificates of a chain or bundle, each as a PEM of its own. */
+/** Splits a chain or bundle into one PEM string per certificate. */
 export function splitCertificates(text: string): string[] {
   return parseCertificates(text, 'the certificate').map(({ x509 }) => certificatePem(x509.raw));
 }
@@ -52,8 +52,8 @@ export function certificateSha256(pem: string): string {
 }
 
 /**
- * Whether the certificate is for this private key. Throws PkiError `badCertificate` or `badKey` when one cannot be
- * read.
+ * Whether the private key matches the certificate. Throws PkiError `badCertificate` or `badKey` if either cannot be
+ * parsed.
  */
 export function keyMatches(certificate: string, key: string): boolean {
   return parseCertificate(certificate).x509.checkPrivateKey(readPrivateKey(key));
@@ -64,19 +64,19 @@ export function certificateName(pem: string, field: 'subject' | 'issuer' = 'subj
   return displayName(parseCertificate(pem), field);
 }
 
-/** The common name, or the whole name if it has none. */
+/** Returns the common name, falling back to the full distinguished name. */
 export function displayName({ x509 }: ParsedCertificate, field: 'subject' | 'issuer' = 'subject'): string {
   const { CN } = readName(x509.toLegacyObject()[field]);
   return JSON.stringify(CN || (x509[field] ?? '').replaceAll('\n', ', '));
 }
 
-/** A certificate as node:crypto holds it, with its extensions. */
+/** A node:crypto certificate with its parsed extensions. */
 export interface ParsedCertificate {
   readonly x509: crypto.X509Certificate;
   readonly extensions: CertificateExtensions;
 }
 
-/** For this package's own use: the first of them. `what` names the certificate in errors. */
+/** Parses the first certificate in `pem`; `what` identifies it in errors. Internal to this package. */
 export function parseCertificate(pem: string, what = 'the certificate'): ParsedCertificate {
   return parseCertificates(pem, what)[0];
 }
@@ -86,7 +86,7 @@ export function parseCertificates(
   what: string,
 ): readonly [ParsedCertificate, ...ParsedCertificate[]] {
   const [first = text, ...more] = Buffer.byteLength(text) > certificateBytesMax ? [] : pemBlocks(text);
-  return [parseOne(first, what), ...more.map((pem, at) => parseOne(pem, `${what} in place ${at + 2}`))];
+  return [parseOne(first, what), ...more.map((pem, at) => parseOne(pem, `${what} at position ${at + 2}`))];
 }
 
 function parseOne(pem: string, what: string): ParsedCertificate {
@@ -98,8 +98,8 @@ function parseOne(pem: string, what: string): ParsedCertificate {
   });
   try {
     const x509 = new crypto.X509Certificate(der);
-    if (!x509.raw.equals(der)) throw new DerError('bytes are left over after the end');
-    // Asked here, so that a key nobody can use is found where the certificate is read.
+    if (!x509.raw.equals(der)) throw new DerError('unexpected trailing bytes');
+    // Access the key now so that an unusable key fails at parse time.
     void x509.publicKey;
     return { x509, extensions: readExtensions(der) };
   } catch (cause) {
@@ -135,7 +135,7 @@ function fingerprint(x509: crypto.X509Certificate): string {
   return x509.fingerprint256.replaceAll(':', '').toLowerCase();
 }
 
-/** node:crypto gives one value as a string and several of a kind as a list; `names` gets as many entries as needed. */
+/** node:crypto returns a repeated attribute as an array. Each of its values goes into a separate `names` entry. */
 function readName(name: unknown): Subject {
   const parts = (name ?? {}) as Readonly<Record<string, string | readonly string[] | undefined>>;
   const valuesOf = (field: string) => [parts[field] ?? []].flat();

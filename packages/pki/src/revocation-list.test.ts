@@ -1,4 +1,4 @@
-/** CRLs as openssl reads them. Real etcds read them in the tests of a bootstrap. */
+/** Verifies our CRLs with openssl. The bootstrap tests verify them with real etcd. */
 import { expect, test } from 'vitest';
 import { readCertificate } from './read-certificate.js';
 import { createRevocationList, isRevocationListOf, revokedSerials } from './revocation-list.js';

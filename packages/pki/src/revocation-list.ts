@@ -1,4 +1,4 @@
-/** Lists of certificates that a CA has taken back, which etcd reads at every connection. */
+/** Certificate revocation lists (CRLs), which etcd reads on every new connection. */
 import crypto from 'node:crypto';
 import { type Authority, openAuthority } from './authority.js';
 import { children, DerError, expectTag, readOnly, tags, wholeBitString } from './der-read.js';
@@ -6,7 +6,7 @@ import { parseCertificates } from './read-certificate.js';
 import { signatureAlgorithmFor } from './signature-algorithm.js';
 import { type Revoked, signRevocationList } from './to-be-signed.js';
 
-/** In DER. It is good for as long as its CA: etcd does not ask when the next one comes. */
+/** Returns a DER CRL that is valid until the CA expires; etcd ignores nextUpdate. */
 export async function createRevocationList(
   authority: Authority,
   revoked: readonly Revoked[],
@@ -17,18 +17,21 @@ export async function createRevocationList(
   return signRevocationList(certificate, { revoked, number, validity: { notBefore: now, notAfter } }, key);
 }
 
-/** Whether these bytes are a CRL of one of these CAs: etcd turns every client away where its file is anything else. */
+/** Whether `der` is a CRL signed by one of these CAs. etcd rejects all clients if its CRL file is invalid. */
 export function isRevocationListOf(authorities: string, der: Uint8Array): boolean {
   return parseCertificates(authorities, 'the CA certificate').some(({ x509 }) =>
     isSignedBy(x509.publicKey, der),
   );
 }
 
-/** The serial numbers in a CRL of `createRevocationList`, in the form of `serialsOf`. Undefined if the list is damaged. */
+/**
+ * Returns the serial numbers in a CRL from `createRevocationList`, formatted as by `serialsOf`, or undefined if the CRL
+ * is damaged.
+ */
 export function revokedSerials(der: Uint8Array): string[] | undefined {
   try {
     const [body] = children(readOnly(Buffer.from(der), tags.sequence));
-    // After the version, the algorithm, the issuer and two dates.
+    // The entries follow the version, algorithm, issuer and two dates.
     const entries = children(expectTag(body, tags.sequence))[5];
     if (entries?.tag !== tags.sequence) return [];
     return children(entries).map((entry) =>
@@ -40,7 +43,7 @@ export function revokedSerials(der: Uint8Array): string[] | undefined {
   }
 }
 
-/** The serial numbers in a chain, which may be empty, as etcd compares them: without sign and leading zero bytes. */
+/** Returns the serial numbers in a possibly empty chain, without sign or leading zero bytes, as etcd compares them. */
 export function serialsOf(chain: string): string[] {
   return chain === ''
     ? []
@@ -54,7 +57,7 @@ function magnitude(hex: string): string {
 
 function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   const algorithm = signatureAlgorithmFor(publicKey);
-  // A company's root may have a key that no CA here has.
+  // A corporate root may use a key type that this package cannot sign with.
   if (algorithm === undefined) return false;
   try {
     const [body, , signature] = children(readOnly(Buffer.from(der), tags.sequence));

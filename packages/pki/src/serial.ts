@@ -1,10 +1,10 @@
-/** Serial numbers of certificates. */
+/** Generates certificate serial numbers. */
 import crypto from 'node:crypto';
 
-/** The most that RFC 5280 (4.1.2.2) allows, and what cfssl uses. */
+/** The maximum allowed by RFC 5280 (4.1.2.2), and the size that cfssl uses. */
 const serialBytes = 20;
 
-/** A random positive serial of 20 bytes: the top bit is clear, or it would read as negative; the top byte is not 0. */
+/** Returns a random 20-byte serial number. The top bit is cleared to keep it positive, and the first byte is never 0. */
 export function newSerial(): Uint8Array {
   const serial = crypto.randomBytes(serialBytes);
   serial[0] = serial[0]! & 0x7f || 1;

@@ -1,6 +1,4 @@
-/**
- * Which hash goes with which signing key, as cfssl chooses: by the size of the key that signs.
- */
+/** Selects the signature hash based on the size of the signing key, as cfssl does. */
 import type { KeyObject } from 'node:crypto';
 import { children, oidText, type Tlv } from './der-read.js';
 
@@ -13,7 +11,7 @@ export interface SignatureAlgorithm {
   readonly oid: string;
 }
 
-/** SHA-2 only: SHA-1 and MD5 are not here, so a request signed with them is refused as unknown. */
+/** SHA-1 and MD5 are deliberately missing, so requests signed with them are rejected. */
 const signatureAlgorithms: readonly SignatureAlgorithm[] = [
   { algo: 'rsa', hash: 'sha256', oid: '1.2.840.113549.1.1.11' },
   { algo: 'rsa', hash: 'sha384', oid: '1.2.840.113549.1.1.12' },
@@ -73,7 +71,7 @@ export function rejectedSignature(identifier: Tlv): string | undefined {
   if (signatureAlgorithmByOid(oid) !== undefined) return undefined;
   if (oid !== pssOid || parameters === undefined)
     return rejectedNames[oid] ?? `the unsupported algorithm ${oid}`;
-  // RFC 4055, 3.1. An omitted field means SHA-1 or its length.
+  // Per RFC 4055, 3.1, omitted fields default to SHA-1 and a 20-byte salt.
   const [hash, mask, salt] = children(parameters).flatMap(children);
   const digest = (algorithm: Tlv | undefined) => algorithm && digestBytes[oidText(children(algorithm)[0])];
   const saltBytes = salt?.content.length === 1 ? salt.content[0] : undefined;

@@ -1,14 +1,17 @@
-/** How close a certificate is to its end, by its own life: one of a day is no trouble for lasting a day. Pure. */
+/**
+ * Classifies how close a certificate is to expiry. Thresholds scale with its lifetime, so a new one-day certificate
+ * causes no warning.
+ */
 
 const dayMs = 24 * 3_600_000;
 
 export interface Life {
-  /** Unknown: it counts as long. */
+  /** If unknown, the certificate is treated as long-lived. */
   readonly notBefore?: Date | undefined;
   readonly notAfter: Date;
 }
 
-/** `soon`: renew it. `urgent`: it should have been renewed before. */
+/** `soon` means that renewal is due; `urgent` means that it is overdue. */
 export type Standing = 'good' | 'soon' | 'urgent' | 'expired';
 
 export function standingOf(life: Life, now: Date): Standing {
@@ -19,7 +22,7 @@ export function standingOf(life: Life, now: Date): Standing {
   return leftMs < Math.min(90 * dayMs, lifeMs / 4) ? 'soon' : 'good';
 }
 
-/** Past two thirds of its life: what renews certificates by itself does so then, long before anybody is warned. */
+/** Automatic renewal is due after two thirds of the lifetime, well before any expiry warning. */
 export function isDue(life: Life, now: Date): boolean {
   const leftMs = life.notAfter.getTime() - now.getTime();
   return leftMs < (life.notBefore === undefined ? 90 * dayMs : lifeMsOf(life) / 3);

@@ -1,6 +1,4 @@
-/**
- * Subject names in cfssl's vocabulary, and what may stand in one.
- */
+/** Certificate subjects in cfssl's format, and their validation. */
 import { type Problem, throwProblems } from './pki-error.js';
 
 /** One entry of cfssl's `names`. An empty string counts as absent, as in cfssl. */
@@ -12,13 +10,13 @@ export interface SubjectName {
   readonly OU?: string | undefined;
 }
 
-/** Who a certificate is for: cfssl's `CN` and `names`, in any script. */
+/** A certificate subject: cfssl's `CN` and `names`. Values may contain non-ASCII text. */
 export interface Subject {
   readonly CN: string;
   readonly names: readonly SubjectName[];
 }
 
-/** The order in which cfssl writes the parts of a name; `CN` comes last. */
+/** The order in which cfssl writes name attributes; `CN` comes last. */
 export const subjectNameFields = [
   'C',
   'ST',
@@ -30,12 +28,15 @@ export const subjectNameFields = [
 /** Upper bounds in characters, from RFC 5280, appendix A.1. `C` is exactly two letters. */
 const charactersMax = { C: 2, ST: 128, L: 128, O: 64, OU: 64, CN: 64 } as const;
 
-/** Throws PkiError `badSubject` naming every bad field. `what` says whose subject it is. */
+/** Throws PkiError `badSubject` listing every invalid field. `what` identifies the certificate in the message. */
 export function checkSubject(subject: Subject, what: string, needsCN = true): void {
-  throwProblems('badSubject', `bad subject of ${what}`, subjectProblems(subject, needsCN));
+  throwProblems('badSubject', `invalid subject for ${what}`, subjectProblems(subject, needsCN));
 }
 
-/** Everything wrong with a subject; `path` is `CN` or `names[0].ST`. Without `needsCN` other names are enough. */
+/**
+ * Returns all problems in a subject, with paths such as `CN` or `names[0].ST`. If `needsCN` is false, the CN may be
+ * empty as long as another attribute is set.
+ */
 export function subjectProblems(subject: Subject, needsCN = true): Problem[] {
   const problems: Problem[] = [];
   const check = (path: string, field: keyof typeof charactersMax, value: string) => {
@@ -44,7 +45,7 @@ export function subjectProblems(subject: Subject, needsCN = true): Problem[] {
   };
   const isNamed = subject.names.some((name) => subjectNameFields.some((field) => name[field]));
   if (subject.CN.trim() === '' && (needsCN || !isNamed))
-    problems.push({ path: 'CN', message: 'is empty; every certificate has a common name' });
+    problems.push({ path: 'CN', message: 'is empty; a common name is required' });
   else check('CN', 'CN', subject.CN);
   for (const [index, name] of subject.names.entries()) {
     for (const field of subjectNameFields) check(`names[${index}].${field}`, field, name[field] ?? '');
@@ -53,21 +54,21 @@ export function subjectProblems(subject: Subject, needsCN = true): Problem[] {
 }
 
 /**
- * What no eye sees: control characters, half of a character, line ends, and marks of format such as those that turn the direction
- * of a text round. The two joiners stay: Persian and Indic scripts are written with them.
+ * Invisible characters: control characters, lone surrogates, line separators, and format characters such as
+ * bidirectional overrides. ZWNJ and ZWJ are allowed because Persian and Indic scripts need them.
  */
 const unseen = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u;
 
-/** What is wrong with one part of a name, or undefined; an empty part is absent. */
+/** Returns the problem with a name attribute, or undefined if it is valid. An empty value counts as absent. */
 export function subjectFieldProblem(field: keyof typeof charactersMax, value: string): string | undefined {
   if (value === '') return undefined;
   const bad = unseen.exec(value)?.[0];
   if (bad !== undefined) {
     const code = bad.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0');
-    return `has the character U+${code}, which cannot be seen: delete it and type the text around it again`;
+    return `contains the invisible character U+${code}; delete the value and retype it`;
   }
   if (field === 'C' && !/^[A-Za-z]{2}$/.test(value)) {
-    return `is ${JSON.stringify(value.slice(0, 40))}; a country is its two-letter ISO 3166 code, for example CN`;
+    return `is ${JSON.stringify(value.slice(0, 40))}; the country must be a two-letter ISO 3166 code, for example CN`;
   }
   const limit = charactersMax[field];
   const { length } = Array.from(value);

@@ -1,4 +1,4 @@
-/** Whether real TLS 1.3 handshakes, with both sides showing certificates, end as these certificates say. */
+/** Tests that real mutual TLS 1.3 handshakes accept or reject our certificates as expected. */
 import tls from 'node:tls';
 import { describe, expect, test } from 'vitest';
 import type { Authority } from './authority.js';
@@ -11,7 +11,7 @@ interface Side {
   readonly key: string;
 }
 
-/** What each side saw of the other: the fingerprint, or the error's code. */
+/** Returns each side's result: the peer's fingerprint or an error code. */
 async function handshake(input: { authority: Authority; server: Side; client: Side; servername?: string }) {
   const common = { ca: input.authority.certificate, minVersion: 'TLSv1.3' } as const;
   const server = tls.createServer({
@@ -26,7 +26,7 @@ async function handshake(input: { authority: Authority; server: Side; client: Si
       resolve(fingerprint(socket));
       socket.end('hello');
     });
-    // Node drops a client whose certificate it refuses without an event of its own.
+    // Node emits no specific event when it rejects a client certificate; it just closes the connection.
     server.once('connection', (socket) => socket.once('close', () => resolve('nobody')));
     server.once('tlsClientError', (error) => resolve((error as NodeJS.ErrnoException).code ?? error.message));
   });
@@ -41,7 +41,7 @@ async function handshake(input: { authority: Authority; server: Side; client: Si
       key: input.client.key,
       ...(input.servername === undefined ? {} : { servername: input.servername }),
     });
-    // In TLS 1.3 the client is done before the server has judged it: only data tells.
+    // In TLS 1.3 the client finishes the handshake before the server verifies it, so only received data proves success.
     socket.once('data', () => {
       resolve(`${socket.getProtocol()} ${fingerprint(socket)}`);
       socket.destroy();

@@ -1,6 +1,6 @@
 /**
- * The parts of a certificate and of a request before the signature, in the order and encodings that cfssl uses, and
- * the one place that signs: always node:crypto, off the event loop.
+ * Encodes certificates and requests with the same field order and encodings as cfssl. All signing happens here, using
+ * node:crypto without blocking the event loop.
  */
 import crypto from 'node:crypto';
 import type { Extension } from './certificate-extensions.js';
@@ -16,27 +16,26 @@ import { type SignatureAlgorithm, signatureAlgorithmFor } from './signature-algo
 import { type Subject, type SubjectName, subjectNameFields } from './subject.js';
 import type { X509Usages } from './usages.js';
 
-/** Everything that a certificate says. */
 export interface CertificateContent {
   readonly serial: Uint8Array;
   /** DER of the issuer's name, or undefined for a self-signed certificate. */
   readonly issuerName: Uint8Array | undefined;
   readonly validity: Validity;
-  /** Or the DER of a name that must stay what it is to the byte. */
+  /** Pass raw DER to preserve a name byte for byte. */
   readonly subject: Subject | Uint8Array;
   readonly publicKey: crypto.KeyObject;
   readonly usages: X509Usages;
   readonly basicConstraints: { readonly isCA: boolean; readonly pathLength: number | undefined };
-  /** Key identifier of the issuer, where it has one and is not the certificate itself. */
+  /** The issuer's key identifier; undefined if it has none or the certificate is self-signed. */
   readonly authorityKeyId: Uint8Array | undefined;
   readonly altNames: SubjectAltNames;
-  /** Left out: it follows from the key. What a CA has signed names the identifier that it had then. */
+  /** Defaults to a hash of the key. Set it to preserve a CA's identifier, which its issued certificates refer to. */
   readonly subjectKeyId?: Uint8Array | undefined;
   /** Copied verbatim from another certificate. */
   readonly nameConstraints?: Extension | undefined;
 }
 
-/** Builds and signs a certificate; PEM. */
+/** Builds and signs a certificate and returns it as PEM. */
 export async function signCertificate(
   content: CertificateContent,
   signer: crypto.KeyObject,
@@ -58,7 +57,7 @@ export async function signCertificate(
   return encodePem('CERTIFICATE', await sign(w, tbs, algorithm, signer));
 }
 
-/** Builds and signs a PKCS#10 request; PEM. */
+/** Builds and signs a PKCS#10 request and returns it as PEM. */
 export async function signRequest(
   content: { subject: Subject; altNames: SubjectAltNames },
   signer: crypto.KeyObject,
@@ -77,13 +76,13 @@ export async function signRequest(
   return encodePem('CERTIFICATE REQUEST', await sign(w, info, algorithm, signer));
 }
 
-/** A certificate that its CA takes back. */
+/** A CRL entry. */
 export interface Revoked {
   readonly serial: Uint8Array;
   readonly at: Date;
 }
 
-/** Builds and signs a CRL; DER, since etcd from 3.6 on reads no PEM there. */
+/** Builds and signs a CRL. Returns DER, because etcd 3.6 and later do not accept a PEM CRL. */
 export async function signRevocationList(
   issuer: ParsedCertificate,
   { revoked, number, validity }: { revoked: readonly Revoked[]; number: Uint8Array; validity: Validity },
@@ -105,14 +104,14 @@ export async function signRevocationList(
     w.embed(subjectName),
     w.time(validity.notBefore),
     w.time(validity.notAfter),
-    // An empty list is left out.
+    // An empty list must be omitted.
     ...(entries.length === 0 ? [] : [w.sequence(...entries)]),
     w.explicit(0, w.sequence(...extensions)),
   );
   return sign(w, tbs, algorithm, signer);
 }
 
-/** The SHA-1 of the public key's bits (RFC 5280, 4.2.1.2, method 1): a name for the key, not a protection. */
+/** The SHA-1 of the public key bits (RFC 5280, 4.2.1.2, method 1). This is only an identifier, so SHA-1 is safe here. */
 function subjectKeyId(publicKey: crypto.KeyObject): Uint8Array {
   return crypto.createHash('sha1').update(publicKeyBits(publicKey)).digest();
 }
@@ -130,7 +129,7 @@ async function sign(
   return w.encode(w.sequence(body, algorithmNode(w, algorithm), w.bitString(signature)));
 }
 
-/** cfssl's order: C, ST, L, O, OU, CN; the values of one kind from all `names` share one RDN. */
+/** Uses cfssl's order: C, ST, L, O, OU, CN. All values of the same attribute share one RDN. */
 function nameNode(w: DerWriter, subject: Subject): Asn1 {
   const part = (field: keyof typeof nameOids, values: string[]) =>
     values.length === 0
@@ -171,7 +170,7 @@ function certificateExtensions(w: DerWriter, content: CertificateContent): Asn1[
   return [...list, ...altNameExtension(w, content.altNames)];
 }
 
-/** The subjectAltName extension, DNS names first, then mail, IP, URI as Go writes them; none when there are no names. */
+/** Builds the subjectAltName extension in Go's order: DNS, email, IP, URI. Omitted if there are no names. */
 function altNameExtension(w: DerWriter, names: SubjectAltNames): Asn1[] {
   const text = (tag: number) => (name: string) => w.implicit(tag, Buffer.from(name, 'ascii'));
   const list = [
@@ -183,12 +182,12 @@ function altNameExtension(w: DerWriter, names: SubjectAltNames): Asn1[] {
   return list.length === 0 ? [] : [extension(w, extensionOids.subjectAltName, false, w.sequence(...list))];
 }
 
-/** `critical` is left out when false: DER does not write defaults. */
+/** `critical` is omitted when false, because DER does not encode default values. */
 function extension(w: DerWriter, oid: string, critical: boolean, value: Asn1): Asn1 {
   return w.sequence(w.oid(oid), ...(critical ? [w.boolean(true)] : []), w.octetString(w.encode(value)));
 }
 
-/** A named bit list: bit 0 is the highest of the first byte, and trailing zero bits are not written. */
+/** Encodes a named bit list: bit 0 is the most significant bit of the first byte, and trailing zero bits are omitted. */
 function namedBits(w: DerWriter, bits: readonly number[]): Asn1 {
   const highest = Math.max(...bits);
   const bytes = new Uint8Array(Math.floor(highest / 8) + 1);
@@ -197,11 +196,11 @@ function namedBits(w: DerWriter, bits: readonly number[]): Asn1 {
 }
 
 function algorithmOf(signer: crypto.KeyObject): SignatureAlgorithm {
-  // The key was read by readPrivateKey, which lets only known kinds through.
+  // The key comes from readPrivateKey, which accepts only supported types.
   return signatureAlgorithmFor(signer)!;
 }
 
-/** RSA identifiers carry a NULL, the others nothing (RFC 4055, RFC 5758, RFC 8410). */
+/** RSA identifiers have a NULL parameter; the others have no parameters (RFC 4055, RFC 5758, RFC 8410). */
 function algorithmNode(w: DerWriter, algorithm: SignatureAlgorithm): Asn1 {
   return w.sequence(w.oid(algorithm.oid), ...(algorithm.algo === 'rsa' ? [w.nothing()] : []));
 }

@@ -1,13 +1,11 @@
-/**
- * cfssl's `usages` vocabulary and what each word means in X.509: a bit of keyUsage or an OID of extendedKeyUsage.
- */
+/** Maps cfssl usage names to X.509 keyUsage bits and extendedKeyUsage OIDs. */
 import { type Problem, throwProblems } from './pki-error.js';
 
-/** Words for bits of the keyUsage extension (RFC 5280, 4.2.1.3); the number is the bit's position. */
+/** Bit positions in the keyUsage extension (RFC 5280, 4.2.1.3), keyed by cfssl usage name. */
 export const keyUsageBits = {
   signing: 0,
   'digital signature': 0,
-  // cfssl 1.2 spells it with three t's; later versions take both.
+  // cfssl 1.2 misspells this name; later versions accept both spellings.
   'content committment': 1,
   'content commitment': 1,
   'key encipherment': 2,
@@ -19,7 +17,6 @@ export const keyUsageBits = {
   'decipher only': 8,
 } as const;
 
-/** Words for extended key usages. */
 const extendedUsageOids = {
   any: '2.5.29.37.0',
   'server auth': '1.3.6.1.5.5.7.3.1',
@@ -36,7 +33,7 @@ const extendedUsageOids = {
   'netscape sgc': '2.16.840.1.113730.4.1',
 } as const;
 
-/** One word of cfssl's `usages`. */
+/** A cfssl usage name. */
 export type Usage = keyof typeof keyUsageBits | keyof typeof extendedUsageOids;
 
 export const knownUsages: readonly Usage[] = [
@@ -48,13 +45,13 @@ export function isUsage(word: string): word is Usage {
   return (knownUsages as readonly string[]).includes(word);
 }
 
-/** A list of usages in X.509's terms; both without repeats, `extended` in the order given. */
+/** Usages in X.509 form, without duplicates. `extended` keeps the input order. */
 export interface X509Usages {
   readonly keyUsageBits: readonly number[];
   readonly extended: readonly string[];
 }
 
-/** Translates usages. Throws PkiError `badUsage` on an unknown word or when nothing is left. */
+/** Converts cfssl usages to X.509 form. Throws PkiError `badUsage` if a name is unknown or the list is empty. */
 export function x509Usages(usages: readonly Usage[]): X509Usages {
   throwProblems('badUsage', 'bad usages', usageProblems(usages));
   const bits = usages.flatMap((word) =>
@@ -66,23 +63,23 @@ export function x509Usages(usages: readonly Usage[]): X509Usages {
   return { keyUsageBits: [...new Set<number>(bits)].sort((a, b) => a - b), extended: [...new Set(extended)] };
 }
 
-/** Everything wrong with a list of usages; `path` is `usages[2]`. */
+/** Returns all problems in a usage list, with paths such as `usages[2]`. */
 function usageProblems(usages: readonly string[]): Problem[] {
   if (usages.length === 0)
-    return [{ path: 'usages', message: 'is empty; a certificate without a usage is of no use' }];
+    return [{ path: 'usages', message: 'is empty; at least one usage is required' }];
   return usages.flatMap((word, index) =>
     isUsage(word)
       ? []
       : [
           {
             path: `usages[${index}]`,
-            message: `${JSON.stringify(word)} is unknown; known are: ${knownUsages.join(', ')}`,
+            message: `${JSON.stringify(word)} is unknown; valid usages: ${knownUsages.join(', ')}`,
           },
         ],
   );
 }
 
-/** The first cfssl word for each usage that a certificate has; an unknown OID stands for itself. */
+/** Maps each usage to its first cfssl name. Unknown OIDs are returned unchanged. */
 export function usageWords(found: X509Usages): string[] {
   const wordOf = (table: Record<string, number | string>, value: number | string) =>
     Object.keys(table).find((word) => table[word] === value) ?? String(value);

@@ -212,7 +212,7 @@ describe('with several CAs', () => {
       expect(verdict(chain, { certificate: trusted, key: '' })).toMatchObject({ ok: true });
     expect(verdict(certificate, former)).toMatchObject({ ok: false, kind: 'foreign' });
     expect(verdict(chain, await sampleAuthority())).toMatchObject({ ok: false, kind: 'foreign' });
-    // The first way up ends in a CA that is over; the other one is good.
+    // The first path leads to an expired CA; the second is valid.
     expect(
       verdict(
         chain,

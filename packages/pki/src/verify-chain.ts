@@ -1,6 +1,4 @@
-/**
- * Whether a certificate is one that an authority issued and that may be used now, for this. Decided with node:crypto.
- */
+/** Uses node:crypto to verify that a certificate was issued by a trusted CA and is currently valid for a given usage. */
 
 import { certificatePem } from './pem.js';
 import { PkiError } from './pki-error.js';
@@ -15,10 +13,10 @@ import {
 import { extendedUsageOid, keyUsageBits } from './usages.js';
 
 /**
- * - `malformed`: one of the two cannot be read, or has a critical extension that nobody here understands;
- * - `foreign`: not issued by these authorities, or they are no self-signed CAs;
- * - `notYetValid`, `expired`: by `now`; the message says which certificate and both times;
- * - `usage`: a CA certificate where a leaf is expected, or the usage asked for is not in it.
+ * - `malformed`: a certificate cannot be parsed or has an unrecognized critical extension;
+ * - `foreign`: not issued by the trusted CAs, or those are not self-signed CAs;
+ * - `notYetValid`, `expired`: relative to `now`; the message identifies the certificate and gives both times;
+ * - `usage`: the leaf is a CA certificate or lacks the required usage.
  */
 export type ChainFault = 'malformed' | 'foreign' | 'notYetValid' | 'expired' | 'usage';
 
@@ -27,8 +25,8 @@ export type ChainVerdict =
   | { readonly ok: false; readonly kind: ChainFault; readonly message: string };
 
 /**
- * Checks a leaf, which other CAs may follow, against the CAs that are trusted (both PEM). Never throws for what it is given; the verdict
- * says all.
+ * Verifies a leaf, optionally followed by intermediates, against the trusted CAs (both PEM). Invalid input is reported
+ * in the verdict and never throws.
  */
 export function verifyChain(input: {
   leaf: string;
@@ -56,7 +54,7 @@ export function verifyChain(input: {
   return fault === undefined ? { ok: true, certificate: describeCertificate(leaf) } : { ok: false, ...fault };
 }
 
-/** Whether one of these CAs, or one with its key, has ever signed this certificate, whatever its dates. False for what is none. */
+/** Whether the certificate was signed with the key of one of these CAs, ignoring dates. False for unparsable input. */
 export function isIssuedBy(leaf: string, authorities: string): boolean {
   try {
     const { x509 } = parseCertificate(leaf);
@@ -68,8 +66,8 @@ export function isIssuedBy(leaf: string, authorities: string): boolean {
 }
 
 /**
- * From the first certificate, a CA, up to one that has signed itself. Each has to stand after the one that it has signed. Throws PkiError
- * `badCertificate` where one is missing or is none of a CA.
+ * Returns the chain from the first certificate, a CA, to a self-signed root. Each issuer must follow the certificate
+ * that it signed. Throws PkiError `badCertificate` if a certificate is missing or is not a CA.
  */
 export function pathToRoot(bundle: string): string[] {
   const path = issuerPath(bundle);
@@ -90,7 +88,7 @@ export function pathToRoot(bundle: string): string[] {
   });
 }
 
-/** As `pathToRoot`, but follows issuers that verifiers would reject, so that the caller can say why. */
+/** Like `pathToRoot`, but also follows issuers that verifiers would reject, so that the caller can explain why. */
 export function issuerPath(bundle: string): ParsedCertificate[] {
   const [first, ...others] = parseCertificates(bundle, 'the CA certificate');
   const path = [first];
@@ -104,14 +102,14 @@ export function issuerPath(bundle: string): ParsedCertificate[] {
     if (issuer === undefined)
       throw new PkiError(
         'badCertificate',
-        `${displayName(last)} was signed by ${displayName(last, 'issuer')}, whose certificate is missing: the file has the CA that signs first, then those above it up to the root`,
+        `${displayName(last)} was signed by ${displayName(last, 'issuer')}, whose certificate is missing: the file must contain the signing CA first, followed by its issuers up to the root`,
       );
     path.push(issuer);
     last = issuer;
   }
 }
 
-/** Undefined for a CA certificate. */
+/** Returns the reason why this is not a CA certificate, or undefined if it is one. */
 export function whyNotCa({ x509, extensions }: ParsedCertificate): string | undefined {
   if (x509.ca) return undefined;
   const bits = extensions.usages.keyUsageBits;
@@ -137,7 +135,7 @@ function criticalFault(what: string, { extensions }: ParsedCertificate): Fault |
 function orderFault(between: readonly ParsedCertificate[]): Fault | undefined {
   return between.every(({ x509 }) => x509.ca)
     ? undefined
-    : { kind: 'malformed', message: 'only CA certificates may follow the first one: is the order wrong?' };
+    : { kind: 'malformed', message: 'only CA certificates may follow the first certificate; check the order of the chain' };
 }
 
 interface Path {
@@ -145,11 +143,11 @@ interface Path {
   readonly between: readonly ParsedCertificate[];
   readonly trusted: readonly ParsedCertificate[];
   readonly now: Date;
-  /** How many CAs there are already between the leaf and the one that is looked for. */
+  /** The number of intermediate CAs already on the path from the leaf. */
   readonly below: number;
 }
 
-/** Undefined where one way up to a trusted CA is good; else what is wrong with the first one. */
+/** Returns undefined if any path to a trusted CA is valid, and otherwise the most relevant fault. */
 function pathFault({ of, between, trusted, now, below }: Path): Fault | undefined {
   const faults = trusted.map(
     (root) =>
@@ -161,9 +159,9 @@ function pathFault({ of, between, trusted, now, below }: Path): Fault | undefine
   if (faults.includes(undefined)) return undefined;
   for (const issuer of between.filter((each) => isSigned(of, each))) {
     const fault =
-      criticalFault('the CA certificate between', issuer) ??
+      criticalFault('the intermediate CA certificate', issuer) ??
       lengthFault(issuer, below) ??
-      dateFault('the CA certificate between', issuer, now) ??
+      dateFault('the intermediate CA certificate', issuer, now) ??
       pathFault({
         ...{ of: issuer, trusted, now, below: below + 1 },
         between: between.filter((each) => each !== issuer),
@@ -171,7 +169,7 @@ function pathFault({ of, between, trusted, now, below }: Path): Fault | undefine
     if (fault === undefined) return undefined;
     faults.push(fault);
   }
-  // One that has signed it and is too old says more than the others, which have not.
+  // A fault in the actual issuer, such as expiry, is more useful than a mismatch with an unrelated CA.
   return faults.find((fault) => fault!.kind !== 'foreign') ?? faults.at(-1);
 }
 
@@ -182,22 +180,22 @@ function isSigned({ x509 }: ParsedCertificate, { x509: issuer }: ParsedCertifica
 function lengthFault({ extensions: { pathLength } }: ParsedCertificate, below: number): Fault | undefined {
   return pathLength === undefined || below <= pathLength
     ? undefined
-    : { kind: 'foreign', message: `a CA certificate allows ${pathLength} others below it, not ${below}` };
+    : { kind: 'foreign', message: `a CA certificate has path length ${pathLength}, but the chain requires ${below}` };
 }
 
 function issuerFault(leaf: ParsedCertificate, authority: ParsedCertificate): Fault | undefined {
   const ca = authority.x509;
-  if (!ca.ca) return { kind: 'foreign', message: 'what is given as CA certificate is not one' };
+  if (!ca.ca) return { kind: 'foreign', message: 'the certificate supplied as the CA is not a CA certificate' };
   if (!isSigned(authority, authority))
-    return { kind: 'foreign', message: 'the CA certificate is not a root: it is not signed by itself' };
+    return { kind: 'foreign', message: 'the CA certificate is not a root: it is not self-signed' };
   if (isSigned(leaf, authority)) return undefined;
   const issuer = describeCertificate(leaf).issuerCN;
   const own = describeCertificate(authority).subject.CN;
   const why =
-    issuer === own ? 'same name, another key: the CA was made anew, or this is a forgery' : 'another CA';
+    issuer === own ? 'same name but a different key: the CA was recreated, or the certificate is forged' : 'a different CA';
   return {
     kind: 'foreign',
-    message: `the certificate was issued by ${JSON.stringify(issuer)}, not by this CA ${JSON.stringify(own)} (${why})`,
+    message: `the certificate was issued by ${JSON.stringify(issuer)}, not by the trusted CA ${JSON.stringify(own)} (${why})`,
   };
 }
 
@@ -206,9 +204,9 @@ function dateFault(what: string, { x509 }: ParsedCertificate, now: Date): Fault 
   const notAfter = new Date(x509.validTo);
   const clock = `this host's clock says ${now.toISOString()}`;
   if (now < notBefore) {
-    return { kind: 'notYetValid', message: `${what} is valid from ${notBefore.toISOString()}; ${clock}` };
+    return { kind: 'notYetValid', message: `${what} is not valid before ${notBefore.toISOString()}; ${clock}` };
   }
-  // Written so that a date nobody can compare counts as expired. The last second still counts (RFC 5280, 4.1.2.5).
+  // The comparison is negated so that an invalid date counts as expired. NotAfter is inclusive (RFC 5280, 4.1.2.5).
   if (!(now.getTime() < notAfter.getTime() + 1_000)) {
     return { kind: 'expired', message: `${what} expired at ${notAfter.toISOString()}; ${clock}` };
   }
@@ -221,13 +219,13 @@ function usageFault(
 ): Fault | undefined {
   if (x509.ca) return { kind: 'usage', message: 'the certificate is a CA certificate; a leaf is expected' };
   if (!extensions.usages.extended.includes(extendedUsageOid[usage])) {
-    return { kind: 'usage', message: `the certificate is not for "${usage}"` };
+    return { kind: 'usage', message: `the certificate is not valid for "${usage}"` };
   }
   const bits = extensions.usages.keyUsageBits;
   if (bits.length > 0 && !bits.includes(0)) {
     return {
       kind: 'usage',
-      message: 'the certificate is not for signing, which every TLS 1.3 handshake needs',
+      message: 'the certificate lacks the "signing" usage, which TLS 1.3 requires',
     };
   }
   return undefined;

@@ -1,4 +1,4 @@
-/** What this package may lean on: nothing of the host, and node-forge in one file, loaded on first use. */
+/** Enforces this package's dependency rules: no host I/O, and node-forge is imported lazily from a single file. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 
@@ -6,7 +6,7 @@ const sources = readdirSync(new URL('.', import.meta.url))
   .filter((file) => file.endsWith('.ts') && !file.endsWith('.test.ts'))
   .map((file) => ({ file, text: readFileSync(new URL(file, import.meta.url), 'utf8') }));
 
-/** Modules that a source needs at run time; `import type` costs nothing. */
+/** Lists the modules that a source file imports at run time, ignoring `import type`. */
 function modulesOf(text: string): string[] {
   const imports = text.matchAll(
     /^(?:import|export) (?!type\b)[^;]*?from '([^']+)'|import\('([^']+)'\)|^import '([^']+)'/gm,

@@ -1,16 +1,16 @@
-/** Only for tests: a CA and the certificates of a cluster on 127.0.0.1, made by openssl so that nothing of ours vouches for them. */
+/** Test CA and certificates for a cluster on 127.0.0.1, generated with openssl to be independent of our PKI code. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TlsFiles } from '../conf-settings.js';
 
-/** PEM files of one CA: for the servers' client port and peer port, and for a client with CN "client". */
+/** Certificates from one CA: one for the client and peer listeners, and one for a client with CN "client". */
 export interface TestCertificates {
   readonly server: TlsFiles;
   readonly client: { readonly ca: string; readonly cert: string; readonly key: string };
 }
 
-/** Makes a CA and what it signs in a new directory below `dir`. P-256, valid for two days. */
+/** Creates a CA and its certificates in a new directory under `dir`. They use P-256 and are valid for two days. */
 export function makeCertificates(dir: string): TestCertificates {
   const home = mkdtempSync(join(dir, 'pki-'));
   const at = (name: string) => join(home, name);
@@ -43,7 +43,7 @@ export function makeCertificates(dir: string): TestCertificates {
   };
 }
 
-/** The IP alone names the server, so that a client which checks it wrongly is found out. */
+/** The only SAN is an IP address, which exposes clients that verify the server name incorrectly. */
 const extensions = 'subjectAltName=IP:127.0.0.1\nextendedKeyUsage=serverAuth,clientAuth\n';
 
 function newKey(path: string): void {

@@ -1,4 +1,4 @@
-/** Only for tests: members of real etcd on 127.0.0.1 with the settings of our own etcd.conf, and clients of them. */
+/** Test helper that runs real etcd members on 127.0.0.1 with our rendered etcd.conf and connects clients to them. */
 import { join } from 'node:path';
 import type { EtcdAdmin } from '../admin.js';
 import { renderEtcdConf } from '../conf-render.js';
@@ -9,12 +9,11 @@ import { parseEtcdVersion } from '../versions.js';
 import type { TestCertificates } from './certificates.js';
 import { EtcdProcess, etcdBinary, freePorts } from './processes.js';
 
-/** How long members may take to start, in milliseconds. */
 export const startTimeoutMs = 40_000;
-/** How long one call of their clients may take: longer than an election on a busy machine, which a call may meet. */
+/** Long enough for a call to outlast an election on a busy machine. */
 export const callDeadlineMs = 4_000;
 
-/** One member: what it was told, its process, and a client of it alone. */
+/** A member's settings, process and dedicated client. */
 export class RealMember {
   private constructor(
     readonly settings: EtcdConfSettings,
@@ -34,7 +33,7 @@ export class RealMember {
     return new RealMember(settings, admin, version, process);
   }
 
-  /** Kills it; it can be started again. */
+  /** Kills the process. The member can be restarted afterwards. */
   async kill(): Promise<void> {
     await this.process.stop();
   }
@@ -43,14 +42,14 @@ export class RealMember {
     this.process = new EtcdProcess(etcdBinary(this.version), envOf(this.settings, this.version));
   }
 
-  /** Kills it and closes its client. */
+  /** Kills the process and closes the client. */
   async end(): Promise<void> {
     this.admin.close();
     await this.process.stop();
   }
 }
 
-/** Starts `count` members of a new cluster, below `dir`, and waits until each answers a linearizable read. */
+/** Starts a new cluster of `count` members under `dir` and waits until each serves a linearizable read. */
 export async function startCluster(
   version: string,
   count: number,
@@ -65,7 +64,7 @@ export async function startCluster(
   return members;
 }
 
-/** The settings of members of one new cluster: `ports` are their peer ports, then their client ports. */
+/** Builds the member settings for a new cluster. `ports` lists the peer ports, then the client ports. */
 export function newMembers(
   ports: readonly number[],
   dir: string,
@@ -98,10 +97,10 @@ export function newMembers(
   }));
 }
 
-/** The token of every test cluster: each is on ports of its own. */
+/** Test clusters can share a token because each uses its own ports. */
 export const clusterToken = 'real-etcd-test';
 
-/** The rendered file, as systemd would hand it to etcd. */
+/** The environment that systemd would pass to etcd for the rendered etcd.conf. */
 export function envOf(settings: EtcdConfSettings, version: string): Record<string, string> {
   const file = parseEnvFile(renderEtcdConf(settings, parseEtcdVersion(version)!));
   if (file.problems.length > 0) throw new Error(`the rendered etcd.conf: ${JSON.stringify(file.problems)}`);

@@ -1,4 +1,4 @@
-/** Only for tests: real etcd binaries, and processes of them that are started and stopped by pid within bounded time. */
+/** Test helper that locates real etcd binaries, starts them, and stops them by PID with a timeout. */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 
-/** The etcd of one version, with its own etcdctl, and etcdutl where the set-up has built it. Absolute paths. */
+/** Absolute paths to one version's etcd, etcdctl and, if the test setup built it, etcdutl. */
 export interface EtcdBinary {
   readonly version: string;
   readonly etcd: string;
@@ -17,7 +17,8 @@ export interface EtcdBinary {
 const indexFile = fileURLToPath(new URL('../../../../.cache/etcd/index.json', import.meta.url));
 
 /**
- * Those versions that the set-up could get, or all where it has not run. `npm run test:all` names at its end what is missing.
+ * Returns the versions that the test setup installed, or all of them if the setup has not run. `npm run test:all` lists
+ * missing versions when it finishes.
  * @param versions oldest first
  */
 export function presentVersions(...versions: readonly string[]): readonly string[] {
@@ -25,7 +26,7 @@ export function presentVersions(...versions: readonly string[]): readonly string
   return listed.size > 0 ? versions.filter((version) => listed.has(version)) : versions;
 }
 
-/** The binary of exactly that version. Throws when the set-up has not fetched it: a test must not pass without. */
+/** Throws if the test setup has not fetched this exact version, so that a test cannot pass without it. */
 export function etcdBinary(version: string): EtcdBinary {
   const found = readIndex().find((each) => each.version === version);
   if (found === undefined) {
@@ -38,18 +39,18 @@ function readIndex(): EtcdBinary[] {
   try {
     return JSON.parse(readFileSync(indexFile, 'utf8')) as EtcdBinary[];
   } catch {
-    // No index is the same to the reader of the message above as an index without the version.
+    // Treat a missing index as empty; the error message above covers both cases.
     return [];
   }
 }
 
-/** One running etcd. `log` grows while it runs. */
+/** A running etcd process. Its output accumulates in `log`. */
 export class EtcdProcess {
   log = '';
   private readonly child: ChildProcess;
   private readonly exited: Promise<unknown>;
 
-  /** Starts etcd with these variables and no others of etcd's. */
+  /** Starts etcd with `env`, without inheriting any etcd variables. */
   constructor(binary: EtcdBinary, env: Readonly<Record<string, string>>, args: readonly string[] = []) {
     this.child = spawn(binary.etcd, args, {
       env: { PATH: '/usr/bin:/bin', ...env },
@@ -63,7 +64,7 @@ export class EtcdProcess {
     }
   }
 
-  /** Resolves with the exit code when it exits by itself, or rejects after `timeoutMs`. */
+  /** Resolves with the exit code when the process exits, or rejects after `timeoutMs`. */
   async exit(timeoutMs: number): Promise<number | null> {
     let timer: NodeJS.Timeout | undefined;
     const timeout = new Promise((resolve) => {
@@ -76,7 +77,7 @@ export class EtcdProcess {
     return this.child.exitCode;
   }
 
-  /** Kills it. What it leaves behind is thrown away, so nothing is waited for but the exit, up to 30 s. */
+  /** Kills the process and waits up to 30 s for it to exit. Its data is discarded, so no clean shutdown is needed. */
   async stop(): Promise<void> {
     if (this.hasExited()) return;
     this.child.kill('SIGKILL');
@@ -88,11 +89,11 @@ export class EtcdProcess {
   }
 }
 
-/** Test files that run at the same time have ports of their own. */
+/** Each test worker gets its own port range, so test files can run concurrently. */
 const portsOfWorker = 2_700;
 const lowest = 21_000 + portsOfWorker * ((Number(process.env.VITEST_POOL_ID ?? 1) - 1) % 4);
 
-/** Ports on 127.0.0.1 that were free a moment ago, below the range that the kernel hands out by itself. */
+/** Finds currently free ports on 127.0.0.1, below the kernel's ephemeral range. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>();
   for (let tries = 0; ports.size < count && tries < 500; tries++) {

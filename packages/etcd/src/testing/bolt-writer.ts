@@ -1,4 +1,4 @@
-/** Only for tests: bbolt files of the given buckets, laid out with as many pages, levels and overflows as it takes. */
+/** Test helper that builds a bbolt file from the given buckets, with as many levels and overflow pages as needed. */
 
 export type Content = ReadonlyMap<string, ReadonlyMap<string, Uint8Array>>;
 
@@ -10,13 +10,13 @@ interface Item {
 
 export interface WriterOptions {
   readonly pageBytes: number;
-  /** Most entries of a page: a low one makes deep trees of few keys. */
+  /** Maximum entries per page. A low value produces deep trees from few keys. */
   readonly perPage: number;
-  /** Buckets of up to this many keys lie within the page of their parent. */
+  /** Buckets with at most this many keys are stored inline in their parent's page. */
   readonly inlineMax: number;
 }
 
-/** Keys are latin1 texts. The second head is the newer one; the first is of another tree. */
+/** Keys are latin1 strings. The second meta page is the newer one; the first points to a different tree. */
 export function boltFile(content: Content, { pageBytes, perPage, inlineMax }: WriterOptions): Buffer {
   const pages: Buffer[] = [];
   let next = 4;

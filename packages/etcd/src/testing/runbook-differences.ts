@@ -1,15 +1,15 @@
 /**
- * Where our etcd.conf departs from the runbook's, variable by variable, and why. A test renders the runbook's own first
- * member and fails when a difference has no reason here, or a reason has no difference any more.
+ * Lists each variable in which our etcd.conf differs from the runbook's, with the reason. A test renders the runbook's
+ * first member and fails if a difference is unlisted or an entry is obsolete.
  */
 
-/** Which side has the variable, or that both have it with different values. */
+/** A variable that appears in only one of the two files, or in both with different values. */
 export interface RunbookDifference {
   readonly how: 'onlyRunbook' | 'onlyOurs' | 'otherValue';
   readonly why: string;
 }
 
-/** Differences on every etcd version. */
+/** Differences that apply to every etcd version. */
 const always: Readonly<Record<string, RunbookDifference>> = {
   ETCD_LISTEN_CLIENT_URLS: {
     how: 'otherValue',
@@ -35,7 +35,7 @@ const always: Readonly<Record<string, RunbookDifference>> = {
   },
 };
 
-/** Differences that only some versions have, by minor. */
+/** Version-specific differences, keyed by minor version. */
 const byMinor: Readonly<Record<string, Readonly<Record<string, RunbookDifference>>>> = {
   '3.4': {
     ETCD_PRE_VOTE: {
@@ -55,7 +55,7 @@ const compactHashCheck: RunbookDifference = {
   why: 'members compare their data as they compact it, and raise an alarm where it differs',
 };
 
-/** Every difference from the runbook's file for one minor ("3.4"): variable to what differs and why. */
+/** Returns all differences from the runbook for a minor version such as "3.4", keyed by variable. */
 export function differences(minor: string): Readonly<Record<string, RunbookDifference>> {
   const from34 = minor === '3.3' ? {} : { ETCD_LOG_OUTPUTS: logOutputs };
   const from36 = ['3.3', '3.4', '3.5'].includes(minor) ? {} : { ETCD_FEATURE_GATES: compactHashCheck };

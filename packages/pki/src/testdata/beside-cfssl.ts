@@ -1,4 +1,4 @@
-/** The same files given to the real cfssl and to us, and what both make of them compared; not part of the package. */
+/** Test helper that gives the same files to real cfssl and to this package and compares the results. */
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { readConfigJson, readCsrJson } from '../cfssl-json.js';
@@ -8,12 +8,15 @@ import { file, gencert, openssl } from './tools.js';
 
 const minuteMs = 60_000;
 
-/** A file of this folder. */
+/** Reads a fixture from this directory. */
 export function fixture(name: string): string {
   return readFileSync(new URL(`./${name}`, import.meta.url), 'utf8');
 }
 
-/** What openssl reads in a certificate, field by field; what must differ (serial, keys, dates) is left out or reduced. */
+/**
+ * Returns a certificate's fields as parsed by openssl. Serial, keys and dates always differ, so they are omitted or
+ * normalized.
+ */
 export function fieldsOf(pem: string) {
   const path = file('fields.pem', pem);
   const show = (...options: string[]) => openssl('x509', '-in', path, '-noout', ...options).trim();
@@ -35,7 +38,7 @@ export function fieldsOf(pem: string) {
       (match) => `${match[1]}${match[2] === undefined ? '' : ' critical'}`,
     ),
     lifetimeSeconds: (notAfter.getTime() - notBefore.getTime()) / 1_000,
-    // Nesting, types, order and bytes of everything, without serial, dates and the two key identifiers.
+    // The full ASN.1 structure and contents, excluding the serial, dates and both key identifiers.
     structure: structure
       .replaceAll(/(INTEGER|UTCTIME|GENERALIZEDTIME) *:.*/g, '$1')
       .replaceAll(/\[HEX DUMP\]:(0414|30168014).*/g, '$1'),
@@ -54,7 +57,7 @@ export async function ours(files: { caCsr: string; config: string; csr: string; 
   });
 }
 
-/** Makes both from the same files and compares CA with CA, leaf with leaf. */
+/** Generates a CA and a leaf with each implementation from the same files, and compares them. */
 export async function compareWithCfssl(files: {
   caCsr: string;
   config: string;
@@ -69,7 +72,7 @@ export async function compareWithCfssl(files: {
   ] as const) {
     expect(fieldsOf(mine)).toEqual(fieldsOf(real));
     const apartMs = readCertificate(mine).notBefore.getTime() - readCertificate(real).notBefore.getTime();
-    // Both round the time of issue to a minute.
+    // Both implementations round the issue time to the minute.
     expect(Math.abs(apartMs)).toBeLessThanOrEqual(Date.now() - beganMs + minuteMs);
     expect(apartMs % minuteMs, 'both start on a whole minute').toBe(0);
   }

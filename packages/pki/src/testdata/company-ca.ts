@@ -1,13 +1,13 @@
-/** CAs created by openssl, as companies have them; not part of the package. */
+/** Test helper that creates typical corporate CAs with openssl. */
 import type { Authority } from '../authority.js';
 import { file, openssl } from './tools.js';
 
 export interface CaOptions {
-  /** Arguments of `openssl genpkey -algorithm`. */
+  /** Arguments for `openssl genpkey -algorithm`. */
   readonly key?: string;
-  /** Overrides the extensions of a well-formed CA. An empty value omits one. */
+  /** Overrides the extensions of a well-formed CA. An empty value omits the extension. */
   readonly extensions?: Readonly<Record<string, string>>;
-  /** More arguments of `openssl x509`. */
+  /** Extra arguments for `openssl x509`. */
   readonly flags?: string;
 }
 

@@ -1,4 +1,4 @@
-/** Small things that several tests of this package need; not part of the package. */
+/** Sample keys and certificates shared by this package's tests. */
 import type { Authority } from '../authority.js';
 import { createAuthority } from '../authority.js';
 import { createRequest, readRequest } from '../certificate-request.js';
@@ -14,12 +14,12 @@ export const now = new Date('2026-03-01T12:00:00Z');
 const rsaKeys = new Map<number, Promise<string>>();
 const rsaAuthorities = new Map<string, Promise<Authority>>();
 
-/** A new key; of RSA the same one each time, since new ones take seconds. */
+/** Generates a key. RSA keys are cached because they take seconds to generate. */
 export function sampleKey(kind: KeyRequest): Promise<string> {
   return kind.algo === 'rsa' ? once(rsaKeys, kind.size, () => generateKey(kind)) : generateKey(kind);
 }
 
-/** A new CA; of RSA the same one each time. `at`: when it is made, or was. */
+/** Creates a CA as of time `at`. RSA CAs are cached. */
 export function sampleAuthority(options: { key?: KeyRequest; CN?: string; expiry?: string; at?: Date } = {}) {
   const { key = p256, CN = 'etcd-root-ca', expiry = '87600h', at } = options;
   const make = () => createAuthority({ subject: { CN, names }, key, expiry, now: at ?? now });
@@ -33,7 +33,7 @@ function once<K, V>(made: Map<K, Promise<V>>, key: K, make: () => Promise<V>): P
   return found;
 }
 
-/** A leaf with its key, by the whole way: key, request, reading of the request, issue. */
+/** Creates a leaf through the full flow: generate a key, create a request, parse it and issue the certificate. */
 export async function sampleLeaf(
   authority: Authority,
   options: Partial<Omit<IssueInput, 'authority' | 'publicKey'>> & { key?: KeyRequest } = {},

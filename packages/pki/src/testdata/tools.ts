@@ -1,4 +1,4 @@
-/** The real openssl and cfssl, run in a scratch directory; not part of the package. */
+/** Test helper that runs real openssl and cfssl in a scratch directory. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,13 +11,13 @@ const cfsslPath = resolve(repositoryRoot, process.env.ETCD_AGENT_TEST_CFSSL ?? '
 
 const dir = join(tmpdir(), `pki-interop-${process.pid}`);
 
-/** Each test file that uses the directory says so: those that share a process share this module. */
+/** Every test file that uses the directory must call this, because files in the same process share this module. */
 export function useScratchDirectory(): void {
   beforeAll(() => void mkdirSync(dir, { recursive: true }));
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 }
 
-/** Writes a scratch file and gives its path. */
+/** Writes a scratch file and returns its path. */
 export function file(name: string, content: string | object): string {
   const path = join(dir, name);
   writeFileSync(path, typeof content === 'string' ? content : JSON.stringify(content));
@@ -28,12 +28,12 @@ export function readFile(name: string): string {
   return readFileSync(join(dir, name), 'utf8');
 }
 
-/** Runs openssl in the scratch directory; its output, or an error with what it said. */
+/** Runs openssl in the scratch directory and returns its output. On failure, throws with its error output. */
 export function openssl(...args: string[]): string {
   return execFileSync('openssl', args, { cwd: dir, encoding: 'utf8', stdio: 'pipe' });
 }
 
-/** Runs cfssl in the scratch directory and gives the JSON that it prints. */
+/** Runs cfssl in the scratch directory and parses its JSON output. */
 export function cfssl(...args: string[]): Record<string, unknown> {
   return JSON.parse(cfsslText(...args));
 }
@@ -45,7 +45,7 @@ export function cfsslText(...args: string[]): string {
   return execFileSync(cfsslPath, args, { cwd: dir, encoding: 'utf8', stdio: 'pipe' });
 }
 
-/** A CA and a leaf as the runbook makes them: `gencert -initca`, then `gencert` with a configuration. */
+/** Creates a CA and a leaf as the runbook does: `gencert -initca`, then `gencert` with a configuration. */
 export function gencert(files: { caCsr: string; config: string; csr: string; profile?: string }) {
   const ca = cfssl('gencert', '-initca=true', file('ca.json', files.caCsr)) as { cert: string; key: string };
   const leaf = cfssl(

@@ -1,6 +1,6 @@
 /**
- * What cfssl makes from three files, made here: `cfssl gencert -initca ca.json`, then
- * `cfssl gencert -ca -ca-key -config config.json csr.json`. Tests compare the result with cfssl's own.
+ * Reproduces `cfssl gencert -initca ca.json` followed by `cfssl gencert -ca -ca-key -config config.json csr.json`.
+ * Tests compare the result with cfssl's output.
  */
 import crypto from 'node:crypto';
 import { type Authority, createAuthority } from '../authority.js';
@@ -11,22 +11,22 @@ import { generateKey, readPrivateKey } from '../key.js';
 import { PkiError } from '../pki-error.js';
 import { readCertificate } from '../read-certificate.js';
 
-/** What cfssl gives a CA whose file has no `ca.expiry`. */
+/** cfssl's default for `ca.expiry`. */
 const authorityExpiryDefault = '43800h';
 
 export interface LikeCfssl {
   readonly authority: Authority;
   readonly certificate: string;
   readonly key: string;
-  /** What a careful operator should know about these certificates; sentences, maybe none. */
+  /** Warnings for the operator about these certificates, as full sentences. May be empty. */
   readonly notes: readonly string[];
 }
 
 /**
- * A CA and a leaf with the subject, usages, key kind, expiry and names that cfssl takes from the same files.
- * `profile` names a signing profile; left out, it is `default`. Like cfssl, and unlike `issue`, it lets the leaf
- * outlive its CA when the files say so (the CA's default is five years); `notes` says it.
- * Throws PkiError as `createAuthority` and `issue` do, and `badUsage` for an unknown profile.
+ * Creates a CA and a leaf with the subject, usages, key type, expiry and SANs that cfssl would derive from the same
+ * files. `profile` selects a signing profile and defaults to `default`. Like cfssl, and unlike `issue`, it lets the
+ * leaf outlive its CA (five years by default) and reports this in `notes`.
+ * Throws the same errors as `createAuthority` and `issue`, and PkiError `badUsage` for an unknown profile.
  */
 export async function likeCfssl(input: {
   caCsr: CsrJson;
