@@ -7,8 +7,8 @@ import { configKeys, configSchema } from '../agent/dist/host/config.js';
 import { examples } from '../coordinator/dist/cli/program/help-texts.js';
 import { topologyJsonSchema } from '../coordinator/dist/store/topology/json-schema.js';
 import {
+  isAddressChange,
   isInstall,
-  isPlace,
   needsRestart,
   notApplicable,
 } from '../coordinator/dist/store/topology/may-apply.js';
@@ -79,7 +79,7 @@ test('docs/commands.md is what the program says, with examples of every command'
 });
 
 /** But for names in certificates, and the port of the agent. */
-const movesEtcd = (key) => isPlace({ path: key }) && !/(dns|ips|agentPort|agent\.port)$/.test(key);
+const movesEtcd = (key) => isAddressChange({ path: key }) && !/(dns|ips|agentPort|agent\.port)$/.test(key);
 
 test('docs/topology.md has every key of the schema, with what changes it later', async () => {
   const later = (key) => {

@@ -5,7 +5,7 @@ export { type HealParts, healParts } from './heal/healer.js';
 export * as guards from './heal/plan/guards.js';
 export { healRules, planHeal } from './heal/plan/plan-heal.js';
 export { peerView } from './heal/views.js';
-export type { AgentHost, Chance, Machine, PeerLinks, SpecAgent } from './host/agent-host.js';
+export type { AgentHost, Machine, PeerLinks, RandomSource, SpecAgent } from './host/agent-host.js';
 export { configSchema, pathsOf } from './host/config.js';
 export { HealStore } from './host/memory.js';
 export { Store, type StoredIdentity } from './host/store.js';

@@ -44,13 +44,16 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   );
   const log = await createLogger({ name: 'etcd-agent', level: config.logLevel });
   if (spent || !(await ensureReserve(linuxFiles, paths.reserve)))
-    log.warn({ path: paths.stateDir }, 'the disk containing the state directory is full or nearly full; free up disk space');
+    log.warn(
+      { path: paths.stateDir },
+      'the disk containing the state directory is full or nearly full; free up disk space',
+    );
   // A permit is valid only for a start initiated by this process, so discard any left by a previous agent.
   await linuxFiles.remove(paths.firstStartPermit);
   const services = await openServices(config, log);
   const places = { config, paths, services, files: linuxFiles };
   return {
-    ...linuxOutside(),
+    ...linuxSystemPorts(),
     ...places,
     installedEtcd: installedEtcd(places),
     clock: systemClock,
@@ -63,7 +66,7 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
 }
 
 /** Returns the ports that do not depend on the agent's configuration or state. */
-export function linuxOutside(): Pick<
+export function linuxSystemPorts(): Pick<
   AgentHost,
   'chance' | 'machine' | 'peers' | 'connectEtcd' | 'cancelDowngrade'
 > {

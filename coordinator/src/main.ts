@@ -1,6 +1,6 @@
 /** Entry point for `coordinator`. Runs one of the commands registered in cli/ and exits. */
 import { config } from 'zod';
-import { runAgain } from './base/advice/again.js';
+import { runAgain } from './base/advice/retry.js';
 import { exitCodes } from './base/failure.js';
 import { exitCodeOf, program } from './cli/program/whole-program.js';
 

@@ -1,5 +1,5 @@
 /** Records an event when a node certificate nears expiry, because operators may not check the cluster status regularly. */
-import { type Standing, standingOf } from '@etcd-agent/pki';
+import { classifyExpiry, type ExpiryStatus } from '@etcd-agent/pki';
 import type { CertificateUse } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -12,7 +12,7 @@ export class CertificateWatch {
   private readonly closing = new AbortController();
   private running: Promise<void> = Promise.resolve();
   /** Last known expiry status, by certificate name. */
-  private readonly known = new Map<string, Standing>();
+  private readonly known = new Map<string, ExpiryStatus>();
 
   constructor(
     private readonly host: AgentHost,
@@ -32,7 +32,7 @@ export class CertificateWatch {
   async look(): Promise<void> {
     const now = this.host.clock.now();
     for (const { name, notBefore, notAfter } of await certificateViews(this.host)) {
-      const standing = standingOf({ notBefore: new Date(notBefore!), notAfter: new Date(notAfter) }, now);
+      const standing = classifyExpiry({ notBefore: new Date(notBefore!), notAfter: new Date(notAfter) }, now);
       const former = this.known.get(name) ?? 'good';
       this.known.set(name, standing);
       if (standing === former || standing === 'good') continue;

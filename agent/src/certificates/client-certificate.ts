@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createRequest, keyMatches, verifyChain } from '@etcd-agent/pki';
 import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import { keyOf, readCertificateFile, readKey } from './stored-pems.js';
+import { ensureNodeKey, readCertificateFile, readKey } from './stored-pems.js';
 
 export interface ClientCredentials {
   readonly ca: string;
@@ -17,13 +17,13 @@ export interface ClientCredentials {
 const file = 'etcd-client.pem';
 
 /** The key is always P-256, because only this agent uses it. */
-export async function requestClient(host: AgentHost): Promise<string> {
-  const key = await keyOf(host, 'etcd-client', { algo: 'ecdsa', size: 256 });
+export async function createAgentClientCsr(host: AgentHost): Promise<string> {
+  const key = await ensureNodeKey(host, 'etcd-client', { algo: 'ecdsa', size: 256 });
   return createRequest({ key, subject: { CN: 'root', names: [] } });
 }
 
 /** Throws a Fault if the certificate does not match the key or the CA. */
-export async function installClient(
+export async function installAgentClientCertificate(
   host: AgentHost,
   { client, etcdCa }: { readonly client?: string | undefined; readonly etcdCa: string },
 ): Promise<void> {

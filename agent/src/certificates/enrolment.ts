@@ -33,7 +33,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import { asFault } from '../host/host-faults.js';
 import type { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/store.js';
-import { objectionTo } from './renew-identity.js';
+import { agentCertificateProblem } from './renew-identity.js';
 
 /** A refused enrolment. The full reason is logged, but the caller receives only a generic message. */
 class Refusal extends Error {
@@ -133,7 +133,9 @@ async function usableToken(
     throw new Refusal(`the join token expired at ${token.expiresAt}`);
   }
   if (params.cluster !== token.cluster)
-    throw new Refusal(`the caller requested cluster ${params.cluster}, but the token is for ${token.cluster}`);
+    throw new Refusal(
+      `the caller requested cluster ${params.cluster}, but the token is for ${token.cluster}`,
+    );
   if (params.node !== token.node)
     throw new Refusal(`the caller requested node ${params.node}, but the token is for ${token.node}`);
   if (params.tokenId !== token.id)
@@ -203,7 +205,7 @@ async function installIdentity(
   if (pending === undefined) throw new Refusal('there is no pending certificate request');
   const { cluster, node, id: tokenId } = token;
   const stored = { cluster, node, agentCa, certificate, key: pending.key, tokenId };
-  const objection = objectionTo({ ...stored, now: host.clock.now() });
+  const objection = agentCertificateProblem({ ...stored, now: host.clock.now() });
   if (objection !== undefined) throw new Refusal(objection);
   await host.store.saveIdentity(stored);
   return stored;

@@ -23,10 +23,10 @@ import {
 } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
-import { installPems, keepForeignPems, type NodePems } from '../member/etcd-files.js';
-import { installClient, requestClient } from './client-certificate.js';
-import { keepRunningAuthorities, runningAuthorities } from './running-authorities.js';
-import { completePems, keyOf, readCertificateFile, readKey } from './stored-pems.js';
+import { backUpForeignPems, installPems, type NodePems } from '../member/etcd-files.js';
+import { createAgentClientCsr, installAgentClientCertificate } from './client-certificate.js';
+import { runningAuthorities, saveRunningAuthorities } from './running-authorities.js';
+import { completePems, ensureNodeKey, readCertificateFile, readKey } from './stored-pems.js';
 
 const purposes = ['etcd', 'peer'] as const;
 type Purpose = (typeof purposes)[number];
@@ -37,7 +37,7 @@ export async function requestCertificates(
   { key, names }: Params<AgentMethods, 'pki.request'>,
 ): Promise<ResultOf<AgentMethods, 'pki.request'>> {
   const [client, etcd, peer] = await Promise.all([
-    requestClient(host),
+    createAgentClientCsr(host),
     ...purposes.map((purpose) => requestFor(host, purpose, key, names?.[purpose])),
   ]);
   const present = await readCertificateFile(host, 'peer.pem');
@@ -64,7 +64,8 @@ export async function checkCertificates(host: AgentHost, issued: IssuedCertifica
   const now = host.clock.now();
   for (const purpose of purposes) {
     const key = await readKey(host, purpose);
-    if (key === undefined) throw new Fault('refused', `this node has no ${purpose} key to match the certificate`);
+    if (key === undefined)
+      throw new Fault('refused', `this node has no ${purpose} key to match the certificate`);
     const authority = purpose === 'etcd' ? issued.etcdCa : issued.peerCa;
     for (const usage of ['server auth', 'client auth'] as const) {
       const verdict = verifyChain({ leaf: issued[purpose], authority, now, usage });
@@ -93,10 +94,10 @@ export async function installedCertificates(host: AgentHost): Promise<IssuedCert
 export async function installCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
   await checkCertificates(host, issued);
   const { files } = host;
-  await installClient(host, issued);
-  await keepRunningAuthorities(host);
+  await installAgentClientCertificate(host, issued);
+  await saveRunningAuthorities(host);
   // If the agent has no copies yet, this is the first installation and any existing PEM files are not ours.
-  if (!(await files.exists(join(host.paths.certificatesDir, 'etcd.pem')))) await keepForeignPems(host);
+  if (!(await files.exists(join(host.paths.certificatesDir, 'etcd.pem')))) await backUpForeignPems(host);
   await Promise.all(
     Object.entries(certificateFiles(issued)).map(([name, text]) =>
       files.writeAtomic(join(host.paths.certificatesDir, name), text, { mode: 0o600 }),
@@ -161,7 +162,7 @@ async function requestFor(
   wanted: KeyRequest,
   named: NonNullable<Params<AgentMethods, 'pki.request'>['names']>[Purpose] | undefined,
 ): Promise<string> {
-  const key = await keyOf(host, purpose, wanted);
+  const key = await ensureNodeKey(host, purpose, wanted);
   const unnamed = { subject: { CN: purpose === 'etcd' ? 'etcd' : 'etcd-peer', names: [] } };
   return createRequest({ key, ...(named ?? unnamed) });
 }

@@ -5,7 +5,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/store.js';
 
 /** Returns the reason why the agent cannot use this certificate, or undefined if it is valid. */
-export function objectionTo({
+export function agentCertificateProblem({
   certificate,
   agentCa: authority,
   cluster,
@@ -36,9 +36,9 @@ export async function renewIdentity(
   const keyOf = (pem: string) => readCertificate(pem).publicKeySha256;
   const isKnown =
     keyOf(given.agentCa) === keyOf(identity.agentCa) ||
-    objectionTo({ ...renewed, agentCa: identity.agentCa, now }) === undefined;
+    agentCertificateProblem({ ...renewed, agentCa: identity.agentCa, now }) === undefined;
   const objection = isKnown
-    ? objectionTo({ ...renewed, now })
+    ? agentCertificateProblem({ ...renewed, now })
     : 'the key of the new agent CA does not match the CA that this agent trusts';
   if (objection !== undefined) throw new Fault('refused', objection);
   await host.store.saveIdentity(renewed);

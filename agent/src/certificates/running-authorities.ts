@@ -12,19 +12,19 @@ import { optionalText } from '../host/optional-text.js';
 const kept = (host: AgentHost) => join(host.paths.certificatesDir, 'running-authorities.json');
 
 /** PEM bundles of the trusted client and peer CAs, with the signing CA first. */
-export interface Trusted {
+export interface TrustedCaBundles {
   readonly etcd: string;
   readonly peer: string;
 }
 
 /** Must be called before installing new CAs. */
-export async function keepRunningAuthorities(host: AgentHost): Promise<void> {
+export async function saveRunningAuthorities(host: AgentHost): Promise<void> {
   const [running, installed] = await Promise.all([trustOfRunning(host), installedAuthorities(host)]);
   if (running !== undefined && running === digestOf(installed))
     await host.files.writeAtomic(kept(host), JSON.stringify(installed), { mode: 0o600 });
 }
 
-export interface RunningAuthorities extends Trusted {
+export interface RunningAuthorities extends TrustedCaBundles {
   /** True if etcd will load different CAs at its next start. */
   readonly isFormer: boolean;
 }
@@ -45,14 +45,14 @@ export async function runningAuthorities(host: AgentHost): Promise<RunningAuthor
 }
 
 /** Parses the format written by older agents: one etcd CA followed by one peer CA. */
-function olderIn(text = ''): Trusted | undefined {
+function olderIn(text = ''): TrustedCaBundles | undefined {
   const [etcd, peer] = text.split(/(?=-----BEGIN )/);
   return etcd === undefined || peer === undefined ? undefined : { etcd, peer };
 }
 
-function formerIn(text: string): Trusted | undefined {
+function formerIn(text: string): TrustedCaBundles | undefined {
   try {
-    const { etcd, peer } = JSON.parse(text) as Partial<Trusted>;
+    const { etcd, peer } = JSON.parse(text) as Partial<TrustedCaBundles>;
     return typeof etcd === 'string' && typeof peer === 'string' ? { etcd, peer } : undefined;
   } catch {
     return undefined;
@@ -60,7 +60,7 @@ function formerIn(text: string): Trusted | undefined {
 }
 
 /** Whether a CA loaded by the running etcd has expired, which makes etcd reject new connections. */
-export async function trustHasEnded(host: AgentHost): Promise<boolean> {
+export async function hasLoadedCaExpired(host: AgentHost): Promise<boolean> {
   const now = host.clock.now();
   const running = await runningAuthorities(host);
   return (
@@ -72,14 +72,14 @@ async function trustOfRunning({ files, paths }: AgentHost): Promise<string | und
   return (await readStartedWith(files, paths.startedWith))?.trust;
 }
 
-async function installedAuthorities({ files, paths }: AgentHost): Promise<Trusted> {
+async function installedAuthorities({ files, paths }: AgentHost): Promise<TrustedCaBundles> {
   const [etcd = '', peer = ''] = await Promise.all(
     [paths.etcdCa, paths.peerCa].map((path) => optionalText(files, path)),
   );
   return { etcd, peer };
 }
 
-function digestOf({ etcd, peer }: Trusted): string {
+function digestOf({ etcd, peer }: TrustedCaBundles): string {
   return createHash('sha256')
     .update(etcd + peer)
     .digest('hex');

@@ -22,11 +22,11 @@ export type StoredPems = { readonly [K in keyof NodePems]: string | undefined };
 
 /** Returns the agent's copies of etcd's certificates and keys, or undefined if any is missing. */
 export async function completePems(host: AgentHost): Promise<NodePems | undefined> {
-  return ifComplete(await storedPems(host));
+  return asCompletePems(await storedPems(host));
 }
 
 /** Returns undefined unless all six PEM files are present. */
-export function ifComplete({
+export function asCompletePems({
   etcdCa,
   etcd,
   etcdKey,
@@ -52,7 +52,7 @@ export async function storedPems(host: AgentHost): Promise<StoredPems> {
 }
 
 /** Returns the existing key if it has the requested algorithm and size. Otherwise, generates a new key. */
-export async function keyOf(host: AgentHost, name: KeyName, wanted: KeyRequest): Promise<string> {
+export async function ensureNodeKey(host: AgentHost, name: KeyName, wanted: KeyRequest): Promise<string> {
   const existing = await readKey(host, name);
   if (existing !== undefined && (await isOfKind(existing, wanted))) return existing;
   const key = await generateKey(wanted);

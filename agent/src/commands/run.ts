@@ -20,7 +20,8 @@ function refuseProcessUnderUnit(serviceManager: string): void {
     {
       where: '',
       path: 'serviceManager',
-      message: 'process cannot be used when the agent runs under systemd: restarting the agent would kill etcd',
+      message:
+        'process cannot be used when the agent runs under systemd: restarting the agent would kill etcd',
     },
   ]);
 }
@@ -89,9 +90,12 @@ function explainListenError(listen: string, error: NodeJS.ErrnoException): unkno
     case 'EADDRINUSE':
       return Object.assign(new Error(`cannot listen on ${listen}: the port is already in use`), { next });
     case 'EADDRNOTAVAIL':
-      return Object.assign(new Error(`cannot listen on ${listen}: the address is not assigned to this host`), {
-        next,
-      });
+      return Object.assign(
+        new Error(`cannot listen on ${listen}: the address is not assigned to this host`),
+        {
+          next,
+        },
+      );
     default:
       return error;
   }

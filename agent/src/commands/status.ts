@@ -7,7 +7,7 @@ import { linuxFiles, lockHolder } from '@etcd-agent/platform';
 import { type ConfigSources, loadConfig, pathsOf } from '../host/config.js';
 import { HealStore } from '../host/memory.js';
 import { Store } from '../host/store.js';
-import { judgeDataDir } from '../member/data-dir.js';
+import { classifyDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 
 export async function status(sources: ConfigSources, output: string): Promise<void> {
@@ -30,7 +30,7 @@ export async function status(sources: ConfigSources, output: string): Promise<vo
     store.dataDirRecord(),
   ]);
   const dataDir =
-    spec === undefined ? undefined : await judgeDataDir(linuxFiles, spec.etcd, { record, spec });
+    spec === undefined ? undefined : await classifyDataDir(linuxFiles, spec.etcd, { record, spec });
   const document = {
     apiVersion: 'etcd-agent/v1',
     kind: 'AgentStatus',

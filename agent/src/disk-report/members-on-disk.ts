@@ -49,7 +49,7 @@ export async function membersOnDisk(
  * Counts v2 API keys in the last raft snapshot and v2 requests logged since then. Returns undefined if the files cannot
  * be read.
  */
-export async function v2Traces(
+export async function readV2Usage(
   host: Pick<AgentHost, 'files'>,
   dataDir: string,
 ): Promise<{ readonly v2Keys: number; readonly v2Requests: number } | undefined> {

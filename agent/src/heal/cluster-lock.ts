@@ -23,12 +23,12 @@ const writeRejections: readonly EtcdErrorKind[] = ['alarmed', 'permissionDenied'
 const releaseTriesMax = 5;
 const releaseAgainMs = 1_000;
 
-export type Locked =
+export type ClusterLockResult =
   | { readonly kind: 'done' }
   | { readonly kind: 'busy'; readonly owner: string }
   | { readonly kind: 'noVoter' };
 
-export function whyNotLocked(locked: Exclude<Locked, { kind: 'done' }>): string {
+export function lockFailureReason(locked: Exclude<ClusterLockResult, { kind: 'done' }>): string {
   return locked.kind === 'busy'
     ? `${locked.owner} is changing the membership`
     : 'no healthy voter is available to grant the lock';
@@ -48,7 +48,7 @@ export async function underLock(
   voters: readonly EtcdAdmin[],
   owner: string,
   act: (isLocked: boolean) => Promise<void>,
-): Promise<Locked> {
+): Promise<ClusterLockResult> {
   const [first] = voters;
   if (first === undefined) return { kind: 'noVoter' };
   let release: (() => Promise<void>) | undefined;

@@ -13,14 +13,14 @@ import {
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { memoizeByText } from '../host/memoize-by-text.js';
 import type { RememberedPosition } from '../host/memory.js';
-import type { LogEnding } from './local-facts.js';
+import type { WalEndPosition } from './local-facts.js';
 import type { EndpointObservation, MemberHash, Observation } from './observe-cluster.js';
 import type {
   ClusterFacts,
   ClusterMember,
   DiskCheck,
   HashFacts,
-  Me,
+  LocalNodeFacts,
   OwnEtcd,
   PeerFacts,
   ServiceFacts,
@@ -30,19 +30,23 @@ const featuresOfText = memoizeByText((version) => featuresOf(parseEtcdVersion(ve
 
 /** Facts about this node that are read from the local host. */
 export type HostFacts = Pick<
-  Me,
+  LocalNodeFacts,
   'addressHere' | 'certificate' | 'freeBytes' | 'stateBytes' | 'ioPressure' | 'versionObjection'
 >;
 
-export function meOf(spec: MemberSpec, observation: Observation, facts: HostFacts): Me {
+export function deriveLocalNode(
+  spec: MemberSpec,
+  observation: Observation,
+  facts: HostFacts,
+): LocalNodeFacts {
   const features = featuresOfText(spec.etcd.version);
   const said = lastSaid(spec, observation);
   return {
     node: spec.node,
     generation: spec.generation,
     bootstrapId: spec.cluster.bootstrapId,
-    clusterId: spec.cluster.clusterId as Me['clusterId'],
-    former: (spec.cluster.previous ?? []).map(({ clusterId }) => clusterId as Me['clusterId']),
+    clusterId: spec.cluster.clusterId as LocalNodeFacts['clusterId'],
+    former: (spec.cluster.previous ?? []).map(({ clusterId }) => clusterId as LocalNodeFacts['clusterId']),
     underOperation:
       spec.hold === undefined ? undefined : { operation: spec.hold.id, command: spec.hold.command },
     memberId: spec.memberId as MemberId,
@@ -74,7 +78,11 @@ function unwantedBy({ node }: MemberSpec, said: ReturnType<typeof lastSaid>): st
     : undefined;
 }
 
-export function ownOf(spec: MemberSpec, { endpoints }: Observation, service: ServiceFacts): OwnEtcd {
+export function deriveLocalEtcd(
+  spec: MemberSpec,
+  { endpoints }: Observation,
+  service: ServiceFacts,
+): OwnEtcd {
   const seen = endpoints.find(({ node }) => node === spec.node);
   if (service.kind !== 'active' && service.kind !== 'activating') return { kind: 'notAsked' };
   if (seen?.status === undefined && seen?.permitted === false)
@@ -97,7 +105,7 @@ export function ownOf(spec: MemberSpec, { endpoints }: Observation, service: Ser
  * Derives the cluster state from the linearizable member lists. Returns `unknown` if there are none or if they
  * disagree.
  */
-export function clusterOf(
+export function deriveClusterFacts(
   spec: MemberSpec,
   { endpoints }: Observation,
   alarms: readonly Alarm[],
@@ -154,7 +162,10 @@ function nodeOf(spec: MemberSpec, { peerURLs }: Member): string {
   return spec.initialCluster.find((each) => each.peerURLs.some((url) => peerURLs.includes(url)))?.name ?? '';
 }
 
-export function peersOf({ peers }: Observation, silentForMs: (node: string) => number): readonly PeerFacts[] {
+export function derivePeerFacts(
+  { peers }: Observation,
+  silentForMs: (node: string) => number,
+): readonly PeerFacts[] {
   return peers.map((peer) =>
     peer.kind === 'up'
       ? peer
@@ -166,8 +177,8 @@ export function peersOf({ peers }: Observation, silentForMs: (node: string) => n
  * Compares the end of the WAL with the highest position that this agent or any reachable peer has recorded for the
  * member.
  */
-export function diskOf(
-  { position, damaged, why, isCut }: LogEnding & { readonly isCut: boolean },
+export function deriveDiskCheck(
+  { position, damaged, why, isCut }: WalEndPosition & { readonly isCut: boolean },
   forMs: number,
   memberId: string,
   own: readonly RememberedPosition[],
@@ -204,7 +215,7 @@ export function diskOf(
 }
 
 /** Finds a quorum of equal hashes and the members that differ from it. The `voters` count includes unreachable voters. */
-export function hashesOf(read: readonly MemberHash[] | Error, voters: number): HashFacts {
+export function deriveHashFacts(read: readonly MemberHash[] | Error, voters: number): HashFacts {
   if (read instanceof Error) return { kind: 'unclear', why: read.message };
   const groups = new Map<string, MemberId[]>();
   for (const { id, hash } of read) groups.set(hash, [...(groups.get(hash) ?? []), id]);
@@ -214,7 +225,10 @@ export function hashesOf(read: readonly MemberHash[] | Error, voters: number): H
       : { kind: 'unclear', why: 'cannot compare keys because some voters are not responding' };
   const [largest] = [...groups.values()].sort((a, b) => b.length - a.length);
   if (largest === undefined || largest.length < quorum(voters))
-    return { kind: 'unclear', why: 'no quorum of voters has the same keys; an operator must choose which data to keep' };
+    return {
+      kind: 'unclear',
+      why: 'no quorum of voters has the same keys; an operator must choose which data to keep',
+    };
   return {
     kind: 'differ',
     agreeing: largest.length,

@@ -3,7 +3,7 @@ import type { EtcdAdmin } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
 
 /** Request timeout. A voter that takes longer is considered unhealthy. */
-export const answerMsMax = 2_000;
+export const observeTimeoutMs = 2_000;
 
 export interface Credentials {
   readonly ca: string;
@@ -21,7 +21,7 @@ export class EtcdClients {
     const known = this.open.get(endpoint);
     if (known !== undefined && same(known.made, credentials)) return known.admin;
     known?.admin.close();
-    const admin = await this.host.connectEtcd({ endpoint, ...credentials, deadlineMs: answerMsMax });
+    const admin = await this.host.connectEtcd({ endpoint, ...credentials, deadlineMs: observeTimeoutMs });
     this.open.set(endpoint, { made: credentials, admin });
     return admin;
   }

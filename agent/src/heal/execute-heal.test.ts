@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { MemberId } from '@etcd-agent/etcd';
 import { linuxFiles } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Act, healExecutors } from './execute-heal.js';
+import { type HealStepContext, healExecutors } from './execute-heal.js';
 
 /** A WAL segment header written by a real etcd, and the member it belongs to. */
 const head = Buffer.from(
@@ -33,7 +33,7 @@ test('what a member has received is removed by its id only, and what was moved a
     },
     spec: { etcd: { dataDir } },
     stillFresh() {},
-  } as unknown as Act;
+  } as unknown as HealStepContext;
   const remove = (id: MemberId) => healExecutors.removeReceived(act, { kind: 'removeReceived', id });
   await expect(remove('8e9e05c52164694d' as MemberId)).rejects.toThrow(/left alone/);
   expect(existsSync(at('member', 'snap', 'db'))).toBe(true);

@@ -13,18 +13,18 @@ import type { HealStore } from '../host/memory.js';
 import { quarantineDataDir, readWal, recordDataDir } from '../member/data-dir.js';
 import { installConf, installPems } from '../member/etcd-files.js';
 import { etcdUnit } from '../member/etcd-unit.js';
-import { clearStart, leftRest, ownerOf } from '../member/start-etcd.js';
-import { orderlyMsMax } from '../member/stop-deadlines.js';
-import { proveWrite, throughAny, votersBut } from './membership-calls.js';
+import { etcdFileOwner, markDiskVerified, waitForStartJob } from '../member/start-etcd.js';
+import { gracefulStopMsMax } from '../member/stop-deadlines.js';
+import { healthyVotersExcept, proveWrite, tryEachVoter } from './membership-calls.js';
 import type { Observation } from './observe-cluster.js';
-import { isToQuarantine } from './plan/continue-repair.js';
+import { isMarkedForQuarantine } from './plan/continue-repair.js';
 import type { ObservedState } from './plan/observed-state.js';
 import type { Decision, HealStep } from './plan/step.js';
 import { prepareJoin } from './prepare-join.js';
 import { pruneQuarantines } from './quarantines.js';
 
 /** The context passed to a step executor. */
-export interface Act {
+export interface HealStepContext {
   readonly host: AgentHost;
   readonly heal: HealStore;
   readonly events: EventLog;
@@ -44,7 +44,10 @@ export interface Act {
 }
 
 type Executors = {
-  readonly [K in HealStep['kind']]: (act: Act, step: Extract<HealStep, { kind: K }>) => Promise<void>;
+  readonly [K in HealStep['kind']]: (
+    act: HealStepContext,
+    step: Extract<HealStep, { kind: K }>,
+  ) => Promise<void>;
 };
 
 /** Steps that change the membership or take a member out of service. They are revalidated under the lock. */
@@ -99,14 +102,14 @@ export const healExecutors: Executors = {
     if (typeof fencedBy === 'number') await heal.change((memory) => ({ ...memory, fencedBy }));
     if (act.observed.journal !== undefined) await journal(act, { stage: 'stopping' });
     act.stillFresh();
-    await act.host.services.stop(orderlyMsMax);
+    await act.host.services.stop(gracefulStopMsMax);
     await act.host.files.remove(act.host.paths.firstStartPermit);
   },
 
   async stopVoter(act) {
     await journal(act, { stage: 'stopping' });
     act.stillFresh();
-    await act.host.services.stop(orderlyMsMax);
+    await act.host.services.stop(gracefulStopMsMax);
     await act.host.files.remove(act.host.paths.firstStartPermit);
   },
 
@@ -119,8 +122,10 @@ export const healExecutors: Executors = {
     const { host, spec, observed } = act;
     const known = observed.journal!;
     // Data written by the current repair can always be quarantined.
-    if (!known.joining && !isToQuarantine(observed, known))
-      throw new Error(`refusing to move ${spec.etcd.dataDir}: it is not the directory that was marked for quarantine`);
+    if (!known.joining && !isMarkedForQuarantine(observed, known))
+      throw new Error(
+        `refusing to move ${spec.etcd.dataDir}: it is not the directory that was marked for quarantine`,
+      );
     await journal(act, { stage: 'quarantining' });
     await recordDataDir(host, spec, 'retired');
     const to = await quarantineDataDir(host, spec.etcd.dataDir, known.id, async (path) => {
@@ -150,7 +155,7 @@ export const healExecutors: Executors = {
     await prepareJoin(host, act.events, act.observation);
     const pems = await completePems(host);
     if (pems !== undefined) await installPems(host, pems);
-    const owner = await ownerOf(host);
+    const owner = await etcdFileOwner(host);
     const options = owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner };
     await files.makeDirectory(spec.etcd.dataDir, options);
     await recordDataDir(host, spec, 'claimed');
@@ -161,13 +166,13 @@ export const healExecutors: Executors = {
     );
     await services.install(await etcdUnit(host, spec));
     await services.enable();
-    await clearStart(host);
+    await markDiskVerified(host);
     await files.makeDirectory(paths.runDir, { mode: 0o755 });
     act.stillFresh();
     await journal(act, { stage: 'joining', joining: true });
     await files.writeAtomic(paths.firstStartPermit, `${id}\n`, { mode: 0o644 });
     await services.start();
-    await leftRest(host);
+    await waitForStartJob(host);
     act.onStart();
   },
 
@@ -186,7 +191,9 @@ export const healExecutors: Executors = {
     const member = join(spec.etcd.dataDir, 'member');
     const wal = await readWal(files, join(member, 'wal'));
     if (wal.kind !== 'present' || wal.memberId !== id)
-      throw new Error(`refusing to delete ${member}: it does not contain the data that member ${id} received`);
+      throw new Error(
+        `refusing to delete ${member}: it does not contain the data that member ${id} received`,
+      );
     // After a power failure, this stage prevents etcd from starting on partly deleted data.
     await journal(act, { stage: 'stopping' });
     act.stillFresh();
@@ -244,10 +251,10 @@ export const healExecutors: Executors = {
     const pems = observed.files.kind === 'damaged' ? await completePems(host) : undefined;
     if (pems !== undefined) await installPems(host, pems);
     await host.services.install(await etcdUnit(host, spec));
-    await clearStart(host);
+    await markDiskVerified(host);
     stillFresh();
     await host.services.start();
-    await leftRest(host);
+    await waitForStartJob(host);
     onStart();
     if (observed.journal === undefined) await count(host, heal, 'etcd_starts_total');
   },
@@ -286,9 +293,9 @@ export const healExecutors: Executors = {
   },
 };
 
-export async function executeHeal(executors: Executors, act: Act): Promise<void> {
+export async function executeHeal(executors: Executors, act: HealStepContext): Promise<void> {
   const { step } = act.decision;
-  const run = executors[step.kind] as (act: Act, step: HealStep) => Promise<void>;
+  const run = executors[step.kind] as (act: HealStepContext, step: HealStep) => Promise<void>;
   await run(act, step);
 }
 
@@ -297,23 +304,23 @@ export async function executeHeal(executors: Executors, act: Act): Promise<void>
  * between.
  */
 function throughVoter<T>(
-  act: Act,
+  act: HealStepContext,
   but: MemberId | undefined,
   call: (admin: EtcdAdmin) => Promise<T>,
 ): Promise<T> {
-  return throughAny(voters(act, but), async (admin) => {
+  return tryEachVoter(voters(act, but), async (admin) => {
     act.stillFresh();
     return call(admin);
   });
 }
 
-function voters({ observation, observed }: Act, but: MemberId | undefined) {
+function voters({ observation, observed }: HealStepContext, but: MemberId | undefined) {
   return observed.cluster.kind === 'unknown'
     ? []
-    : votersBut(observation.endpoints, observed.cluster.members, but);
+    : healthyVotersExcept(observation.endpoints, observed.cluster.members, but);
 }
 
-async function journal({ heal }: Act, change: Partial<Journal>): Promise<void> {
+async function journal({ heal }: HealStepContext, change: Partial<Journal>): Promise<void> {
   const known = await heal.journal();
   if (known === undefined) throw new Error('no repair is in progress');
   await heal.keepJournal({ ...known, ...change });
@@ -324,7 +331,7 @@ function listed(quarantines: readonly string[]): string[] {
   return quarantines.length <= 20 ? [...quarantines] : [quarantines[0]!, ...quarantines.slice(-19)];
 }
 
-async function forget(act: Act): Promise<void> {
+async function forget(act: HealStepContext): Promise<void> {
   const { newId: _, ...known } = (await act.heal.journal())!;
   await act.heal.keepJournal({ ...known, stage: 'adding', joining: true, attempts: known.attempts + 1 });
 }

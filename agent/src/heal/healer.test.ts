@@ -6,7 +6,7 @@ import { type Clock, linuxFiles, silentLogger } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
 import type { AgentHost } from '../host/agent-host.js';
 import { Mutex } from '../host/mutex.js';
-import type { FollowedLog } from '../member/followed-log.js';
+import type { WalTracker } from '../member/wal-tracker.js';
 import { Healer } from './healer.js';
 
 /**
@@ -54,7 +54,7 @@ async function firstLookMs(hangsUp: boolean): Promise<number> {
     () => undefined,
     new Mutex(),
     () => {},
-    {} as FollowedLog,
+    {} as WalTracker,
   );
   const hangUp = healer.rest();
   healer.start();

@@ -9,16 +9,16 @@ import { EtcdError } from '@etcd-agent/etcd';
 import type { Evidence, MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { type EventLog, openEvents } from '../host/events.js';
-import { standingOrder } from '../host/memory.js';
+import { pendingReplaceRequest } from '../host/memory.js';
 import type { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/store.js';
 import { effectiveSpec } from '../member/effective-spec.js';
-import type { FollowedLog } from '../member/followed-log.js';
+import type { WalTracker } from '../member/wal-tracker.js';
 import type { Assessment } from './assessment.js';
-import { membershipLock, underLock, whyNotLocked } from './cluster-lock.js';
+import { lockFailureReason, membershipLock, underLock } from './cluster-lock.js';
 import { EventThrottle } from './event-throttle.js';
-import { type Act, executeHeal, healExecutors, lockedSteps } from './execute-heal.js';
-import { lockKeepers } from './membership-calls.js';
+import { executeHeal, type HealStepContext, healExecutors, lockedSteps } from './execute-heal.js';
+import { votersForLock } from './membership-calls.js';
 import { ObservationHistory } from './observation-history.js';
 import { type ObservationMode, Observer } from './observer.js';
 import type { ObservedState } from './plan/observed-state.js';
@@ -91,7 +91,7 @@ export class Healer {
     { observationHistory, served }: Pick<Healer, 'observationHistory' | 'served'>,
     private readonly parts: HealParts,
     private readonly onStart: () => void,
-    private readonly followedLog: FollowedLog,
+    private readonly followedLog: WalTracker,
   ) {
     this.observationHistory = observationHistory;
     this.served = served;
@@ -104,7 +104,7 @@ export class Healer {
     identity: () => StoredIdentity | undefined,
     mutex: Mutex,
     onStart: () => void,
-    followedLog: FollowedLog,
+    followedLog: WalTracker,
     parts: HealParts = healParts,
   ): Promise<Healer> {
     const { files, clock, log, paths, heal } = host;
@@ -263,7 +263,7 @@ export class Healer {
     let waitMs = busyMs;
     try {
       if (lockedSteps.has(step.kind) && observed.cluster.kind === 'known') {
-        const voters = lockKeepers(observation.endpoints, observed.cluster.members, observed.me.memberId);
+        const voters = votersForLock(observation.endpoints, observed.cluster.members, observed.me.memberId);
         const locked = await underLock(
           membershipLock,
           this.host.clock,
@@ -294,7 +294,7 @@ export class Healer {
           },
         );
         if (locked.kind !== 'done') {
-          const reason = `${step.kind} is waiting for the lock: ${whyNotLocked(locked)}`;
+          const reason = `${step.kind} is waiting for the lock: ${lockFailureReason(locked)}`;
           await this.reportWaiting({ waiting: [{ rule, reason }] });
           return failedMs;
         }
@@ -337,7 +337,7 @@ export class Healer {
     const { spec, observation, observed, plan } = assessment;
     const decision = plan.decision!;
     const { rule, step, why, evidence } = decision;
-    const act: Act = {
+    const act: HealStepContext = {
       host: this.host,
       heal: this.host.heal,
       events: this.events,
@@ -379,7 +379,10 @@ export class Healer {
       await this.host.heal.change((before) => ({ ...before, fileSystem: { dataDir, id } }));
     }
     // Check the store, because the observed state may predate the request.
-    if (memory.order !== undefined && standingOrder(memory, this.host.clock.now().getTime()) === undefined) {
+    if (
+      memory.order !== undefined &&
+      pendingReplaceRequest(memory, this.host.clock.now().getTime()) === undefined
+    ) {
       const { by, at } = memory.order;
       await this.host.heal.change(({ order, ...before }) =>
         order === undefined || order.at === at ? before : { ...before, order },

@@ -7,7 +7,7 @@
  */
 import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
-import { hashesOf } from './derive-state.js';
+import { deriveHashFacts } from './derive-state.js';
 import type { Credentials } from './etcd-clients.js';
 import { type MemberHash, type Observation, readHashes } from './observe-cluster.js';
 import type { HashFacts } from './plan/observed-state.js';
@@ -50,7 +50,7 @@ export class KeyComparison {
     if (this.running || this.nowMs < this.notBeforeMs) return this.facts;
     const voters = cluster.members.filter(({ role }) => role === 'voter').map(({ id }) => id);
     const read = (ids: readonly MemberId[]) => this.read(ids, observation, credentials);
-    const compareAll = async () => hashesOf(await read(voters), voters.length);
+    const compareAll = async () => deriveHashFacts(await read(voters), voters.length);
     if (alarms.length > 0) {
       if (this.nowMs - this.endedMs >= alarmedMs) void this.begin(compareAll);
       return this.facts;

@@ -1,6 +1,6 @@
 import { FileError } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
-import { exitFacts, readThrough, tailOfLog } from './local-facts.js';
+import { exitFacts, findDatabaseReadError, tailOfLog } from './local-facts.js';
 
 /** The journal output of etcd 3.4 when it starts at the given second and fails on a damaged WAL. */
 const damaged = (second: number) =>
@@ -56,7 +56,7 @@ test('a database is read to its end, and a disk that fails under it is told from
   });
   const size = 9 * 1024 * 1024;
   expect(
-    await readThrough(
+    await findDatabaseReadError(
       files((offset, bytes) => Math.min(bytes, size - offset)),
       '/data',
     ),
@@ -68,5 +68,5 @@ test('a database is read to its end, and a disk that fails under it is told from
       return new Uint8Array(bytes);
     },
   };
-  expect(await readThrough(failing, '/data')).toMatch(/member\/snap\/db.*i\/o error/);
+  expect(await findDatabaseReadError(failing, '/data')).toMatch(/member\/snap\/db.*i\/o error/);
 });

@@ -6,9 +6,9 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import {
   BoltError,
+  classifyExits,
   isCorruption,
   isWalSegment,
-  judgeExits,
   type ProcessExit,
   type WalTail,
   WalTailReader,
@@ -29,7 +29,7 @@ import type {
   DataFacts,
   ExitFacts,
   FilesFacts,
-  Me,
+  LocalNodeFacts,
   ServiceFacts,
 } from './plan/observed-state.js';
 
@@ -152,7 +152,7 @@ export const noExits: ExitFacts = { corruptInARow: 0, code: '', text: '' };
  * once, after etcd crashes with a memory fault in the database. It distinguishes a failing disk from corrupt pages,
  * since both cause that fault.
  */
-export async function readThrough(
+export async function findDatabaseReadError(
   files: Pick<Files, 'readRange'>,
   dataDir: string,
 ): Promise<string | undefined> {
@@ -189,7 +189,7 @@ export async function exitFacts(
 ): Promise<LoggedExits> {
   const words = await lastWords(host);
   const from = former === '' ? -1 : words.lastIndexOf(former);
-  const runs = judgeExits(from < 0 ? words : words.slice(from + former.length)).runs.toReversed();
+  const runs = classifyExits(from < 0 ? words : words.slice(from + former.length)).runs.toReversed();
   const [last] = runs;
   if (last === undefined) return { ...noExits, unexplained: 0, logMark: '' };
   const isCorrupt = (run: ProcessExit) => run.kind === 'known' && isCorruption(run.code);
@@ -231,7 +231,10 @@ async function lastWords({ services, log }: Pick<AgentHost, 'services' | 'log'>)
  * Returns the name of the temporary file that etcd uses while defragmenting or receiving a snapshot, or '' if there is
  * none.
  */
-export async function workFile({ files }: Pick<AgentHost, 'files'>, dataDir: string): Promise<string> {
+export async function findTempDatabaseFile(
+  { files }: Pick<AgentHost, 'files'>,
+  dataDir: string,
+): Promise<string> {
   const names = await files.list(join(dataDir, 'member', 'snap')).catch((): readonly string[] => []);
   return names.find((name) => /^db\.tmp|^tmp\d|\.snap\.db$/.test(name)) ?? '';
 }
@@ -240,7 +243,7 @@ export async function workFile({ files }: Pick<AgentHost, 'files'>, dataDir: str
  * Whether a joining member has received a snapshot that already contains its own name. etcd waits to apply the raft
  * entry that publishes its name, but never receives that entry if the snapshot covers it.
  */
-export async function nameCameWithData(
+export async function snapshotContainsOwnName(
   host: Pick<AgentHost, 'files' | 'clock'>,
   { memberId, etcd: { dataDir } }: MemberSpec,
 ): Promise<boolean> {
@@ -255,7 +258,7 @@ export async function nameCameWithData(
   }
 }
 
-export interface LogEnding {
+export interface WalEndPosition {
   /** For a damaged WAL, the last valid position, where etcd may truncate it. Undefined if no entry precedes the damage. */
   readonly position: Position | undefined;
   readonly damaged?: true;
@@ -288,7 +291,10 @@ export async function readSegments(
 }
 
 /** Returns the end of the WAL in the form used by the pre-start disk check. */
-export async function logEnding(host: Pick<AgentHost, 'files'>, dataDir: string): Promise<LogEnding> {
+export async function readWalEndPosition(
+  host: Pick<AgentHost, 'files'>,
+  dataDir: string,
+): Promise<WalEndPosition> {
   const tail = await walTail(host, dataDir);
   switch (tail.kind) {
     case 'position':
@@ -344,7 +350,7 @@ export function certificatesExpiry(pems: NodePems | undefined): Date | undefined
   return new Date(Math.min(...ends));
 }
 
-export function certificateFacts(end: Date | undefined, now: Date): Me['certificate'] {
+export function certificateFacts(end: Date | undefined, now: Date): LocalNodeFacts['certificate'] {
   if (end === undefined) return { usable: false, why: 'this node has no etcd certificate' };
   return end.getTime() > now.getTime()
     ? { usable: true, why: `this node's certificates are valid until ${end.toISOString()}` }

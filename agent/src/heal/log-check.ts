@@ -2,29 +2,29 @@
 import type { MemberId } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import type { FollowedLog } from '../member/followed-log.js';
-import { diskOf } from './derive-state.js';
-import { type LogEnding, logEnding } from './local-facts.js';
+import type { WalTracker } from '../member/wal-tracker.js';
+import { deriveDiskCheck } from './derive-state.js';
+import { readWalEndPosition, type WalEndPosition } from './local-facts.js';
 import type { ObservationHistory } from './observation-history.js';
 import type { Observation } from './observe-cluster.js';
 import type { DiskCheck } from './plan/observed-state.js';
 
-export interface LogEnd extends LogEnding {
+export interface CheckedWalEnd extends WalEndPosition {
   /** True if etcd has truncated entries that this agent saw earlier. */
   readonly isCut: boolean;
 }
 
 export class LogCheck {
-  private last: (LogEnd & { readonly atMs: number }) | undefined;
+  private last: (CheckedWalEnd & { readonly atMs: number }) | undefined;
 
   constructor(
     private readonly host: AgentHost,
-    private readonly followedLog: FollowedLog,
+    private readonly followedLog: WalTracker,
     private readonly observationHistory: ObservationHistory,
   ) {}
 
-  async read({ etcd: { dataDir }, memberId }: MemberSpec): Promise<LogEnd> {
-    const end = await logEnding(this.host, dataDir);
+  async read({ etcd: { dataDir }, memberId }: MemberSpec): Promise<CheckedWalEnd> {
+    const end = await readWalEndPosition(this.host, dataDir);
     const isCut = await this.followedLog.isCut(dataDir, memberId as MemberId, end.damaged === true);
     this.last = { ...end, isCut, atMs: this.host.clock.monotonicMs() };
     return this.last;
@@ -44,6 +44,12 @@ export class LogCheck {
   facts(memberId: string, observation: Pick<Observation, 'peers'>, nowMs: number): DiskCheck {
     const { last } = this;
     if (last === undefined) return { kind: 'notChecked' };
-    return diskOf(last, nowMs - last.atMs, memberId, this.observationHistory.positions(), observation);
+    return deriveDiskCheck(
+      last,
+      nowMs - last.atMs,
+      memberId,
+      this.observationHistory.positions(),
+      observation,
+    );
   }
 }

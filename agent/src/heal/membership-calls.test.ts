@@ -1,6 +1,6 @@
 import type { Member, MemberId } from '@etcd-agent/etcd';
 import { expect, test } from 'vitest';
-import { lockKeepers } from './membership-calls.js';
+import { votersForLock } from './membership-calls.js';
 import type { EndpointObservation } from './observe-cluster.js';
 
 const [own, other] = ['aaaaaaaaaaaaaaaa', 'bbbbbbbbbbbbbbbb'] as MemberId[] as [MemberId, MemberId];
@@ -16,7 +16,7 @@ function clusterOf(...ids: MemberId[]) {
 
 test('a node takes the lock through another voter, and where its own is the only one, through that', () => {
   const two = clusterOf(own, other);
-  expect(lockKeepers(two.endpoints, two.members, own)).toEqual([other]);
+  expect(votersForLock(two.endpoints, two.members, own)).toEqual([other]);
   const one = clusterOf(own);
-  expect(lockKeepers(one.endpoints, one.members, own)).toEqual([own]);
+  expect(votersForLock(one.endpoints, one.members, own)).toEqual([own]);
 });

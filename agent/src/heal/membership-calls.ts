@@ -9,7 +9,7 @@ import type { EndpointObservation } from './observe-cluster.js';
  * Returns the healthy voters except `but`. The leader comes first, because it has the best view of which members are
  * connected.
  */
-export function votersBut(
+export function healthyVotersExcept(
   endpoints: readonly EndpointObservation[],
   members: readonly Member[],
   but: MemberId | undefined,
@@ -35,20 +35,20 @@ export function votersBut(
  * Returns the voters through which to acquire the lock. The local member may be about to stop, so it is used only if no
  * other voter is available.
  */
-export function lockKeepers(
+export function votersForLock(
   endpoints: readonly EndpointObservation[],
   members: readonly Member[],
   own: MemberId,
 ): readonly EtcdAdmin[] {
-  const others = votersBut(endpoints, members, own);
-  return others.length > 0 ? others : votersBut(endpoints, members, undefined);
+  const others = healthyVotersExcept(endpoints, members, own);
+  return others.length > 0 ? others : healthyVotersExcept(endpoints, members, undefined);
 }
 
 /**
  * Returns the first successful response. Moves on to the next voter only if the error is specific to the member that
  * was contacted.
  */
-export async function throughAny<T>(
+export async function tryEachVoter<T>(
   voters: readonly EtcdAdmin[],
   call: (admin: EtcdAdmin) => Promise<T>,
 ): Promise<T> {

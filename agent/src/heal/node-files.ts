@@ -1,7 +1,7 @@
 /** Checks this node's certificates, keys and etcd.conf. The result is cached while the files are intact. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
-import { ifComplete, storedPems } from '../certificates/stored-pems.js';
+import { asCompletePems, storedPems } from '../certificates/stored-pems.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Credentials } from './etcd-clients.js';
 import { certificatesExpiry, filesFacts } from './local-facts.js';
@@ -32,7 +32,7 @@ export class NodeFiles {
     const isDue = last === undefined || last.of !== of || nowMs - last.atMs >= readEveryMs;
     if (!isDue && last.files.kind === 'intact') return { ...last, credentials };
     const stored = await storedPems(this.host);
-    const pems = ifComplete(stored);
+    const pems = asCompletePems(stored);
     this.last = {
       atMs: nowMs,
       of,

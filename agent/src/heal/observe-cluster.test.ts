@@ -2,8 +2,8 @@ import type { EtcdAdmin } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import type { AgentHost } from '../host/agent-host.js';
+import { BackgroundProbe } from './background-probe.js';
 import { type ObservationOptions, observeCluster } from './observe-cluster.js';
-import { OpenQuestion } from './open-question.js';
 
 test('an etcd that answers slowly is not taken for a silent one after its start', async () => {
   const slowly = async <T>(answer: T) => {
@@ -18,7 +18,7 @@ test('an etcd that answers slowly is not taken for a silent one after its start'
   const woken = new Promise<void>((resolve) => {
     wake = resolve;
   });
-  const question = new OpenQuestion(systemClock, () => wake());
+  const question = new BackgroundProbe(systemClock, () => wake());
   const options = {
     spec: { node: 'a', agents: [{ name: 'a', clientURLs: ['https://a:2379'] }] },
     credentials: {},

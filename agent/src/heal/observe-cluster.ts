@@ -14,8 +14,8 @@ import {
 import type { MemberSpec, PeerView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/store.js';
-import { answerMsMax, type Credentials, type EtcdClients } from './etcd-clients.js';
-import type { OpenQuestion } from './open-question.js';
+import type { BackgroundProbe } from './background-probe.js';
+import { type Credentials, type EtcdClients, observeTimeoutMs } from './etcd-clients.js';
 
 export interface EndpointObservation {
   readonly node: string;
@@ -48,7 +48,7 @@ export interface ObservationOptions {
   readonly credentials: Credentials | undefined;
   readonly clients: EtcdClients;
   /** Probes the local etcd in the background while it is unresponsive. */
-  readonly question: OpenQuestion;
+  readonly question: BackgroundProbe;
   /** Also fetch each member's local member list. */
   readonly locally: boolean;
   readonly ownEndpoint: string;
@@ -89,7 +89,7 @@ export function observePeers(
   const others = spec.agents.filter(({ name }) => name !== spec.node);
   return inTurnOrAtOnce(light, others, async (peer): Promise<PeerObservation> => {
     try {
-      return { node: peer.name, kind: 'up', view: await peers.view(peer, identity, answerMsMax) };
+      return { node: peer.name, kind: 'up', view: await peers.view(peer, identity, observeTimeoutMs) };
     } catch (error) {
       return { node: peer.name, kind: 'silent', why: (error as Error).message };
     }
@@ -229,7 +229,8 @@ export async function readHashes(
       each.admin !== undefined && each.status !== undefined,
   );
   const minors = new Set(seen.map(({ status }) => status.version.split('.').slice(0, 2).join('.')));
-  if (minors.size > 1) return new Error(`cannot compare hashes across etcd versions ${[...minors].join(', ')}`);
+  if (minors.size > 1)
+    return new Error(`cannot compare hashes across etcd versions ${[...minors].join(', ')}`);
   const [revision] = seen.map(({ status }) => BigInt(status.revision)).sort((a, b) => (a < b ? -1 : 1));
   if (revision === undefined) return new Error('no voter is responding');
   try {

@@ -7,22 +7,28 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { withReadCache } from '../host/cached-files.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
-import { standingOrder } from '../host/memory.js';
+import { pendingReplaceRequest } from '../host/memory.js';
 import type { StoredIdentity } from '../host/store.js';
-import type { FollowedLog } from '../member/followed-log.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
+import type { WalTracker } from '../member/wal-tracker.js';
 import { AccessReader } from './access-reader.js';
 import { AlarmReader } from './alarm-reader.js';
-import { clusterOf, type HostFacts, meOf, ownOf, peersOf } from './derive-state.js';
+import { BackgroundProbe } from './background-probe.js';
+import {
+  deriveClusterFacts,
+  deriveLocalEtcd,
+  deriveLocalNode,
+  derivePeerFacts,
+  type HostFacts,
+} from './derive-state.js';
 import { type Credentials, EtcdClients } from './etcd-clients.js';
 import { KeyComparison } from './key-comparison.js';
-import { certificateFacts, dataFacts, nameCameWithData, workFile } from './local-facts.js';
-import { LogCheck, type LogEnd } from './log-check.js';
+import { certificateFacts, dataFacts, findTempDatabaseFile, snapshotContainsOwnName } from './local-facts.js';
+import { type CheckedWalEnd, LogCheck } from './log-check.js';
 import { MemberRows } from './member-rows.js';
 import { NodeFiles } from './node-files.js';
 import type { ObservationHistory } from './observation-history.js';
 import { type Observation, observeCluster, observePeers } from './observe-cluster.js';
-import { OpenQuestion } from './open-question.js';
 import { conditions } from './plan/conditions.js';
 import type { DataFacts, DiskCheck, ObservedState, OwnEtcd } from './plan/observed-state.js';
 import type { HealStep } from './plan/step.js';
@@ -49,7 +55,7 @@ export class Observer {
   private readonly watched: AgentHost;
   private readonly clients: EtcdClients;
   private wasUnwanted = false;
-  private readonly question: OpenQuestion;
+  private readonly question: BackgroundProbe;
   private readonly rows: MemberRows;
   private readonly keys: KeyComparison;
   private readonly service: ServiceHistory;
@@ -67,13 +73,13 @@ export class Observer {
     private readonly host: AgentHost,
     private readonly observationHistory: ObservationHistory,
     private readonly served: ServedReads,
-    followedLog: FollowedLog,
+    followedLog: WalTracker,
     /** Called when the local etcd starts responding again. */
     onAnswer: () => void,
   ) {
     this.watched = { ...host, files: withReadCache(host.files, host.clock) };
     this.clients = new EtcdClients(host);
-    this.question = new OpenQuestion(host.clock, onAnswer);
+    this.question = new BackgroundProbe(host.clock, onAnswer);
     this.keys = new KeyComparison(host);
     this.rows = new MemberRows(host);
     this.service = new ServiceHistory(host);
@@ -185,9 +191,9 @@ export class Observer {
       this.files.read(spec, nowMs),
     ]);
     if (service.kind === 'active') this.log.noteRunning(spec, nowMs);
-    const cluster = clusterOf(spec, observation, await this.alarms.read(observation, nowMs));
-    const me = meOf(spec, observation, await this.hostFacts(spec, files.certificatesExpiry));
-    const own = ownOf(spec, observation, service);
+    const cluster = deriveClusterFacts(spec, observation, await this.alarms.read(observation, nowMs));
+    const me = deriveLocalNode(spec, observation, await this.hostFacts(spec, files.certificatesExpiry));
+    const own = deriveLocalEtcd(spec, observation, service);
     this.service.noteAnswer(own, service);
     const version = ownObservation(spec, observation)?.status?.version;
     if (own.kind === 'answers' && own.clusterId === spec.cluster.clusterId && version !== undefined)
@@ -214,7 +220,7 @@ export class Observer {
       own,
       access: await this.access.read(observation, files.credentials, nowMs),
       cluster,
-      peers: peersOf(observation, (node) => this.observationHistory.of(node, nowMs).agentForMs),
+      peers: derivePeerFacts(observation, (node) => this.observationHistory.of(node, nowMs).agentForMs),
       hashes: { kind: 'notAsked' } as const,
       rows: await this.rows.facts(dataDir, version, cluster, anew),
       ...this.service.ends(),
@@ -225,7 +231,7 @@ export class Observer {
         endedMs: Date.parse(endedAt),
       })),
       fencedBy: memory.fencedBy,
-      order: standingOrder(memory, wallMs),
+      order: pendingReplaceRequest(memory, wallMs),
       stalledMs: 0,
     };
     return { state: observed, credentials: files.credentials };
@@ -259,8 +265,8 @@ export class Observer {
     // No temporary file exists in the last phase of a defragmentation, while etcd loads the new database.
     const announced = this.work !== undefined && this.nowMs < this.work.untilMs ? this.work.what : undefined;
     return {
-      busy: announced ?? (await workFile(this.host, spec.etcd.dataDir)),
-      nameCame: isJoining && (await nameCameWithData(this.host, spec)),
+      busy: announced ?? (await findTempDatabaseFile(this.host, spec.etcd.dataDir)),
+      nameCame: isJoining && (await snapshotContainsOwnName(this.host, spec)),
     };
   }
 
@@ -270,7 +276,7 @@ export class Observer {
   }
 
   /** Reads the last WAL position and caches it for later observations. */
-  checkDisk(spec: MemberSpec): Promise<LogEnd> {
+  checkDisk(spec: MemberSpec): Promise<CheckedWalEnd> {
     return this.log.read(spec);
   }
 

@@ -5,8 +5,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { EventLog } from '../host/events.js';
 import { listInstalled } from '../install/install-file.js';
 import { selectEtcd } from '../install/use-etcd.js';
-import { etcdsDirectory } from '../member/etcd-program.js';
-import { answerMsMax } from './etcd-clients.js';
+import { etcdVersionsDirectory } from '../member/etcd-program.js';
+import { observeTimeoutMs } from './etcd-clients.js';
 import type { Observation } from './observe-cluster.js';
 import { binaryToJoinWith } from './plan/join-version.js';
 
@@ -33,7 +33,7 @@ export async function prepareJoin(
 
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');
   if (installed === undefined || host.config.etcdBinary !== 'auto') return;
-  const binaries = (await listInstalled(host.files, etcdsDirectory(host))).flatMap((file) => {
+  const binaries = (await listInstalled(host.files, etcdVersionsDirectory(host))).flatMap((file) => {
     const version = parseEtcdVersion(file.version);
     return version === undefined ? [] : [{ ...file, version }];
   });
@@ -55,6 +55,7 @@ export async function prepareJoin(
 async function cancelDowngrade(host: AgentHost, endpoint: string): Promise<boolean> {
   const credentials = await clientCredentials(host);
   return (
-    credentials !== undefined && host.cancelDowngrade({ endpoint, ...credentials, deadlineMs: answerMsMax })
+    credentials !== undefined &&
+    host.cancelDowngrade({ endpoint, ...credentials, deadlineMs: observeTimeoutMs })
   );
 }

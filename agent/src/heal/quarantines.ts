@@ -30,7 +30,10 @@ export async function pruneQuarantines(
     const old = clock.now().getTime() - endedMs > healing.quarantineMs;
     if (old || keptBytes + bytes > healing.quarantineBytesMax) {
       await files.removeTree(path);
-      log.info({ path, bytes }, old ? 'removed an expired quarantine' : 'removed a quarantine to stay within the size limit');
+      log.info(
+        { path, bytes },
+        old ? 'removed an expired quarantine' : 'removed a quarantine to stay within the size limit',
+      );
     } else {
       keptBytes += bytes;
     }

@@ -4,7 +4,7 @@
  */
 import type { AgentHost } from '../host/agent-host.js';
 import { findDamage } from './find-damage.js';
-import { exitFacts, type LoggedExits, noExits, readThrough, tailOfLog } from './local-facts.js';
+import { exitFacts, findDatabaseReadError, type LoggedExits, noExits, tailOfLog } from './local-facts.js';
 import type { ExitFacts, ServiceFacts } from './plan/observed-state.js';
 import { corruptExitsMin } from './plan/rejoin-evidence.js';
 
@@ -49,7 +49,7 @@ export class RecentExits {
     if (isNextExit || (kind === 'restarting' && ageMs >= exitsMs) || (isNew && ageMs >= lastExitMs))
       await this.readLog(exitId);
     const { code, corruptInARow, unexplained } = this.said;
-    if (code === 'boltFault') this.disk ??= this.read(() => readThrough(this.host.files, dataDir));
+    if (code === 'boltFault') this.disk ??= this.read(() => findDatabaseReadError(this.host.files, dataDir));
     if (corruptInARow >= corruptExitsMin || unexplained < corruptExitsMin) return;
     const isOld = this.damage?.result !== undefined && this.nowMs - this.damage.atMs > searchAgainMs;
     if (this.damage === undefined || isOld) this.damage = this.read(() => findDamage(this.host, dataDir));

@@ -10,7 +10,7 @@ import type { HealStore } from './memory.js';
 import type { Store, StoredIdentity } from './store.js';
 
 /** Source of randomness for names and jitter. */
-export interface Chance {
+export interface RandomSource {
   uuid(): string;
   /** Returns a number in [0, 1). */
   fraction(): number;
@@ -53,7 +53,7 @@ export interface AgentHost {
   readonly store: Store;
   readonly heal: HealStore;
   readonly log: Logger;
-  readonly chance: Chance;
+  readonly chance: RandomSource;
   readonly machine: Machine;
   readonly peers: PeerLinks;
   /** Returns the etcd version that the next start will use, such as `3.5.30`, or undefined if unknown. */

@@ -16,7 +16,7 @@ export function withReadCache(files: Files, clock: Pick<Clock, 'now'>): Files {
 
   async function kept<T>(how: string, path: string, read: () => Promise<T>): Promise<T> {
     const key = `${how} ${path}`;
-    const state = versionOf(await files.stat(path), clock);
+    const state = fileChangeTag(await files.stat(path), clock);
     const before = known.get(key);
     if (state !== undefined && before?.state === state) return before.value as T;
     const value = await read();
@@ -34,7 +34,7 @@ export function withReadCache(files: Files, clock: Pick<Clock, 'now'>): Files {
 }
 
 /** Returns a tag that changes whenever the file does, or undefined if changes cannot be detected reliably. */
-export function versionOf(status: FileStatus, clock: Pick<Clock, 'now'>): string | undefined {
+export function fileChangeTag(status: FileStatus, clock: Pick<Clock, 'now'>): string | undefined {
   if (!('changedMs' in status) || status.changedMs === undefined) return undefined;
   const { dev, ino, size, changedMs } = status;
   return clock.now().getTime() - changedMs > timestampPrecisionMs

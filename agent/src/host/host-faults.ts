@@ -38,7 +38,9 @@ export function asFault(error: unknown, { services }: Services): unknown {
     return new Fault('failed', error.message, `on that host: ${status}${logCommand}`, { cause: error });
   }
   if (error instanceof EtcdError)
-    return new Fault('failed', `etcd request failed: ${error.message}`, 'coordinator status', { cause: error });
+    return new Fault('failed', `etcd request failed: ${error.message}`, 'coordinator status', {
+      cause: error,
+    });
   if (error instanceof StateError || error instanceof PkiError || error instanceof EtcdConfError) {
     return new Fault('failed', error.message, undefined, { cause: error });
   }

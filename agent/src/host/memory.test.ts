@@ -1,9 +1,9 @@
 /** Tests the expiry of an operator's replacement request. */
 import { expect, it } from 'vitest';
-import { standingOrder } from './memory.js';
+import { pendingReplaceRequest } from './memory.js';
 
 const order = { by: 'ann', at: '2030-01-01T12:00:00.000Z' };
-const at = (time: string) => standingOrder({ order }, Date.parse(`2030-01-01T${time}.000Z`));
+const at = (time: string) => pendingReplaceRequest({ order }, Date.parse(`2030-01-01T${time}.000Z`));
 
 it('ten minutes, and then nobody expects it any more', () => {
   expect([at('12:00:00'), at('12:09:59'), at('12:10:00')]).toEqual([order, order, undefined]);
@@ -14,5 +14,5 @@ it('not at a time long before it, which a clock that was set back shows', () => 
 });
 
 it('none is none', () => {
-  expect(standingOrder({}, 0)).toBeUndefined();
+  expect(pendingReplaceRequest({}, 0)).toBeUndefined();
 });

@@ -50,7 +50,7 @@ const positionsSchema = z.strictObject({
 });
 export type RememberedPosition = z.infer<typeof positionsSchema>['members'][number];
 /** Member observations that must survive an agent restart. */
-export type Remembered = Pick<z.infer<typeof positionsSchema>, 'members' | 'served'>;
+export type StoredObservations = Pick<z.infer<typeof positionsSchema>, 'members' | 'served'>;
 
 /**
  * A replacement request expires if it cannot start within this time, because a later replacement would surprise the
@@ -62,7 +62,10 @@ const orderMsMax = 10 * 60_000;
  * Returns the replacement request unless it has expired. Uses wall-clock time, because monotonic time does not survive
  * a restart. A request dated far in the future also counts as expired, because its age is unknown.
  */
-export function standingOrder({ order }: Pick<HealMemory, 'order'>, wallMs: number): HealMemory['order'] {
+export function pendingReplaceRequest(
+  { order }: Pick<HealMemory, 'order'>,
+  wallMs: number,
+): HealMemory['order'] {
   return order !== undefined && Math.abs(wallMs - Date.parse(order.at)) < orderMsMax ? order : undefined;
 }
 
@@ -123,11 +126,11 @@ export class HealStore {
     this.repair = { journal: undefined };
   }
 
-  async remembered(): Promise<Remembered> {
+  async remembered(): Promise<StoredObservations> {
     return (await this.json(this.paths.positions, positionsSchema)) ?? { members: [] };
   }
 
-  async keepRemembered({ members, served }: Remembered): Promise<void> {
+  async keepRemembered({ members, served }: StoredObservations): Promise<void> {
     const kept = { schema: 1, members: members.slice(-positionsMax) };
     await this.write(this.paths.positions, served === undefined ? kept : { ...kept, served });
   }

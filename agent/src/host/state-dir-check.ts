@@ -20,7 +20,9 @@ export async function refuseForeignStateDir(files: Files, path: string): Promise
   const names = await files.list(path);
   if (names.some((name) => ownName.test(name)) || names.every((name) => beginningName.test(name))) return;
   throw Object.assign(
-    new Error(`${path} (stateDir) is not empty and is not an etcd-agent state directory; it was left unchanged`),
+    new Error(
+      `${path} (stateDir) is not empty and is not an etcd-agent state directory; it was left unchanged`,
+    ),
     { next: 'set stateDir in agent.yaml, or --state-dir, to an empty or new directory' },
   );
 }

@@ -1,7 +1,7 @@
 /** Checks whether it is safe to install a different etcd on this host. */
 
 import type { AgentHost } from '../host/agent-host.js';
-import { judgeDataDir } from '../member/data-dir.js';
+import { classifyDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 
 /**
@@ -18,7 +18,7 @@ export async function installBlocker(host: AgentHost): Promise<string | undefine
   if (record?.stage === 'begun') return `${record.path} is a member's data directory`;
   if (spec === undefined) return undefined;
   if (spec.hold !== undefined) return `operation ${spec.hold.id} is in progress (${spec.hold.command})`;
-  const view = await judgeDataDir(files, spec.etcd, { record, spec });
+  const view = await classifyDataDir(files, spec.etcd, { record, spec });
   return view.kind === 'ours' && view.wal.kind !== 'none'
     ? `${spec.etcd.dataDir} contains member data`
     : undefined;

@@ -20,7 +20,7 @@ import {
 import { Fault, type InstalledFile, installedFileSchema } from '@etcd-agent/protocol';
 import { partialPath } from '../host/file-upload.js';
 import { optionalText } from '../host/optional-text.js';
-import { factsOf } from '../member/etcd-program.js';
+import { inspectEtcdBinary } from '../member/etcd-program.js';
 import { elfArchitecture, elfHeadBytes } from './elf.js';
 import { UnpackError, unpackEtcd } from './unpack.js';
 import { incomingDirectory } from './upload-etcd.js';
@@ -109,7 +109,11 @@ export async function installFile(install: FileInstall): Promise<InstalledFile> 
 
 async function verify({ files, sha256 }: FileInstall, part: string): Promise<void> {
   if (!(await files.exists(part)))
-    throw new Fault('refused', 'this file has not been uploaded, or is already installed', 'run the same command again');
+    throw new Fault(
+      'refused',
+      'this file has not been uploaded, or is already installed',
+      'run the same command again',
+    );
   const found = await sha256OfFile(part);
   if (found === sha256) return;
   throw new Fault(
@@ -140,7 +144,7 @@ async function versionOf(files: Files, directory: string): Promise<string> {
       `the uploaded etcd is built for ${built ?? 'a non-Linux platform'}, but this host is ${process.arch}`,
       wrongFile,
     );
-  const facts = await factsOf(etcd);
+  const facts = await inspectEtcdBinary(etcd);
   if (facts.kind === 'found') return facts.version;
   throw new Fault(
     'failed',

@@ -110,7 +110,10 @@ export class PackageInstaller {
     if (manager === 'apt') {
       const status = await this.packageStatus();
       if (status !== 'installed' && status !== 'not-installed' && status !== 'config-files') {
-        log.warn({ status }, 'an etcd installation was interrupted; run coordinator etcd install to complete it');
+        log.warn(
+          { status },
+          'an etcd installation was interrupted; run coordinator etcd install to complete it',
+        );
         return;
       }
     }

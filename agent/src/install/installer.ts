@@ -6,7 +6,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import { type AnnouncedFile, receivePiece } from '../host/file-upload.js';
 import type { Mutex } from '../host/mutex.js';
 import { SingleTask } from '../host/single-task.js';
-import { currentEtcd, etcdFacts, etcdsDirectory } from '../member/etcd-program.js';
+import { currentEtcd, etcdFacts, etcdVersionsDirectory } from '../member/etcd-program.js';
 import { ensureAccount } from './account.js';
 import { installBlocker } from './install-blocker.js';
 import { findInstalled, installedFile, installFile } from './install-file.js';
@@ -125,7 +125,11 @@ export class Installer {
     const { host } = this;
     const before = await etcdFacts(host);
     if (before.kind === 'broken')
-      throw new Fault('refused', before.why, `check ${before.path}; the agent does not replace an existing etcd binary`);
+      throw new Fault(
+        'refused',
+        before.why,
+        `check ${before.path}; the agent does not replace an existing etcd binary`,
+      );
     const unfinished = await this.packages.unfinished();
     if (before.kind === 'missing' || unfinished) {
       await this.refuseWhereBlocked();
@@ -139,7 +143,7 @@ export class Installer {
   }
 
   private get etcds(): string {
-    return etcdsDirectory(this.host);
+    return etcdVersionsDirectory(this.host);
   }
 
   private async refuseWhereBlocked(): Promise<void> {

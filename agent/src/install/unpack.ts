@@ -101,7 +101,9 @@ function programName(header: Headers, { programBytesMax }: UnpackLimits): string
   if (header.type !== 'file' && header.type !== 'contiguous-file')
     throw new UnpackError(`archive entry ${name} is a ${header.type ?? 'special entry'}, not a file`);
   if ((header.size ?? 0) > programBytesMax)
-    throw new UnpackError(`archive entry ${name} is ${header.size} bytes, which exceeds the limit of ${programBytesMax}`);
+    throw new UnpackError(
+      `archive entry ${name} is ${header.size} bytes, which exceeds the limit of ${programBytesMax}`,
+    );
   return name;
 }
 

@@ -4,7 +4,7 @@ import { switchLink } from '@etcd-agent/platform';
 import { Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { installConf } from '../member/etcd-files.js';
-import { currentEtcd, etcdsDirectory, packagedEtcd, versionAt } from '../member/etcd-program.js';
+import { currentEtcd, etcdVersionsDirectory, packagedEtcd, versionAt } from '../member/etcd-program.js';
 import { etcdUnit } from '../member/etcd-unit.js';
 import { findInstalled } from './install-file.js';
 
@@ -12,13 +12,16 @@ import { findInstalled } from './install-file.js';
 export type EtcdChoice = string;
 
 /** Returns the binary's path and version. Throws a Fault if it is not installed. */
-export async function findChoice(
+export async function resolveEtcdChoice(
   host: AgentHost,
   program: EtcdChoice,
 ): Promise<{ readonly path: string; readonly version: string }> {
   if (host.config.etcdBinary !== 'auto')
-    throw new Fault('refused', `agent.yaml sets etcdBinary to ${host.config.etcdBinary}, so no other etcd binary can be used`);
-  const directory = etcdsDirectory(host);
+    throw new Fault(
+      'refused',
+      `agent.yaml sets etcdBinary to ${host.config.etcdBinary}, so no other etcd binary can be used`,
+    );
+  const directory = etcdVersionsDirectory(host);
   const found = program === 'package' ? undefined : await findInstalled(host.files, directory, program);
   const path = found === undefined ? packagedEtcd : join(directory, found.name, 'etcd');
   const version = program === 'package' ? await versionAt(packagedEtcd) : found?.version;
@@ -46,6 +49,6 @@ export async function selectEtcd(host: AgentHost, program: EtcdChoice): Promise<
   else
     await switchLink(
       currentEtcd(host),
-      (await findInstalled(host.files, etcdsDirectory(host), program))!.name,
+      (await findInstalled(host.files, etcdVersionsDirectory(host), program))!.name,
     );
 }

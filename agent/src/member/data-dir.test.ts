@@ -23,8 +23,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { configSchema, pathsOf } from '../host/config.js';
 import { HealStore } from '../host/memory.js';
 import { Store } from '../host/store.js';
-import { linuxOutside } from '../linux-host.js';
-import { claimDataDir, judgeDataDir, quarantineDataDir, readWal } from './data-dir.js';
+import { linuxSystemPorts } from '../linux-host.js';
+import { claimDataDir, classifyDataDir, quarantineDataDir, readWal } from './data-dir.js';
 import { quarantine, startEtcd } from './start-etcd.js';
 
 // These tests use the real file system. They do not involve etcd, so the service manager is a stub that counts calls.
@@ -68,7 +68,7 @@ beforeEach(async () => {
     log: silentLogger,
     heal: new HealStore(linuxFiles, paths),
     installedEtcd: async () => undefined,
-    ...linuxOutside(),
+    ...linuxSystemPorts(),
   };
   await store.prepare();
 });
@@ -242,7 +242,7 @@ function dataDir(): string {
 
 async function judge() {
   const [record, known] = await Promise.all([host.store.dataDirRecord(), host.store.spec()]);
-  return judgeDataDir(linuxFiles, { dataDir: dataDir() }, { record, spec: known });
+  return classifyDataDir(linuxFiles, { dataDir: dataDir() }, { record, spec: known });
 }
 
 function spec(): MemberSpec {

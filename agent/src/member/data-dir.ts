@@ -17,7 +17,7 @@ export interface Ownership {
 }
 
 /** Classifies the data directory. Unexpected contents are reported in the result rather than thrown. */
-export async function judgeDataDir(
+export async function classifyDataDir(
   files: Files,
   { dataDir }: { readonly dataDir: string },
   { record, spec }: Ownership,
@@ -76,7 +76,7 @@ export async function claimDataDir(
   const { files, store } = host;
   const { dataDir } = spec.etcd;
   const record = await store.dataDirRecord();
-  const view = await judgeDataDir(files, spec.etcd, { record, spec });
+  const view = await classifyDataDir(files, spec.etcd, { record, spec });
   if (view.kind === 'ours' && view.bootstrapId === spec.cluster.bootstrapId && record !== undefined) return;
   if (view.kind !== 'missing' && view.kind !== 'empty' && view.kind !== 'ours') {
     throw new Fault(

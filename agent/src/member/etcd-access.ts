@@ -7,7 +7,7 @@ import { type AgentHost, etcdAccount } from '../host/agent-host.js';
  * Uses mode 0750 for the directory and 0640 for keys, with group etcd. If etcd runs as the agent's user, uses 0700 and
  * 0600.
  */
-export async function accessOf(
+export async function etcdFilePermissions(
   host: AgentHost,
 ): Promise<{ directory: WriteOptions; public: WriteOptions; secret: WriteOptions }> {
   const account = await etcdAccount(host);

@@ -5,7 +5,7 @@ import { linuxAccounts, linuxFiles, silentLogger, systemClock } from '@etcd-agen
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { AgentHost } from '../host/agent-host.js';
 import { configSchema, pathsOf } from '../host/config.js';
-import { keepForeignPems } from './etcd-files.js';
+import { backUpForeignPems } from './etcd-files.js';
 
 let dir: string;
 let host: AgentHost;
@@ -31,8 +31,8 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
 it('a key that somebody else put in place is kept beside, private, however often it is tried', async () => {
   writeFileSync(host.paths.etcdKey, 'the only copy');
-  await keepForeignPems(host);
-  await keepForeignPems(host);
+  await backUpForeignPems(host);
+  await backUpForeignPems(host);
   expect(readdirSync(join(dir, 'etc'))).toEqual(['etcd-key.pem', 'etcd-key.pem.before-etcd-agent']);
   expect(readFileSync(`${host.paths.etcdKey}.before-etcd-agent`, 'utf8')).toBe('the only copy');
   expect(await linuxFiles.stat(`${host.paths.etcdKey}.before-etcd-agent`)).toMatchObject({ mode: 0o600 });
@@ -40,9 +40,9 @@ it('a key that somebody else put in place is kept beside, private, however often
 
 it('a second one does not replace the first', async () => {
   writeFileSync(host.paths.etcdKey, 'first');
-  await keepForeignPems(host);
+  await backUpForeignPems(host);
   writeFileSync(host.paths.etcdKey, 'second');
-  await keepForeignPems(host);
+  await backUpForeignPems(host);
   const kept = readdirSync(join(dir, 'etc')).filter((name) => name.includes('before'));
   expect(kept.map((name) => readFileSync(join(dir, 'etc', name), 'utf8')).sort()).toEqual([
     'first',

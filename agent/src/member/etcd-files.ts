@@ -3,8 +3,8 @@
  * copies in the state directory.
  */
 import {
+  checkVersionSupport,
   type EtcdVersion,
-  judgeVersion,
   parseEnvFile,
   parseEtcdVersion,
   renderEtcdConf,
@@ -16,8 +16,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { AgentPaths } from '../host/config.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
 import { optionalText } from '../host/optional-text.js';
-import { accessOf } from './etcd-access.js';
-import { damagedRevocationLists, hasRevocationLists, placeRevocationLists } from './revocation-files.js';
+import { etcdFilePermissions } from './etcd-access.js';
+import { damagedRevocationLists, hasRevocationLists, installRevocationFiles } from './revocation-files.js';
 
 const stateKey = 'ETCD_INITIAL_CLUSTER_STATE';
 
@@ -35,9 +35,9 @@ export interface NodePems {
  * Backs up existing PEM files before the agent first overwrites them, because they may be the only copy of a key.
  * Idempotent.
  */
-export async function keepForeignPems(host: AgentHost): Promise<void> {
+export async function backUpForeignPems(host: AgentHost): Promise<void> {
   const { paths } = host;
-  const access = await accessOf(host);
+  const access = await etcdFilePermissions(host);
   for (const path of [
     paths.etcdKey,
     paths.peerKey,
@@ -66,7 +66,7 @@ async function keepForeign({ files, clock }: AgentHost, path: string, options: W
  */
 export async function installPems(host: AgentHost, pems: NodePems): Promise<void> {
   const { files, paths } = host;
-  const access = await accessOf(host);
+  const access = await etcdFilePermissions(host);
   await files.makeDirectory(paths.etcdConfigDir, access.directory);
   await Promise.all([
     files.writeAtomic(paths.etcdKey, pems.etcdKey, access.secret),
@@ -78,7 +78,7 @@ export async function installPems(host: AgentHost, pems: NodePems): Promise<void
     files.writeAtomic(paths.etcdCert, pems.etcd, access.public),
     files.writeAtomic(paths.peerCert, pems.peer, access.public),
   ]);
-  await placeRevocationLists(host);
+  await installRevocationFiles(host);
 }
 
 /**
@@ -91,11 +91,11 @@ export async function installConf(
   state: 'new' | 'existing',
 ): Promise<boolean> {
   const { files, paths } = host;
-  const access = await accessOf(host);
+  const access = await etcdFilePermissions(host);
   const text = confText(host, spec, state, await startFacts(host, spec));
   const current = await optionalText(host.files, paths.etcdConf);
   if (current === text) return false;
-  if (current !== undefined && !current.startsWith(confHead))
+  if (current !== undefined && !current.startsWith(confHeader))
     await keepForeign(host, paths.etcdConf, access.secret);
   await files.makeDirectory(paths.etcdConfigDir, access.directory);
   await files.writeAtomic(paths.etcdConf, text, access.public);
@@ -109,7 +109,7 @@ export async function flipConfToExisting(host: AgentHost): Promise<void> {
   await files.writeAtomic(
     paths.etcdConf,
     replaceValues(text, { [stateKey]: 'existing' }),
-    (await accessOf(host)).public,
+    (await etcdFilePermissions(host)).public,
   );
 }
 
@@ -130,7 +130,7 @@ export async function viewConf(host: AgentHost): Promise<NodeObservation['conf']
 }
 
 /** Settings that etcd ignores once it has data. Differences in these do not count as damage. */
-export const beginningKeys = ['ETCD_INITIAL_CLUSTER', stateKey, 'ETCD_INITIAL_CLUSTER_TOKEN'];
+export const firstStartKeys = ['ETCD_INITIAL_CLUSTER', stateKey, 'ETCD_INITIAL_CLUSTER_TOKEN'];
 
 /** Returns the paths of etcd files that are missing or do not match `spec` and `pems`. */
 export async function damagedFiles(host: AgentHost, spec: MemberSpec, pems: NodePems): Promise<string[]> {
@@ -156,7 +156,7 @@ export async function damagedFiles(host: AgentHost, spec: MemberSpec, pems: Node
 
 const settingsOf = memoizeByText((conf) => {
   const { values } = parseEnvFile(conf);
-  return JSON.stringify([...values].filter(([key]) => !beginningKeys.includes(key)).sort());
+  return JSON.stringify([...values].filter(([key]) => !firstStartKeys.includes(key)).sort());
 });
 
 interface Wanted {
@@ -198,14 +198,15 @@ async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string
  */
 async function versionToStart(host: AgentHost, spec: MemberSpec): Promise<EtcdVersion> {
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');
-  if (installed !== undefined && judgeVersion(installed).kind !== 'refuse') return installed;
+  if (installed !== undefined && checkVersionSupport(installed).kind !== 'refuse') return installed;
   const version = parseEtcdVersion(spec.etcd.version);
-  if (version === undefined) throw new Fault('invalidParams', `${spec.etcd.version} is not a valid etcd version`);
+  if (version === undefined)
+    throw new Fault('invalidParams', `${spec.etcd.version} is not a valid etcd version`);
   return version;
 }
 
 /** Header that identifies an etcd.conf written by the agent. */
-export const confHead = '# Written by etcd-agent';
+export const confHeader = '# Written by etcd-agent';
 
 function confText(
   host: AgentHost,
@@ -233,7 +234,7 @@ function confText(
     },
     version,
   );
-  return `${confHead} for generation ${spec.generation}: changes made by hand are overwritten.\n${body}`;
+  return `${confHeader} for generation ${spec.generation}: changes made by hand are overwritten.\n${body}`;
 }
 
 type Defined<T> = { [K in keyof T]: Exclude<T[K], undefined> };

@@ -22,7 +22,7 @@ type Where = Pick<AgentHost, 'config' | 'paths' | 'services'>;
  * Returns the directory for file-based installations. It has a subdirectory per version and a `current` symlink to the
  * active one.
  */
-export function etcdsDirectory({ config, paths, services }: Where): string {
+export function etcdVersionsDirectory({ config, paths, services }: Where): string {
   // An unprivileged agent may only be able to write to its state directory, which etcd can read if it runs as the same
   // user.
   return services.kind === 'process' && config.etcdUser === '' ? paths.privateEtcdDir : sharedDirectory;
@@ -30,7 +30,7 @@ export function etcdsDirectory({ config, paths, services }: Where): string {
 
 /** Returns the path of the symlink to the active version. */
 export function currentEtcd(host: Where): string {
-  return join(etcdsDirectory(host), 'current');
+  return join(etcdVersionsDirectory(host), 'current');
 }
 
 /** Returns the binary to start. The path goes through the symlink, so that upgrades do not change the unit. */
@@ -44,7 +44,7 @@ export async function etcdProgram(host: Where & Pick<AgentHost, 'files'>): Promi
 
 /** Inspects the binary that the next start will use. */
 export async function etcdFacts(host: Where & Pick<AgentHost, 'files'>): Promise<EtcdProgram> {
-  return factsOf(await etcdProgram(host));
+  return inspectEtcdBinary(await etcdProgram(host));
 }
 
 /** Cached version of the most recently inspected binary. */
@@ -58,7 +58,7 @@ export async function versionAt(path: string): Promise<string | undefined> {
   const file = await identityOf(path);
   if (file === undefined) return undefined;
   if (known?.file === file) return known.version;
-  const facts = await factsOf(path);
+  const facts = await inspectEtcdBinary(path);
   return facts.kind === 'found' ? facts.version : undefined;
 }
 
@@ -69,7 +69,7 @@ async function identityOf(path: string): Promise<string | undefined> {
 }
 
 /** Runs the binary at `path` to get its version. */
-export async function factsOf(path: string): Promise<EtcdProgram> {
+export async function inspectEtcdBinary(path: string): Promise<EtcdProgram> {
   const file = await identityOf(path);
   const result = await runProgram(path, ['--version'], { timeoutMs: versionMsMax });
   if (result.kind === 'notStarted' && result.code === 'ENOENT') return { kind: 'missing', path };

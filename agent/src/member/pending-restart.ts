@@ -3,7 +3,7 @@ import { parseEnvFile } from '@etcd-agent/etcd';
 import { readStartedWith, wouldStartWith } from '@etcd-agent/platform';
 import type { MemberSpec, NodeObservation } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import { beginningKeys } from './etcd-files.js';
+import { firstStartKeys } from './etcd-files.js';
 import { etcdUnit } from './etcd-unit.js';
 
 /** Returns undefined if no start was recorded or a file cannot be read. */
@@ -29,6 +29,6 @@ export async function pendingRestart(
 function changedSettings(running: string, next: string): string[] {
   const [before, after] = [parseEnvFile(running).values, parseEnvFile(next).values];
   return [...new Set([...before.keys(), ...after.keys()])]
-    .filter((key) => !beginningKeys.includes(key) && before.get(key) !== after.get(key))
+    .filter((key) => !firstStartKeys.includes(key) && before.get(key) !== after.get(key))
     .sort();
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createAuthority, createRevocationList, isRevocationListOf, revokedSerials } from '@etcd-agent/pki';
 import { Fault, type Revocations } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import { accessOf } from './etcd-access.js';
+import { etcdFilePermissions } from './etcd-access.js';
 
 const bytesMax = 4 * 1024 * 1024;
 
@@ -59,7 +59,7 @@ export async function extendRevocationLists(host: AgentHost, added: Revocations)
       await host.files.writeAtomic(copy, await createRevocationList(signer, entries, now), { mode: 0o600 });
     }),
   );
-  await placeRevocationLists(host);
+  await installRevocationFiles(host);
 }
 
 /**
@@ -89,8 +89,8 @@ export async function readSignedLists(
 }
 
 /** Installs the agent's copies for etcd, if they exist. */
-export async function placeRevocationLists(host: AgentHost): Promise<void> {
-  const access = await accessOf(host);
+export async function installRevocationFiles(host: AgentHost): Promise<void> {
+  const access = await etcdFilePermissions(host);
   await Promise.all(
     Object.values(listsOf(host)).map(async ({ path, copy }) => {
       const bytes = await readList(host, copy);

@@ -5,7 +5,7 @@
 import { observeUntil } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
-import { claimDataDir, judgeDataDir, quarantineDataDir, recordDataDir } from './data-dir.js';
+import { claimDataDir, classifyDataDir, quarantineDataDir, recordDataDir } from './data-dir.js';
 import { effectiveSpec } from './effective-spec.js';
 import { installConf } from './etcd-files.js';
 import { killMs } from './stop-deadlines.js';
@@ -46,7 +46,7 @@ export async function startEtcd(
     );
   }
   const record = await store.dataDirRecord();
-  const view = await judgeDataDir(files, spec.etcd, { record, spec });
+  const view = await classifyDataDir(files, spec.etcd, { record, spec });
   const hasWal = view.kind === 'ours' && view.wal.kind === 'present';
   if (!hasWal) {
     const joined = memory.member?.bootstrapId === bootstrapId;
@@ -59,7 +59,7 @@ export async function startEtcd(
           : `The agent will remove and re-add the member: coordinator explain ${spec.node}`,
       );
     }
-    await claimDataDir(host, spec, await ownerOf(host));
+    await claimDataDir(host, spec, await etcdFileOwner(host));
     await installConf(host, spec, 'new');
     await writeForThisBoot(host, paths.firstStartPermit, spec.memberId);
   }
@@ -71,10 +71,10 @@ export async function startEtcd(
       `coordinator explain ${spec.node}`,
     );
   await rememberFileSystem(host, spec.etcd.dataDir);
-  await clearStart(host);
+  await markDiskVerified(host);
   await services.enable();
   await services.start();
-  await leftRest(host);
+  await waitForStartJob(host);
   return { started: true };
 }
 
@@ -87,7 +87,7 @@ async function rememberFileSystem({ machine, heal }: AgentHost, dataDir: string)
 }
 
 /** Records that the disk was verified during this boot, which allows the service manager to start etcd. */
-export async function clearStart(host: AgentHost): Promise<void> {
+export async function markDiskVerified(host: AgentHost): Promise<void> {
   await writeForThisBoot(host, host.paths.diskVerified, await host.machine.bootId());
 }
 
@@ -104,7 +104,7 @@ async function writeForThisBoot(
 
 // systemd queues a start job and evaluates the unit's conditions shortly afterward. Until then the unit appears
 // inactive, which would cause the permit to be revoked too early.
-export async function leftRest({ services, clock }: AgentHost): Promise<void> {
+export async function waitForStartJob({ services, clock }: AgentHost): Promise<void> {
   const atRest = ['inactive', 'conditionFailed', 'failed'];
   await observeUntil(
     () => services.observe(),
@@ -122,10 +122,13 @@ export async function quarantine(host: AgentHost, bootstrapId: string): Promise<
   const [spec, record] = await Promise.all([effectiveSpec(host), store.dataDirRecord()]);
   if (spec === undefined) return { movedTo: null };
   const { dataDir } = spec.etcd;
-  const view = await judgeDataDir(files, spec.etcd, { record, spec });
+  const view = await classifyDataDir(files, spec.etcd, { record, spec });
   const ours = view.kind === 'ours' && view.bootstrapId === bootstrapId;
   if (view.kind !== 'missing' && view.kind !== 'empty' && !ours) {
-    throw new Fault('refused', `data directory ${dataDir} does not belong to bootstrap ${bootstrapId} and was left alone`);
+    throw new Fault(
+      'refused',
+      `data directory ${dataDir} does not belong to bootstrap ${bootstrapId} and was left alone`,
+    );
   }
   await services.stop(killMs);
   await files.remove(paths.firstStartPermit);
@@ -137,7 +140,7 @@ export async function quarantine(host: AgentHost, bootstrapId: string): Promise<
  * Returns the owner of etcd's files, or undefined if etcd runs as the agent's user. Throws a Fault if the account is
  * missing.
  */
-export async function ownerOf(host: AgentHost) {
+export async function etcdFileOwner(host: AgentHost) {
   const account = await etcdAccount(host);
   if (account.kind === 'missing') {
     throw new Fault(

@@ -10,4 +10,4 @@
 export const killMs = 0;
 
 /** Used when clients will fail over to another member or reconnect shortly. */
-export const orderlyMsMax = 2_000;
+export const gracefulStopMsMax = 2_000;

@@ -9,7 +9,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { Mutex } from '../host/mutex.js';
 import { readWal, recordDataDir } from '../member/data-dir.js';
 import { installConf } from '../member/etcd-files.js';
-import { ownerOf } from '../member/start-etcd.js';
+import { etcdFileOwner } from '../member/start-etcd.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData } from './quarantine.js';
@@ -57,7 +57,7 @@ async function restoreDataDir(
       'refused',
       `the members ${nodes.join(', ')} do not match cluster ${spec.cluster.clusterId}`,
     );
-  const owner = await ownerOf(host);
+  const owner = await etcdFileOwner(host);
   await files.makeDirectory(
     spec.etcd.dataDir,
     owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner },

@@ -8,7 +8,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import { readWal, recordDataDir } from '../member/data-dir.js';
 import { installConf } from '../member/etcd-files.js';
 import { findQuarantine } from '../member/find-quarantine.js';
-import { ownerOf } from '../member/start-etcd.js';
+import { etcdFileOwner } from '../member/start-etcd.js';
 import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData, quarantineForOperation, stopEtcd } from './quarantine.js';
 
@@ -30,7 +30,7 @@ export async function putBackQuarantine(host: AgentHost, operation: string): Pro
     return { putBack: false };
   }
   await quarantineForOperation(host, operation);
-  const owner = await ownerOf(host);
+  const owner = await etcdFileOwner(host);
   await host.files.makeDirectory(dataDir, owner === undefined ? { mode: 0o700 } : { mode: 0o700, owner });
   await recordDataDir(host, spec, 'retired');
   await host.files.move(join(kept.path, 'member'), join(dataDir, 'member'));
@@ -43,7 +43,10 @@ async function recordPutBack(host: AgentHost, spec: OperationSpec<'undo'>): Prom
   const { bootstrapId, clusterId } = spec.cluster;
   const wal = await readWal(host.files, join(spec.etcd.dataDir, 'member', 'wal'));
   if (wal.kind !== 'present' || wal.clusterId !== clusterId)
-    throw new Fault('failed', `${spec.etcd.dataDir} does not contain the expected WAL for cluster ${clusterId}`);
+    throw new Fault(
+      'failed',
+      `${spec.etcd.dataDir} does not contain the expected WAL for cluster ${clusterId}`,
+    );
   await host.heal.change((memory) => ({ ...memory, member: { bootstrapId, memberId: wal.memberId } }));
   // Discard any repair that the operation interrupted. It starts over if it is still needed.
   if ((await host.heal.journal())?.bootstrapId === bootstrapId) await host.heal.closeJournal();

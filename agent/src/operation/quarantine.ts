@@ -5,7 +5,7 @@
 import { type ClusterOperation, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import { walTail } from '../heal/local-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { isContent, judgeDataDir, moveAside, recordDataDir } from '../member/data-dir.js';
+import { classifyDataDir, isContent, moveAside, recordDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 import { findQuarantine } from '../member/find-quarantine.js';
 import { killMs } from '../member/stop-deadlines.js';
@@ -58,7 +58,7 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
   const { files, store } = host;
   const { dataDir } = spec.etcd;
   const record = await store.dataDirRecord();
-  const view = await judgeDataDir(files, spec.etcd, { record, spec });
+  const view = await classifyDataDir(files, spec.etcd, { record, spec });
   switch (view.kind) {
     case 'missing':
     case 'empty':
@@ -103,7 +103,7 @@ export async function observeOperation(host: AgentHost, operation: string): Prom
   if (spec === undefined)
     throw new Fault('refused', 'this node has no member spec yet', 'coordinator bootstrap');
   const [dataDir, kept, journal, fileSystem, freeBytes] = await Promise.all([
-    host.store.dataDirRecord().then((record) => judgeDataDir(host.files, spec.etcd, { record, spec })),
+    host.store.dataDirRecord().then((record) => classifyDataDir(host.files, spec.etcd, { record, spec })),
     findQuarantine(host, spec, operation),
     host.heal.journal(),
     fileSystemOf(host, spec),

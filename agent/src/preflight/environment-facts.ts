@@ -2,12 +2,12 @@
  * Finds environment variables that will have no effect on etcd: proxy settings, which it never uses, and values in
  * operator drop-ins (systemctl edit etcd) that etcd.conf overrides.
  */
-import { alwaysInConf, parseEnvFile, parseUnit } from '@etcd-agent/etcd';
+import { parseEnvFile, parseUnit, requiredConfVariables } from '@etcd-agent/etcd';
 import { conflictingVariables, proxyVariablesIn, type UnitReading } from '@etcd-agent/platform';
 import type { PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { optionalText } from '../host/optional-text.js';
-import { confHead } from '../member/etcd-files.js';
+import { confHeader } from '../member/etcd-files.js';
 
 type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;
 
@@ -21,7 +21,7 @@ export async function environmentFacts(
   const conf = (await optionalText(files, paths.etcdConf).catch(() => undefined)) ?? '';
   const decided = new Set([
     ...conflictingVariables,
-    ...(conf.startsWith(confHead) ? parseEnvFile(conf).values.keys() : alwaysInConf),
+    ...(conf.startsWith(confHeader) ? parseEnvFile(conf).values.keys() : requiredConfVariables),
   ]);
   const overridden = await Promise.all(
     dropIns.map(async (file) => {

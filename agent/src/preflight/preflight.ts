@@ -18,7 +18,7 @@ import {
 import type { AgentMethods, EndpointAddress, Params, PortState, PreflightFacts } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
 import { optionalText } from '../host/optional-text.js';
-import { judgeDataDir } from '../member/data-dir.js';
+import { classifyDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 import { etcdFacts, etcdProgram } from '../member/etcd-program.js';
 import { viewService } from '../member/view-service.js';
@@ -69,7 +69,7 @@ export class Preflight {
       this.listen(params.client, params.nonce, etcdRuns),
       this.listen(params.peer, params.nonce, etcdRuns),
     ]);
-    const dataDir = await judgeDataDir(files, params, { record, spec });
+    const dataDir = await classifyDataDir(files, params, { record, spec });
     // The disk check writes a temporary file, which is not allowed in a directory that we do not own.
     const mayWrite = dataDir.kind !== 'foreign' && dataDir.kind !== 'unknown';
     const [etcd, unit, environment, disk, memory, account, snapshots] = await Promise.all([

@@ -10,7 +10,7 @@ import { certificateViews } from '../certificates/node-keys.js';
 import { completePems } from '../certificates/stored-pems.js';
 import { filesFacts } from '../heal/local-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { judgeDataDir } from '../member/data-dir.js';
+import { classifyDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 import { viewConf } from '../member/etcd-files.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
@@ -45,7 +45,7 @@ export async function observeLocal(
     lookAtService(),
     spec === undefined
       ? ({ kind: 'unknown', why: 'this node has no spec yet' } as const)
-      : judgeDataDir(files, spec.etcd, { record, spec }),
+      : classifyDataDir(files, spec.etcd, { record, spec }),
     viewConf(host),
     files.exists(paths.firstStartPermit),
   ]);

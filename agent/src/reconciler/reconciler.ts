@@ -9,9 +9,9 @@ import { withReadCache } from '../host/cached-files.js';
 import { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/store.js';
 import { execute } from '../member/execute.js';
-import { FollowedLog } from '../member/followed-log.js';
 import type { Local } from '../member/plan/local.js';
 import { plan, type Waiting } from '../member/plan/plan.js';
+import { WalTracker } from '../member/wal-tracker.js';
 import { TrialWatch } from '../rollback/trial-watch.js';
 import type { LoopHeartbeat } from '../watchdog/stalled-loops.js';
 import { type LocalView, observeLocal } from './observe.js';
@@ -59,7 +59,7 @@ export async function startReconciler(
     wake.abort();
   };
 
-  const followedLog = new FollowedLog(host);
+  const followedLog = new WalTracker(host);
   await followedLog.takeOver();
   await noteUncheckedDisk(host);
   const healer = await Healer.open(host, identity, mutex, onStart, followedLog, parts);

@@ -3,7 +3,7 @@ import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { type EtcdChoice, useEtcd } from '../install/use-etcd.js';
 import { startEtcd } from '../member/start-etcd.js';
-import { orderlyMsMax } from '../member/stop-deadlines.js';
+import { gracefulStopMsMax } from '../member/stop-deadlines.js';
 import { viewService } from '../member/view-service.js';
 import type { Reconciler } from './reconciler.js';
 
@@ -14,7 +14,7 @@ export async function restartEtcd(
   program?: EtcdChoice,
 ): Promise<void> {
   const { pid } = viewService(await host.services.observeCached());
-  await host.services.stop(orderlyMsMax);
+  await host.services.stop(gracefulStopMsMax);
   await useEtcd(host, spec, program);
   // Run the same disk check as for any other start. If this start fails, healing takes over.
   await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart(pid));

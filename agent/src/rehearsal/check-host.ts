@@ -46,7 +46,10 @@ export async function checkHost(
   return { problems, awaitsProbe, databaseBytes };
 }
 
-const reasons = { inUse: 'the port is in use by another program', notLocal: 'the address is not on this host' };
+const reasons = {
+  inUse: 'the port is in use by another program',
+  notLocal: 'the address is not on this host',
+};
 
 /** Returns the endpoints that the member has bound or may bind at any moment. */
 async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {

@@ -10,8 +10,8 @@ import { opensslRejection, presentChains, requestRejection } from '@etcd-agent/p
 import type { AgentMethods, Params, RehearsalResult, RehearsedSettings } from '@etcd-agent/protocol';
 import type { IssuedCertificates } from '../certificates/node-keys.js';
 import { checkCertificates } from '../certificates/node-keys.js';
-import type { Trusted } from '../certificates/running-authorities.js';
-import { runningAuthorities, trustHasEnded } from '../certificates/running-authorities.js';
+import type { TrustedCaBundles } from '../certificates/running-authorities.js';
+import { hasLoadedCaExpired, runningAuthorities } from '../certificates/running-authorities.js';
 import type { KeyName } from '../certificates/stored-pems.js';
 import { readKey } from '../certificates/stored-pems.js';
 import type { AgentHost } from '../host/agent-host.js';
@@ -23,7 +23,7 @@ import { diskSpaceProblem, findProblem } from './throwaway-etcd.js';
 
 interface Chain extends TlsIdentity {
   readonly name: string;
-  readonly authority: keyof Trusted;
+  readonly authority: keyof TrustedCaBundles;
   readonly roles: readonly TlsRole[];
 }
 
@@ -73,7 +73,7 @@ async function presentToEtcd(
   host: AgentHost,
   etcd: ThrowawayEtcd,
   chains: readonly Chain[],
-  trust: Trusted,
+  trust: TrustedCaBundles,
   address: string,
 ): Promise<string | undefined> {
   const servers = chains.filter(({ roles }) => roles.includes('server'));
@@ -138,9 +138,9 @@ async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertifica
 async function trustsOf(
   host: AgentHost,
   { trusts, running }: Params<AgentMethods, 'pki.rehearse'>,
-): Promise<Trusted[]> {
+): Promise<TrustedCaBundles[]> {
   const applies =
-    running && (await host.services.observeCached()).kind === 'active' && !(await trustHasEnded(host));
+    running && (await host.services.observeCached()).kind === 'active' && !(await hasLoadedCaExpired(host));
   const loaded = applies ? await runningAuthorities(host) : undefined;
   if (
     loaded === undefined ||
@@ -150,7 +150,7 @@ async function trustsOf(
   return [...trusts, loaded];
 }
 
-function accept({ name, cert, authority }: Chain, role: TlsRole, trust: Trusted): string {
+function accept({ name, cert, authority }: Chain, role: TlsRole, trust: TrustedCaBundles): string {
   const [issuer, root] = [readCertificate(cert).issuerCN, readCertificate(trust[authority]).subject.CN].map(
     (text) => JSON.stringify(text),
   );

@@ -13,7 +13,7 @@ import {
 import type { RehearsedSettings } from '@etcd-agent/protocol';
 import { sizeText } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
-import { accessOf } from '../member/etcd-access.js';
+import { etcdFilePermissions } from '../member/etcd-access.js';
 import { createCredentials, type TemporaryCredentials } from '../snapshots/temporary-etcd.js';
 import { throwawayConf } from './plan/throwaway-settings.js';
 
@@ -91,7 +91,7 @@ async function withThrowawayEtcd<T>(
     environmentFile: file('etcd.conf'),
     logFile: file('etcd.log'),
   };
-  const access = await accessOf(host);
+  const access = await etcdFilePermissions(host);
   let log: FileHandle | undefined;
   let etcd: Throwaway | undefined;
   try {

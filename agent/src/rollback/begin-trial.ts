@@ -5,7 +5,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { Trial } from '../host/store.js';
 import { installedFile } from '../install/install-file.js';
 import type { EtcdChoice } from '../install/use-etcd.js';
-import { etcdsDirectory } from '../member/etcd-program.js';
+import { etcdVersionsDirectory } from '../member/etcd-program.js';
 
 type Settings = MemberSpec['etcd'];
 
@@ -63,7 +63,7 @@ export function sameSettings(a: Settings, b: Settings): boolean {
 
 async function replacedProgram(host: AgentHost, next: EtcdChoice | undefined): Promise<Trial['program']> {
   if (next === undefined) return undefined;
-  const choice = (await installedFile(host.files, etcdsDirectory(host)))?.sha256 ?? 'package';
+  const choice = (await installedFile(host.files, etcdVersionsDirectory(host)))?.sha256 ?? 'package';
   const version = await host.installedEtcd();
   return choice === next || version === undefined ? undefined : { choice, version };
 }

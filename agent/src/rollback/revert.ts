@@ -3,13 +3,13 @@ import { effectiveQuota } from '@etcd-agent/etcd';
 import type { Assessment } from '../heal/assessment.js';
 import { initialCluster } from '../heal/execute-heal.js';
 import type { Healer } from '../heal/healer.js';
-import { votersBut } from '../heal/membership-calls.js';
+import { healthyVotersExcept } from '../heal/membership-calls.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Trial } from '../host/store.js';
 import { useEtcd } from '../install/use-etcd.js';
 import { installConf } from '../member/etcd-files.js';
 import { startEtcd } from '../member/start-etcd.js';
-import { orderlyMsMax } from '../member/stop-deadlines.js';
+import { gracefulStopMsMax } from '../member/stop-deadlines.js';
 import { sameSettings } from './begin-trial.js';
 
 /** Restarts etcd with the last good settings and binary. */
@@ -29,7 +29,7 @@ export async function revertMember(
     return reverted();
   }
   if (cluster === undefined) return;
-  await host.services.stop(orderlyMsMax);
+  await host.services.stop(gracefulStopMsMax);
   await useEtcd(host, spec, trial.program?.choice);
   // If a guard blocks the start, healing takes over.
   try {
@@ -56,7 +56,7 @@ export async function revertCluster(
     observed: { cluster, own },
   } = assessment;
   if (cluster.kind === 'unknown') return;
-  const [admin] = votersBut(observation.endpoints, cluster.members, undefined);
+  const [admin] = healthyVotersExcept(observation.endpoints, cluster.members, undefined);
   if (admin === undefined) return;
   const peerURLs = trial.good.initialAdvertisePeerURLs;
   const entry = cluster.members.find(({ id }) => id === spec.memberId);

@@ -4,7 +4,7 @@ import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import type { IssuedCertificates } from '../certificates/node-keys.js';
 import { fingerprints, installCertificates, installedCertificates } from '../certificates/node-keys.js';
-import { trustHasEnded } from '../certificates/running-authorities.js';
+import { hasLoadedCaExpired } from '../certificates/running-authorities.js';
 import { completePems } from '../certificates/stored-pems.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from '../member/effective-spec.js';
@@ -77,11 +77,15 @@ async function install({ host, reconciler }: CallContext, issued: IssuedCertific
   const spec = await effectiveSpec(host);
   // etcd reads its CAs only at startup, and rejects every new connection once they have expired.
   if (
-    (await trustHasEnded(host)) &&
+    (await hasLoadedCaExpired(host)) &&
     spec !== undefined &&
     (await host.services.observe()).kind === 'active'
   ) {
-    await reconciler.healer.events.record('done', 'certificateEnds', 'restarting etcd because the CA it loaded has expired');
+    await reconciler.healer.events.record(
+      'done',
+      'certificateEnds',
+      'restarting etcd because the CA it loaded has expired',
+    );
     await restartEtcd(host, reconciler, spec);
   }
 }

@@ -3,15 +3,15 @@ import { rebootHost } from '@etcd-agent/platform';
 import type { AgentMethods, GuardView } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
 import type { z } from 'zod';
-import { membershipLock, underLock, whyNotLocked } from '../heal/cluster-lock.js';
+import { lockFailureReason, membershipLock, underLock } from '../heal/cluster-lock.js';
 import type { Healer } from '../heal/healer.js';
-import { votersBut } from '../heal/membership-calls.js';
-import { myId, runs } from '../heal/plan/conditions.js';
-import { countsWithout, failing, guardLosing } from '../heal/plan/guards.js';
+import { healthyVotersExcept } from '../heal/membership-calls.js';
+import { isEtcdRunning, myId } from '../heal/plan/conditions.js';
+import { countsWithout, failing, guardQuorumWithout } from '../heal/plan/guards.js';
 import { guardPrecedence, noClaim } from '../heal/plan/precedence.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { findChoice } from '../install/use-etcd.js';
-import { orderlyMsMax } from '../member/stop-deadlines.js';
+import { resolveEtcdChoice } from '../install/use-etcd.js';
+import { gracefulStopMsMax } from '../member/stop-deadlines.js';
 import type { Reconciler } from '../reconciler/reconciler.js';
 import { restartEtcd } from '../reconciler/restart-etcd.js';
 import { beginRestartTrial } from '../rollback/begin-trial.js';
@@ -32,7 +32,7 @@ export async function guardedRestart(
   const { by, program, generation, host: wholeHost = false } = request;
   if (wholeHost && host.services.kind !== 'systemd')
     throw new Fault('refused', 'cannot reboot the host: this agent does not run under systemd');
-  const version = program === undefined ? undefined : (await findChoice(host, program)).version;
+  const version = program === undefined ? undefined : (await resolveEtcdChoice(host, program)).version;
   const first = await judge(healer, request, version);
   let { guards } = first;
   let restarted = false;
@@ -52,7 +52,7 @@ export async function guardedRestart(
     await beginRestartTrial(host, judged.spec, program);
     if (!isAllowed()) return;
     // Stop etcd before releasing the lock, so that the other agents see that it is down.
-    if (wholeHost) await host.services.stop(orderlyMsMax);
+    if (wholeHost) await host.services.stop(gracefulStopMsMax);
     else await restartEtcd(host, reconciler, (await healer.spec())!, program);
     restarted = true;
   };
@@ -69,7 +69,7 @@ export async function guardedRestart(
         await restart(again, isLocked ? [] : [guardPrecedence(again.observed, noClaim)]);
       },
     );
-    if (locked.kind !== 'done') guards = [...guards, guard('lock', false, whyNotLocked(locked))];
+    if (locked.kind !== 'done') guards = [...guards, guard('lock', false, lockFailureReason(locked))];
   }
   // Delay the reboot until the response is sent. Hold the mutex so that healing does not start etcd in the meantime.
   if (restarted && wholeHost)
@@ -102,14 +102,20 @@ async function judge(
     guard(
       'noHold',
       spec.hold === undefined,
-      spec.hold === undefined ? 'no operation is in progress on this node' : `operation ${spec.hold.id} is in progress on this node`,
+      spec.hold === undefined
+        ? 'no operation is in progress on this node'
+        : `operation ${spec.hold.id} is in progress on this node`,
     ),
     guard(
       'noRepair',
       journal === undefined,
       journal === undefined ? 'no repair is in progress' : `a repair is in progress (${journal.stage})`,
     ),
-    guard('notFenced', fencedBy === undefined || fencedBy <= spec.generation, 'no newer cluster was detected'),
+    guard(
+      'notFenced',
+      fencedBy === undefined || fencedBy <= spec.generation,
+      'no newer cluster was detected',
+    ),
     guard(
       'answers',
       own.kind === 'answers' || version !== undefined || repair === true,
@@ -123,7 +129,7 @@ async function judge(
   const isRepair = repair === true && !('healthy' in own && own.healthy);
   // Skip the lock if the member is stopped or the cluster has no quorum. An unresponsive member does not qualify,
   // because it may still be voting.
-  if (isRepair && (!runs(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
+  if (isRepair && (!isEtcdRunning(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
     return { ...seen, voters: undefined, guards };
   if (cluster.kind === 'unknown')
     return { ...seen, voters: [], guards: [...guards, guard('quorum', false, cluster.why)] };
@@ -132,12 +138,12 @@ async function judge(
   if (stopsService === true && n < 3) {
     const all = guard('quorum', healthy === n, `${healthy} of ${n} voters healthy, all needed`);
     // In a single-member cluster, the lock is stored on the member being restarted.
-    const voters = votersBut(observation.endpoints, cluster.members, n === 1 ? undefined : id);
+    const voters = healthyVotersExcept(observation.endpoints, cluster.members, n === 1 ? undefined : id);
     return { ...seen, voters, guards: [...guards, all] };
   }
   return {
     ...seen,
-    voters: votersBut(observation.endpoints, cluster.members, id),
+    voters: healthyVotersExcept(observation.endpoints, cluster.members, id),
     guards: [
       ...guards,
       guard(
@@ -145,7 +151,7 @@ async function judge(
         cluster.leader !== id || isRepair,
         cluster.leader === id ? 'this member is the leader' : 'another member is the leader',
       ),
-      guardLosing(cluster, id),
+      guardQuorumWithout(cluster, id),
     ],
   };
 }

@@ -9,7 +9,7 @@ import { renewIdentity } from '../certificates/renew-identity.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { convertHostErrors } from '../host/host-faults.js';
 import type { StoredIdentity } from '../host/store.js';
-import { judgeDataDir } from '../member/data-dir.js';
+import { classifyDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 import { installConf } from '../member/etcd-files.js';
 import { etcdUnit } from '../member/etcd-unit.js';
@@ -128,7 +128,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
       const dataDir =
         spec === undefined
           ? ({ kind: 'missing' } as const)
-          : await judgeDataDir(host.files, spec.etcd, { record, spec });
+          : await classifyDataDir(host.files, spec.etcd, { record, spec });
       return { movedTo, dataDir };
     }),
 
@@ -169,13 +169,16 @@ export async function applySpec(
   }
   const same = known !== undefined && JSON.stringify(known) === JSON.stringify(spec);
   if (known !== undefined && spec.generation === known.generation && !same) {
-    throw new Fault('staleGeneration', `generation ${spec.generation} was already applied with different content`);
+    throw new Fault(
+      'staleGeneration',
+      `generation ${spec.generation} was already applied with different content`,
+    );
   }
   // If the operator replaced the stored cluster with this one, the operation or a repair will move the old data aside.
   const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
   if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isFormer !== true) {
     const record = await host.store.dataDirRecord();
-    const view = await judgeDataDir(host.files, known.etcd, { record, spec: current });
+    const view = await classifyDataDir(host.files, known.etcd, { record, spec: current });
     if (view.kind === 'ours') {
       throw new Fault(
         'refused',
@@ -188,7 +191,7 @@ export async function applySpec(
   await host.store.saveSpec(spec);
   const applied = (await effectiveSpec(host))!;
   const record = await host.store.dataDirRecord();
-  const view = await judgeDataDir(host.files, spec.etcd, { record, spec: applied });
+  const view = await classifyDataDir(host.files, spec.etcd, { record, spec: applied });
   const begun = (view.kind === 'ours' && view.wal.kind === 'present') || record?.stage === 'begun';
   // During a repair, etcd.conf contains the member list needed to rejoin and must not be overwritten.
   const joins = (await host.heal.journal())?.bootstrapId === spec.cluster.bootstrapId;

@@ -94,8 +94,7 @@ export async function openListener(
   }
 
   function admitToLink(arrival: UpgradeRequest): Admission {
-    if (arrival.path !== linkPaths.link)
-      return { kind: 'refuse', status: 404, reason: 'not found' };
+    if (arrival.path !== linkPaths.link) return { kind: 'refuse', status: 404, reason: 'not found' };
     if (identity === undefined) {
       return { kind: 'refuse', status: 403, reason: 'this agent is not enrolled yet: it needs a join token' };
     }

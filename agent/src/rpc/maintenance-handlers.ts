@@ -6,8 +6,8 @@ import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo } from '@etcd-agent/platform';
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
-import { v2Traces } from '../disk-report/members-on-disk.js';
-import { findChoice } from '../install/use-etcd.js';
+import { readV2Usage } from '../disk-report/members-on-disk.js';
+import { resolveEtcdChoice } from '../install/use-etcd.js';
 import { etcdProgram } from '../member/etcd-program.js';
 import { optionProblems } from '../member/option-problems.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
@@ -40,7 +40,10 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
     const spec = await healer.spec();
     if (spec === undefined) throw noSpec();
     const { dataDir } = spec.etcd;
-    const [freeBytes, traces] = await Promise.all([host.files.freeBytes(dataDir), v2Traces(host, dataDir)]);
+    const [freeBytes, traces] = await Promise.all([
+      host.files.freeBytes(dataDir),
+      readV2Usage(host, dataDir),
+    ]);
     const { v2Keys = null, v2Requests = null } = traces ?? {};
     return { freeBytes, memberChangesInLog: null, v2Keys, v2Requests };
   },
@@ -66,7 +69,8 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
   },
 
   async 'etcd.tryOptions'({ options, program }, { host }) {
-    const path = program === undefined ? await etcdProgram(host) : (await findChoice(host, program)).path;
+    const path =
+      program === undefined ? await etcdProgram(host) : (await resolveEtcdChoice(host, program)).path;
     return { problems: await optionProblems(path, options) };
   },
 

@@ -4,7 +4,7 @@
  */
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
-import { findChoice, useEtcd } from '../install/use-etcd.js';
+import { resolveEtcdChoice, useEtcd } from '../install/use-etcd.js';
 import { installRestoredData } from '../operation/install-restored-data.js';
 import { requireOperationSpec } from '../operation/operation-spec.js';
 import { putBackQuarantine } from '../operation/put-back-quarantine.js';
@@ -51,7 +51,7 @@ export const operationHandlers: Handlers<OperationMethods, CallContext> = {
     step(context, 'useEtcd', operation, async () => {
       const { host } = context;
       const spec = await requireOperationSpec(host, operation, 'restore', 'undo');
-      const { version } = await findChoice(host, program);
+      const { version } = await resolveEtcdChoice(host, program);
       await useEtcd(host, spec, program);
       return { version };
     }),

@@ -3,7 +3,7 @@
  * guards. The healer reports blocked automatic actions separately.
  */
 import { type Evidence, Fault, type GuardView, type Handlers, type MethodTable } from '@etcd-agent/protocol';
-import { failing, sentence } from '../heal/plan/guards.js';
+import { failing, formatGuardReasons } from '../heal/plan/guards.js';
 import type { EventLog } from '../host/events.js';
 import type { CallContext } from './call-context.js';
 
@@ -51,5 +51,10 @@ export async function recordRefusal(
   const failed = failing(guards);
   const reasons = failed.map(({ guard, reason }) => [guard, reason.slice(0, textCharsMax)]);
   const evidence: Evidence = { by, ...Object.fromEntries(reasons) };
-  await events.record('operator', rule, `${what} (requested by ${by}): ${sentence(failed)}`, evidence);
+  await events.record(
+    'operator',
+    rule,
+    `${what} (requested by ${by}): ${formatGuardReasons(failed)}`,
+    evidence,
+  );
 }

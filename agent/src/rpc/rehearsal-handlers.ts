@@ -1,6 +1,6 @@
 /** RPC handlers for rehearsals. They do not modify the member, so they do not take the reconciler's mutex. */
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
-import { findChoice } from '../install/use-etcd.js';
+import { resolveEtcdChoice } from '../install/use-etcd.js';
 import { etcdProgram } from '../member/etcd-program.js';
 import { checkHost } from '../rehearsal/check-host.js';
 import { rehearse } from '../rehearsal/rehearse.js';
@@ -14,7 +14,8 @@ export const rehearsalHandlers: Handlers<
     checkHost(host, settings, (endpoint) => preflight.listen(endpoint, nonce, false)),
 
   async 'rehearsal.run'({ settings, program }, { host, caller }) {
-    const binary = program === undefined ? await etcdProgram(host) : (await findChoice(host, program)).path;
+    const binary =
+      program === undefined ? await etcdProgram(host) : (await resolveEtcdChoice(host, program)).path;
     const disconnected = new Promise<void>((resolve) => caller.channel.onClose(() => resolve()));
     return rehearse(host, binary, settings, disconnected);
   },

@@ -4,11 +4,11 @@
  */
 import { type EtcdAdmin, EtcdError, type MemberId } from '@etcd-agent/etcd';
 import { Fault, type GuardView } from '@etcd-agent/protocol';
-import { membershipLock, underLock, whyNotLocked } from '../heal/cluster-lock.js';
+import { lockFailureReason, membershipLock, underLock } from '../heal/cluster-lock.js';
 import type { Healer } from '../heal/healer.js';
-import { throughAny, votersBut } from '../heal/membership-calls.js';
-import type { Known } from '../heal/plan/guards.js';
-import { countsWithout, failing, guardLosing } from '../heal/plan/guards.js';
+import { healthyVotersExcept, tryEachVoter } from '../heal/membership-calls.js';
+import type { KnownClusterFacts } from '../heal/plan/guards.js';
+import { countsWithout, failing, guardQuorumWithout } from '../heal/plan/guards.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { recordRefusal } from './refusals.js';
 
@@ -88,7 +88,7 @@ async function judge(id: MemberId, healer: Healer): Promise<Judgement> {
   const { cluster } = assessment.observed;
   if (cluster.kind === 'unknown') return cluster;
   if (!cluster.members.some((member) => member.id === id)) return { kind: 'gone' };
-  const voters = votersBut(assessment.observation.endpoints, cluster.members, id);
+  const voters = healthyVotersExcept(assessment.observation.endpoints, cluster.members, id);
   const { spec, atMs, observation } = assessment;
   const leader = observation.endpoints.find(
     ({ status }) => cluster.leader === id && status?.memberId === id,
@@ -99,11 +99,11 @@ async function judge(id: MemberId, healer: Healer): Promise<Judgement> {
 }
 
 /** Unlike a repair, an operator may shrink two healthy voters to one: both commit the removal. */
-function guardRemoval(cluster: Known, id: MemberId): GuardView {
+function guardRemoval(cluster: KnownClusterFacts, id: MemberId): GuardView {
   const { n, healthy } = countsWithout(cluster, undefined);
   return n === 2
     ? { guard: 'quorum', ok: healthy === 2, reason: `${healthy} of 2 voters healthy, both needed` }
-    : guardLosing(cluster, id);
+    : guardQuorumWithout(cluster, id);
 }
 
 /** `unsettled` means that the failure is transient and should clear within seconds. */
@@ -130,7 +130,7 @@ async function removeOnce(
     else if (again.kind === 'gone') end = { ...end, removed: true };
     else end = refused('members', `cannot read the member list: ${again.why}`);
   });
-  return locked.kind === 'done' ? end : refused('lock', whyNotLocked(locked));
+  return locked.kind === 'done' ? end : refused('lock', lockFailureReason(locked));
 }
 
 async function send(
@@ -145,7 +145,7 @@ async function send(
     // A leader that exits on its own removal may do so before the only other voter learns of the commit.
     await judged.handOver?.();
     // Check freshness before trying each voter, because the agent may have been suspended between attempts.
-    await throughAny(voters, async (admin) => {
+    await tryEachVoter(voters, async (admin) => {
       old = healer.whyOld(judged);
       if (old === undefined) await admin.memberRemove(id);
     });

@@ -1,6 +1,6 @@
 /** RPC handlers for the snapshots stored on this host. */
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
-import { findChoice } from '../install/use-etcd.js';
+import { resolveEtcdChoice } from '../install/use-etcd.js';
 import { refuseDuringOperation } from '../operation/operation-spec.js';
 import type { CallContext } from './call-context.js';
 
@@ -14,7 +14,7 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
   'snapshot.piece': (piece, { snapshots }) => snapshots.receivePiece(piece),
   'snapshot.verify': ({ sha256, trial }, { snapshots }) => snapshots.verify(sha256, trial),
   'snapshot.verifyWith': async ({ sha256, program }, { host, snapshots }) =>
-    snapshots.verify(sha256, true, (await findChoice(host, program)).path),
+    snapshots.verify(sha256, true, (await resolveEtcdChoice(host, program)).path),
   'snapshot.ofDatabase': (_params, { snapshots }) => snapshots.copyDatabase(),
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
   'snapshot.read': ({ sha256, offset }, { snapshots }) => snapshots.read(sha256, offset),

@@ -7,7 +7,7 @@
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { BoltError, lastTransaction, sumBackend } from '@etcd-agent/etcd';
+import { BoltError, checksumBackend, lastTransaction } from '@etcd-agent/etcd';
 import { PartialFile } from '@etcd-agent/platform';
 import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -34,7 +34,7 @@ export async function copyDatabase(
       if (!(await copyOneTransaction(host, path, growing))) continue;
       await growing.sync();
       // Validate every page before relying on the copy.
-      await sumBackend((offset, length) => files.readRange(growing.part, offset, length));
+      await checksumBackend((offset, length) => files.readRange(growing.part, offset, length));
       const { sha256 } = await store.verify(growing.part);
       const known = await store.find(sha256);
       if (known !== undefined) return known;

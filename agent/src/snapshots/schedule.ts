@@ -175,11 +175,7 @@ export class SnapshotSchedule {
     if (going.length === 0) return;
     await this.snapshots.remove(going);
     const names = going.map(({ name }) => name).join(', ');
-    await this.healer.events.record(
-      'done',
-      rule,
-      `pruned old snapshots: ${names}`.slice(0, 1_000),
-    );
+    await this.healer.events.record('done', rule, `pruned old snapshots: ${names}`.slice(0, 1_000));
   }
 
   private async refreshNewest(): Promise<void> {

@@ -58,7 +58,9 @@ export async function snapshotQuarantine(
     await files.remove(part).catch(() => {});
     await files
       .removeTree(directory)
-      .catch((error: unknown) => host.log.warn({ err: error }, 'cannot remove the temporary copy of the data'));
+      .catch((error: unknown) =>
+        host.log.warn({ err: error }, 'cannot remove the temporary copy of the data'),
+      );
   }
 }
 

@@ -86,14 +86,12 @@ export function startNotifier(parts: NotifierOptions): SystemdNotifier {
     last = still.kind;
     if (still.kind === 'hangs') {
       if (!isNew) return;
-      log.error(
-        { why: still.why },
-        'the agent is hung; waiting for the watchdog to restart it',
-      );
+      log.error({ why: still.why }, 'the agent is hung; waiting for the watchdog to restart it');
       await send({ STATUS: `${still.why}; the watchdog will restart this agent` });
       return;
     }
-    if (still.kind === 'waitsForDisk' && isNew) log.warn({ why: still.why }, 'the agent is blocked on disk I/O');
+    if (still.kind === 'waitsForDisk' && isNew)
+      log.warn({ why: still.why }, 'the agent is blocked on disk I/O');
     const status = still.kind === 'waitsForDisk' ? still.why : parts.statusLine();
     const agoMs = nowMs - sentMs;
     const due = agoMs >= pingMs || sent < earlyPings;

@@ -3,7 +3,7 @@ import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
 import { showFailure } from '../cli/output/show-failure.js';
-import { failureOf } from '../cluster/link/connect.js';
+import { combineNodeFailures } from '../cluster/link/connect.js';
 import { nodeFailure } from '../cluster/link/dial-error.js';
 import { nodeAddresses } from '../testing/situations.js';
 import { exitCodes, Failure } from './failure.js';
@@ -76,7 +76,7 @@ describe('an error on the way to a node', () => {
   });
 
   it('of several nodes tells all of them, under the gravest code', () => {
-    const failure = failureOf([
+    const failure = combineNodeFailures([
       { nodeAddress: n0, failure: nodeFailure(n0, refusedPort) },
       { nodeAddress: n1, failure: nodeFailure(n1, new DialError('identity', 'it is agent n7')) },
     ]);

@@ -10,7 +10,7 @@ import { specDigests } from '../cluster/core/specs.js';
 import type { Reached } from '../cluster/link/connect.js';
 import { nodeFailure } from '../cluster/link/dial-error.js';
 import type { NodeLink } from '../cluster/link/dial-node.js';
-import { keepNode } from '../cluster/link/node-records.js';
+import { saveNodeRecord } from '../cluster/link/node-records.js';
 import type { ClusterRecord } from '../store/state/records.js';
 import { StateDir } from '../store/state/state-dir.js';
 import { type NodeAddress, nodeAddressesOf } from '../store/topology/node-addresses.js';
@@ -48,7 +48,7 @@ export function fakeLink(nodeAddress: NodeAddress, answers: Answers, generation 
 }
 
 /** Builds a connection result in which `links` are reachable and the `down` nodes are not. */
-export function reachedOf(links: readonly NodeLink[], down: readonly NodeAddress[] = []): Reached {
+export function fakeConnections(links: readonly NodeLink[], down: readonly NodeAddress[] = []): Reached {
   return {
     links,
     failures: down.map((nodeAddress) => ({
@@ -62,7 +62,7 @@ export function reachedOf(links: readonly NodeLink[], down: readonly NodeAddress
  * Creates a fully bootstrapped three-node cluster with all agents at generation 3. It is removed when the test
  * finishes.
  */
-export async function finishedCluster(): Promise<{ cluster: Cluster; record: ClusterRecord }> {
+export async function bootstrappedTestCluster(): Promise<{ cluster: Cluster; record: ClusterRecord }> {
   const dir = mkdtempSync(join(tmpdir(), 'coordinator-'));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   const { state, lock } = await StateDir.create(join(dir, 'state'), 'test');
@@ -78,7 +78,7 @@ export async function finishedCluster(): Promise<{ cluster: Cluster; record: Clu
     now: new Date(),
   });
   for (const { name } of nodeAddresses)
-    await keepNode(state, {
+    await saveNodeRecord(state, {
       name,
       certificateSha256,
       certificate,

@@ -3,13 +3,13 @@ import type { Command } from 'commander';
 import { program } from '../cli/program/whole-program.js';
 
 /** Matches from `coordinator` up to the next quote, parenthesis, comment or command separator. */
-export const commandWords = /coordinator((?: +[^\s`'"();,#|]+)+)/g;
+export const commandLinePattern = /coordinator((?: +[^\s`'"();,#|]+)+)/g;
 
 /**
  * Returns why the command is invalid, or undefined if it is valid. Uppercase words, `…`, `${…}`, `N*` and `<…>` are
  * placeholders.
  */
-export function objection(line: string): string | undefined {
+export function commandUsageError(line: string): string | undefined {
   const words = line.split(/ +/).slice(1);
   let at: Command = program;
   for (let index = 0; index < words.length; index += 1) {

@@ -5,7 +5,7 @@
  * A stopped member's database can lag behind its WAL by up to 100 ms of entries.
  */
 import type { Alarm, Member } from './admin.js';
-import { type BoltBucket, BoltError, BoltFile, bucketIn, lastTransaction, type ReadAt } from './bolt.js';
+import { type BoltBucket, BoltError, BoltFile, decodeBucket, lastTransaction, type ReadAt } from './bolt.js';
 import { crc32c } from './crc32c.js';
 import { memberId, memberIdFromUint64 } from './ids.js';
 import { FieldReader, Malformed } from './wal-record.js';
@@ -74,7 +74,7 @@ async function readParts(readAt: ReadAt): Promise<Backend> {
 }
 
 /** The values that `etcdctl snapshot status` reports for the same file. */
-export interface BackendSum {
+export interface BackendChecksum {
   /** CRC-32C of all bucket names, keys and values. */
   readonly hash: number;
   /** The number of entries in all buckets. Since 3.6, etcdutl counts only live keys instead. */
@@ -83,7 +83,7 @@ export interface BackendSum {
 }
 
 /** Reads the whole file, which takes a few seconds per gigabyte. Throws {@link BoltError} if it is damaged. */
-export async function sumBackend(readAt: ReadAt): Promise<BackendSum> {
+export async function checksumBackend(readAt: ReadAt): Promise<BackendChecksum> {
   const file = await BoltFile.open(readAt);
   let hash = 0;
   let totalKeys = 0;
@@ -92,7 +92,7 @@ export async function sumBackend(readAt: ReadAt): Promise<BackendSum> {
     if (!bucket.isBucket) throw new BoltError('found a key that belongs to no bucket');
     hash = crc32c(bucket.key, hash);
     const isKeys = Buffer.from(bucket.key).toString() === 'key';
-    for await (const { key, value } of file.entries(bucketIn(bucket))) {
+    for await (const { key, value } of file.entries(decodeBucket(bucket))) {
       hash = crc32c(value, crc32c(key, hash));
       totalKeys += 1;
       if (isKeys) revision = revisionOf(key);

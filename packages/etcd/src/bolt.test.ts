@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type BoltBucket, BoltError, BoltFile, bucketIn, type ReadAt } from './bolt.js';
+import { type BoltBucket, BoltError, BoltFile, decodeBucket, type ReadAt } from './bolt.js';
 import { boltFile, type Content, type WriterOptions } from './testing/bolt-writer.js';
 
 const key = fc.string({
@@ -119,7 +119,7 @@ async function everything(file: BoltFile): Promise<Map<string, Map<string, strin
     const all = new Map<string, string>();
     read.set(latin1(bucket.key), all);
     if (!bucket.isBucket) continue;
-    for await (const { key: name, value } of file.entries(bucketIn(bucket)))
+    for await (const { key: name, value } of file.entries(decodeBucket(bucket)))
       all.set(latin1(name), latin1(value));
   }
   return read;

@@ -68,7 +68,7 @@ export class BoltFile {
   /** Looks up a top-level bucket. The name is encoded as latin1. */
   async bucket(name: string): Promise<BoltBucket | undefined> {
     const entry = await this.find(this.root, Buffer.from(name, 'latin1'));
-    return entry?.isBucket === true ? bucketIn(entry) : undefined;
+    return entry?.isBucket === true ? decodeBucket(entry) : undefined;
   }
 
   async get(bucket: BoltBucket, key: string): Promise<Uint8Array | undefined> {
@@ -169,7 +169,7 @@ export async function lastTransaction(readAt: ReadAt): Promise<string> {
 }
 
 /** Decodes a nested bucket from its entry in the parent bucket. */
-export function bucketIn({ value }: BoltEntry): BoltBucket {
+export function decodeBucket({ value }: BoltEntry): BoltBucket {
   if (value.length < bucketHeadBytes) throw new BoltError('a bucket header is truncated');
   const root = number(viewOf(value), 0);
   return root === 0 ? { kind: 'inline', page: value.subarray(bucketHeadBytes) } : { kind: 'pages', root };
@@ -180,7 +180,7 @@ function rootsIn(page: Page): number[] {
   const roots: number[] = [];
   for (let at = 0; at < page.count; at++) {
     if (!page.isBucket(at)) continue;
-    const bucket = bucketIn(page.entry(at));
+    const bucket = decodeBucket(page.entry(at));
     if (bucket.kind === 'pages') roots.push(bucket.root);
     else new Page(bucket.page, 'an inline bucket', true).check();
   }
@@ -202,7 +202,8 @@ class Page {
     this.view = viewOf(bytes);
     const kind = this.view.getUint16(8, true);
     this.count = this.view.getUint16(10, true);
-    if (kind !== flags.leaf && kind !== flags.branch) throw new BoltError(`${name} is not a branch or leaf page`);
+    if (kind !== flags.leaf && kind !== flags.branch)
+      throw new BoltError(`${name} is not a branch or leaf page`);
     this.isLeaf = kind === flags.leaf;
     // Only the root leaf of an empty bucket may have no entries.
     if (this.count === 0 && !(isRoot && this.isLeaf)) throw new BoltError(`${name} is empty`);
@@ -264,7 +265,8 @@ class Page {
   }
 
   private part(from: number, length: number): Uint8Array {
-    if (from + length > this.bytes.length) throw new BoltError(`an entry extends past the end of ${this.name}`);
+    if (from + length > this.bytes.length)
+      throw new BoltError(`an entry extends past the end of ${this.name}`);
     return this.bytes.subarray(from, from + length);
   }
 }

@@ -16,7 +16,7 @@ type Variable = readonly [name: `ETCD_${string}`, value: string];
 const featureGates = 'ETCD_FEATURE_GATES';
 
 /** Variables set in every etcd.conf, regardless of settings and version. */
-export const alwaysInConf: readonly string[] = [
+export const requiredConfVariables: readonly string[] = [
   'ETCD_DATA_DIR',
   'ETCD_LISTEN_PEER_URLS',
   'ETCD_LISTEN_CLIENT_URLS',

@@ -133,7 +133,8 @@ function whyNotURL(url: string, use: 'bind' | 'advertise'): string | undefined {
   if (isIP && !URL.canParse(url)) return 'has an invalid IP address';
   if (use === 'bind' && !isIP && host !== 'localhost')
     return 'must contain an IP address: etcd cannot listen on a host name';
-  if (use === 'advertise' && (host === '0.0.0.0' || host === '[::]')) return 'is a wildcard address that other hosts cannot reach';
+  if (use === 'advertise' && (host === '0.0.0.0' || host === '[::]'))
+    return 'is a wildcard address that other hosts cannot reach';
   return undefined;
 }
 

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseEtcdConf } from './conf-parse.js';
-import { alwaysInConf, renderEtcdConf } from './conf-render.js';
+import { renderEtcdConf, requiredConfVariables } from './conf-render.js';
 import type { EtcdConfSettings } from './conf-settings.js';
 import { checkSettings, EtcdConfError } from './conf-settings.js';
 import { parseEnvFile, replaceValues } from './env-file.js';
@@ -43,7 +43,9 @@ const etcd0: EtcdConfSettings = {
 
 it('what is said to be in every etcd.conf is in that of every version, and no more', () => {
   const names = versions.map((text) => [...parseEnvFile(renderEtcdConf(etcd0, version(text))).values.keys()]);
-  expect(names[0]!.filter((name) => names.every((each) => each.includes(name)))).toEqual(alwaysInConf);
+  expect(names[0]!.filter((name) => names.every((each) => each.includes(name)))).toEqual(
+    requiredConfVariables,
+  );
 });
 
 describe("our etcd.conf beside the runbook's", () => {

@@ -3,7 +3,7 @@
  * start on it. The etcd3 library lacks the relevant status fields, so the messages are decoded here.
  */
 import type { EtcdConnection } from './etcd3-client.js';
-import { type OpenCalls, openQuestions, statusPath } from './member-reader.js';
+import { type OpenUnaryChannel, openRawRpcClient, statusPath } from './member-reader.js';
 import { FieldReader } from './wal-record.js';
 
 export interface DowngradeClient {
@@ -23,8 +23,8 @@ export interface DowngradeClient {
 const actions = { validate: 0, enable: 1, cancel: 2 } as const;
 
 /** Connects immediately. Throws the same errors as `connectEtcd`. */
-export function connectDowngrade(connection: EtcdConnection, open: OpenCalls): DowngradeClient {
-  const { ask, close } = openQuestions(connection, open);
+export function connectDowngrade(connection: EtcdConnection, open: OpenUnaryChannel): DowngradeClient {
+  const { ask, close } = openRawRpcClient(connection, open);
   const send = (action: keyof typeof actions, minor = '') =>
     ask(
       'Maintenance/Downgrade',
@@ -43,7 +43,7 @@ export function connectDowngrade(connection: EtcdConnection, open: OpenCalls): D
 }
 
 /** Returns whether a downgrade was enabled. The member must run etcd 3.6 or later. */
-export async function cancelDowngrade(connection: EtcdConnection, open: OpenCalls): Promise<boolean> {
+export async function cancelDowngrade(connection: EtcdConnection, open: OpenUnaryChannel): Promise<boolean> {
   const member = connectDowngrade(connection, open);
   try {
     if ((await member.state()).target === undefined) return false;

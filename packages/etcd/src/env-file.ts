@@ -113,7 +113,8 @@ class Reader {
     const values = new Map<string, string>();
     for (const each of this.lines) {
       if (each.kind !== 'assignment') continue;
-      if (values.has(each.key)) this.problem(each.line, `${each.key} is assigned more than once; the last value wins`);
+      if (values.has(each.key))
+        this.problem(each.line, `${each.key} is assigned more than once; the last value wins`);
       values.set(each.key, each.value);
     }
     return { lines: this.lines, values, problems: this.problems };
@@ -125,7 +126,10 @@ class Reader {
     const text = this.text.slice(start, this.at);
     if (text.endsWith('\\')) {
       // systemd versions before 254 treat the next line as part of the comment.
-      this.problem(line, 'a comment ends in a backslash; some systemd versions treat the next line as part of the comment');
+      this.problem(
+        line,
+        'a comment ends in a backslash; some systemd versions treat the next line as part of the comment',
+      );
     }
     this.lines.push({ kind: 'comment', text, line });
   }

@@ -208,7 +208,11 @@ class Etcd3Admin implements EtcdAdmin {
     });
     const parsed = parseEtcdVersion(version);
     if (parsed !== undefined && featuresOf(parsed).learners) return;
-    throw new EtcdError('other', this.endpoint, `etcd ${version} does not support learners; no member was added`);
+    throw new EtcdError(
+      'other',
+      this.endpoint,
+      `etcd ${version} does not support learners; no member was added`,
+    );
   }
 
   private call<T>(run: () => Promise<T>): Promise<T> {

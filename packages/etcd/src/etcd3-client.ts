@@ -76,7 +76,9 @@ const sendOnce = {
 /** Throws RangeError if the endpoint or the deadline is invalid. */
 export function assertConnection({ endpoint, deadlineMs }: EtcdConnection): void {
   if (!/^https:\/\/[^/?#@\s]+:\d+$/.test(endpoint)) {
-    throw new RangeError(`an etcd endpoint must have the form https://host:port, not ${JSON.stringify(endpoint)}`);
+    throw new RangeError(
+      `an etcd endpoint must have the form https://host:port, not ${JSON.stringify(endpoint)}`,
+    );
   }
   if (!Number.isFinite(deadlineMs) || deadlineMs <= 0) {
     throw new RangeError(`deadlineMs must be positive, not ${deadlineMs}`);

@@ -2,7 +2,7 @@
 import type { Etcd3, IKeyValue } from 'etcd3';
 import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';
 import { asEtcdError } from './etcd3-errors.js';
-import { type KeyClient, type KeyFacts, type KeyPage, type KeyValue, leasedKey } from './key-client.js';
+import { type KeyClient, type KeyMetadata, type KeyPage, type KeyValue, leasedKey } from './key-client.js';
 import type { KeyRange } from './key-range.js';
 import { featuresOf, parseEtcdVersion } from './versions.js';
 
@@ -94,7 +94,7 @@ function bounds({ from, end }: KeyRange): { key: Buffer; range_end: Buffer } {
   return { key: Buffer.from(from), range_end: end === 'toLast' ? Buffer.of(0) : Buffer.from(end) };
 }
 
-function factsOf(kv: IKeyValue): KeyFacts {
+function factsOf(kv: IKeyValue): KeyMetadata {
   return {
     key: kv.key,
     createRevision: kv.create_revision,

@@ -198,7 +198,7 @@ const others: Readonly<Record<OtherExitCause, string>> = {
 };
 
 /** Describes an exit cause as a clause that completes a sentence about an etcd member. */
-export function meaningOf(code: ExitCause): string {
+export function describeExitCause(code: ExitCause): string {
   return { ...corruptions, ...others }[code];
 }
 

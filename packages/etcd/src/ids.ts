@@ -70,7 +70,8 @@ function byBytes(a: string, b: string): number {
 }
 
 function normalHex(hex: string): string {
-  if (!/^[0-9a-fA-F]{1,16}$/.test(hex)) throw new RangeError(`not a hexadecimal etcd ID: ${JSON.stringify(hex)}`);
+  if (!/^[0-9a-fA-F]{1,16}$/.test(hex))
+    throw new RangeError(`not a hexadecimal etcd ID: ${JSON.stringify(hex)}`);
   return hex.toLowerCase().padStart(16, '0');
 }
 

@@ -1,5 +1,5 @@
 /** `@etcd-agent/etcd`: etcd's rules and file formats, and clients for a single etcd endpoint. */
-export { type AccessClient, type AuthSettings, connectAccess } from './access-client.js';
+
 export type {
   Alarm,
   EtcdAdmin,
@@ -10,13 +10,16 @@ export type {
   MemberStatus,
 } from './admin.js';
 export { EtcdError } from './admin.js';
-export type { Backend, BackendSum } from './backend.js';
-export { readBackend, sumBackend } from './backend.js';
+export { type AuthSettings, connectAuthClient, type EtcdAuthClient } from './auth-client.js';
+export type { Backend, BackendChecksum } from './backend.js';
+export { checksumBackend, readBackend } from './backend.js';
 export type { ReadAt } from './bolt.js';
 export { allocatedBytes, BoltError, lastTransaction } from './bolt.js';
+export type { ProcessExit } from './classify-exits.js';
+export { classifyExits } from './classify-exits.js';
 export type { ParsedEtcdConf } from './conf-parse.js';
 export { parseEtcdConf, parseInitialCluster } from './conf-parse.js';
-export { alwaysInConf, renderEtcdConf, renderInitialCluster } from './conf-render.js';
+export { renderEtcdConf, renderInitialCluster, requiredConfVariables } from './conf-render.js';
 export type { EtcdConfSettings, InitialClusterState, InitialMember, TlsFiles } from './conf-settings.js';
 export {
   checkCompaction,
@@ -27,7 +30,6 @@ export {
 } from './conf-settings.js';
 export { databaseDamage } from './database-damage.js';
 export { cancelDowngrade, connectDowngrade, type DowngradeClient } from './downgrade-client.js';
-export { exitMessage } from './end-lines.js';
 export type { EnvAssignment, EnvFile, EnvLine, EnvProblem } from './env-file.js';
 export { parseEnvFile, quoteEnvValue, replaceValues } from './env-file.js';
 export { connectEtcd } from './etcd3-admin.js';
@@ -38,7 +40,7 @@ export { connectKeys } from './etcd3-keys.js';
 export { connectMaintenance } from './etcd3-maintenance.js';
 export { connectSnapshots } from './etcd3-snapshots.js';
 export type { CorruptionCode, ExitCause, OtherExitCause } from './exit-patterns.js';
-export { isCorruption, meaningOf } from './exit-patterns.js';
+export { describeExitCause, isCorruption } from './exit-patterns.js';
 export { harmfulSettings, isOptionEnabled, typicalValueBytes } from './harmful-settings.js';
 export { hashAt } from './hash-at.js';
 export type { ClusterId, MemberId } from './ids.js';
@@ -50,11 +52,17 @@ export {
   memberId,
   memberIdFromUint64,
 } from './ids.js';
-export type { ProcessExit } from './judge-exits.js';
-export { judgeExits } from './judge-exits.js';
-export { type KeyClient, type KeyFacts, type KeyPage, type KeyValue, leasedKey } from './key-client.js';
+export { type KeyClient, type KeyMetadata, type KeyPage, type KeyValue, leasedKey } from './key-client.js';
 export type { KeyRange } from './key-range.js';
-export { compareKeys, foreignRanges, isInRange, keyAfter, ownKeyPrefix, prefixRange } from './key-range.js';
+export {
+  applicationKeyRanges,
+  compareKeys,
+  isInRange,
+  keyAfter,
+  ownKeyPrefix,
+  prefixRange,
+} from './key-range.js';
+export { exitMessage } from './log-lines.js';
 export type { DatabaseSizes, MaintenanceClient } from './maintenance-client.js';
 export { connectReader, type EtcdReader } from './member-reader.js';
 export { flagOf, optionPattern, whyReserved } from './options.js';
@@ -70,15 +78,15 @@ export { readStoredAuth } from './stored-auth.js';
 export type { EtcdUnit, UnitStyle } from './unit-style.js';
 export { classifyUnit, parseUnit } from './unit-style.js';
 export { countV2Keys } from './v2-traces.js';
-export type { EtcdMinor, EtcdVersion, MinorFeatures, VersionFeatures, VersionJudgement } from './versions.js';
+export type { EtcdMinor, EtcdVersion, MinorFeatures, VersionFeatures, VersionSupport } from './versions.js';
 export {
   authFixedIn,
+  checkVersionSupport,
   compareVersions,
   divergesWithAuth,
   featuresOf,
   isAtLeast,
   isOlderMinor,
-  judgeVersion,
   minorOf,
   parseEtcdVersion,
   skipsMinor,

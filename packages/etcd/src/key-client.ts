@@ -34,7 +34,7 @@ export interface KeyClient {
 
 export interface KeyPage {
   /** Sorted by key. */
-  readonly keys: readonly KeyFacts[];
+  readonly keys: readonly KeyMetadata[];
   /** The number of keys in the whole range. */
   readonly count: number;
   /** The store's revision as of this read. */
@@ -42,7 +42,7 @@ export interface KeyPage {
 }
 
 /** Key metadata. int64 values are kept as decimal strings. */
-export interface KeyFacts {
+export interface KeyMetadata {
   readonly key: Uint8Array;
   readonly createRevision: string;
   readonly modRevision: string;
@@ -52,7 +52,7 @@ export interface KeyFacts {
   readonly lease: string;
 }
 
-export interface KeyValue extends KeyFacts {
+export interface KeyValue extends KeyMetadata {
   readonly value: Uint8Array;
   readonly revision: string;
 }

@@ -1,6 +1,13 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { compareKeys, foreignRanges, isInRange, type KeyRange, keyAfter, prefixRange } from './key-range.js';
+import {
+  applicationKeyRanges,
+  compareKeys,
+  isInRange,
+  type KeyRange,
+  keyAfter,
+  prefixRange,
+} from './key-range.js';
 
 const bytes = (...values: number[]) => Uint8Array.of(...values);
 const key = fc.uint8Array({ minLength: 1, maxLength: 4 });
@@ -61,7 +68,7 @@ it('foreign ranges hold every key of theirs once, and none of this product', () 
     fc.property(fc.array(some, { maxLength: 4 }), fc.oneof(some, key), (prefixes, wanted) => {
       fc.pre(wanted.length > 0);
       const ranges = prefixes.map(prefixRange);
-      const found = foreignRanges(ranges).filter((range) => isInRange(wanted, range)).length;
+      const found = applicationKeyRanges(ranges).filter((range) => isInRange(wanted, range)).length;
       const isAsked = ranges.some((range) => isInRange(wanted, range));
       expect(found).toBe(isAsked && !isInRange(wanted, own) ? 1 : 0);
     }),

@@ -39,7 +39,7 @@ export function isInRange(key: Uint8Array, { from, end }: KeyRange): boolean {
 }
 
 /** Sorts the ranges, merges any that overlap or touch, and excludes etcd-agent's own keys. */
-export function foreignRanges(ranges: readonly KeyRange[]): KeyRange[] {
+export function applicationKeyRanges(ranges: readonly KeyRange[]): KeyRange[] {
   const own = prefixRange(Buffer.from(ownKeyPrefix));
   return merged(ranges).flatMap((range) => without(range, own));
 }

@@ -7,7 +7,7 @@ import { EtcdError } from './admin.js';
 import { assertConnection, type EtcdConnection } from './etcd3-client.js';
 import { toEtcdError } from './etcd3-errors.js';
 import { clusterIdFromUint64, type MemberId, memberIdFromUint64, uint64Of } from './ids.js';
-import { FieldReader, fieldsOf } from './wal-record.js';
+import { encodeUint64Fields, FieldReader } from './wal-record.js';
 
 export type EtcdReader = Pick<EtcdAdmin, 'endpoint' | 'status' | 'memberList' | 'linearizableRead' | 'close'>;
 
@@ -20,7 +20,7 @@ interface MemberCalls extends Pick<EtcdAdmin, 'hashKV' | 'moveLeader'> {
  * Opens a connection for unary gRPC calls. A failed call throws an Error whose message starts with the gRPC status. The
  * caller supplies the implementation because it performs host I/O.
  */
-export type OpenCalls = (server: Omit<EtcdConnection, 'deadlineMs'>) => {
+export type OpenUnaryChannel = (server: Omit<EtcdConnection, 'deadlineMs'>) => {
   call(path: string, request: Uint8Array, deadlineMs: number): Promise<Uint8Array>;
   close(): void;
 };
@@ -31,9 +31,9 @@ type Ask = <T>(method: string, request: Uint8Array, read: (reply: Uint8Array) =>
  * Connects to one member for raw RPCs such as `Maintenance/Status`, which throw EtcdError on failure. Connecting throws
  * the same errors as `connectEtcd`.
  */
-export function openQuestions(
+export function openRawRpcClient(
   connection: EtcdConnection,
-  open: OpenCalls,
+  open: OpenUnaryChannel,
 ): { readonly ask: Ask; readonly close: () => void } {
   assertConnection(connection);
   const { endpoint, deadlineMs } = connection;
@@ -53,8 +53,8 @@ export function openQuestions(
 export const statusPath = 'Maintenance/Status';
 
 /** Connects immediately. Throws the same errors as `connectEtcd`. */
-export function connectReader(connection: EtcdConnection, open: OpenCalls): EtcdReader & MemberCalls {
-  const { ask, close } = openQuestions(connection, open);
+export function connectReader(connection: EtcdConnection, open: OpenUnaryChannel): EtcdReader & MemberCalls {
+  const { ask, close } = openRawRpcClient(connection, open);
   const linearizableRead = async () => {
     const started = performance.now();
     const permitted = await ask('KV/Range', healthKey, () => true).catch((error: EtcdError) => {
@@ -69,8 +69,9 @@ export function connectReader(connection: EtcdConnection, open: OpenCalls): Etcd
     status: () => ask(statusPath, noFields, statusIn),
     linearizableRead,
     probeWrite: () => ask('KV/DeleteRange', emptyRange, () => undefined),
-    moveLeader: (to) => ask('Maintenance/MoveLeader', fieldsOf([uint64Of(to)]), () => undefined),
-    hashKV: (revision) => ask('Maintenance/HashKV', fieldsOf([revision]), (reply) => hashIn(reply, revision)),
+    moveLeader: (to) => ask('Maintenance/MoveLeader', encodeUint64Fields([uint64Of(to)]), () => undefined),
+    hashKV: (revision) =>
+      ask('Maintenance/HashKV', encodeUint64Fields([revision]), (reply) => hashIn(reply, revision)),
     async memberList({ linearizable }) {
       // etcd 3.4 and older ignore the flag; see Etcd3Admin.
       if (linearizable) await linearizableRead();
@@ -80,7 +81,7 @@ export function connectReader(connection: EtcdConnection, open: OpenCalls): Etcd
   };
 }
 
-function opened(connection: EtcdConnection, open: OpenCalls): ReturnType<OpenCalls> {
+function opened(connection: EtcdConnection, open: OpenUnaryChannel): ReturnType<OpenUnaryChannel> {
   try {
     return open(connection);
   } catch (cause) {

@@ -17,7 +17,10 @@ export function tolerates(voters: number): number {
 /** Throws RangeError if `healthy` exceeds `voters`. */
 export function hasQuorum(voters: number, healthy: number): boolean {
   assertCount('healthy', healthy, 0);
-  if (healthy > voters) throw new RangeError(`the number of healthy voters (${healthy}) exceeds the number of voters (${voters})`);
+  if (healthy > voters)
+    throw new RangeError(
+      `the number of healthy voters (${healthy}) exceeds the number of voters (${voters})`,
+    );
   return healthy >= quorum(voters);
 }
 

@@ -3,10 +3,10 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { readBackend, sumBackend } from './backend.js';
+import { checksumBackend, readBackend } from './backend.js';
 import { BoltError, type ReadAt } from './bolt.js';
 import { makeCertificates, type TestCertificates } from './real-etcd/certificates.js';
-import { newMembers, RealMember, untilHealthy } from './real-etcd/cluster.js';
+import { newMembers, RealMember, waitForHealthyMember } from './real-etcd/cluster.js';
 import { etcdBinary, freePorts, presentVersions } from './real-etcd/processes.js';
 
 const root = mkdtempSync(join(tmpdir(), 'real-etcd-backend-'));
@@ -28,7 +28,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       const dir = mkdtempSync(join(root, `${version}-`));
       const [settings] = newMembers(await freePorts(2), dir, certificates);
       member = await RealMember.start(version, settings!, certificates);
-      await untilHealthy(member.admin);
+      await waitForHealthyMember(member.admin);
       for (let at = 0; at < 150; at++) await member.admin.put(`key/${at % 100}`, 'x'.repeat(at * 7));
       // Add a value larger than a page, and make the latest revision a deletion.
       await member.admin.put('large', 'y'.repeat(50_000));
@@ -70,7 +70,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         stdio: ['ignore', 'pipe', 'ignore'],
       });
       const { hash, revision, totalKey } = JSON.parse(String(status)) as Record<string, number>;
-      const sum = await sumBackend(readAtOf(bytes));
+      const sum = await checksumBackend(readAtOf(bytes));
       expect(sum).toMatchObject({ hash, revision: String(revision) });
       // Since 3.6 this counts live keys, not entries: 100, plus the large key, minus the deleted key.
       expect(totalKey).toBe(version < '3.6' ? sum.totalKeys : 100);
@@ -81,7 +81,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         const damaged = Buffer.from(bytes);
         for (let at = 0; at < 200; at++)
           damaged[8192 + ((round * 7919 + at * 104_729) % 60_000)] = (round * 31 + at) & 255;
-        for (const read of [readBackend, sumBackend]) {
+        for (const read of [readBackend, checksumBackend]) {
           try {
             await read(readAtOf(damaged));
           } catch (error) {

@@ -6,7 +6,7 @@ import { openEtcd3 } from './etcd3-client.js';
 import { connectKeys } from './etcd3-keys.js';
 import { connectMaintenance } from './etcd3-maintenance.js';
 import { type KeyClient, leasedKey } from './key-client.js';
-import { compareKeys, foreignRanges, prefixRange } from './key-range.js';
+import { applicationKeyRanges, compareKeys, prefixRange } from './key-range.js';
 import type { MaintenanceClient } from './maintenance-client.js';
 import { makeCertificates } from './real-etcd/certificates.js';
 import { callDeadlineMs as deadlineMs, type RealMember, startCluster } from './real-etcd/cluster.js';
@@ -74,7 +74,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       expect(await keys.read(Buffer.of(0x63))).toBeUndefined();
       expect(await keys.deleteRange(prefixRange(Buffer.of(0x61, 0xff)))).toMatchObject({ deleted: 3 });
       expect(await pageOf('61')).toEqual(['61']);
-      for (const range of foreignRanges([everything])) await keys.deleteRange(range);
+      for (const range of applicationKeyRanges([everything])) await keys.deleteRange(range);
       expect(await pageOf('')).toEqual(['2f657463642d6167656e742f78']);
       // All keys still exist at the earlier revision.
       expect((await keys.count(everything, revision)).count).toBe(odd.length);

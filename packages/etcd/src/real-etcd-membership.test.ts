@@ -6,7 +6,13 @@ import type { EtcdAdmin, EtcdErrorKind, Member } from './admin.js';
 import { EtcdError } from './admin.js';
 import { memberId } from './ids.js';
 import { makeCertificates, type TestCertificates } from './real-etcd/certificates.js';
-import { newMembers, RealMember, startCluster, startTimeoutMs, untilHealthy } from './real-etcd/cluster.js';
+import {
+  newMembers,
+  RealMember,
+  startCluster,
+  startTimeoutMs,
+  waitForHealthyMember,
+} from './real-etcd/cluster.js';
 import { freePorts, presentVersions } from './real-etcd/processes.js';
 import { featuresOf, parseEtcdVersion } from './versions.js';
 
@@ -63,7 +69,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         startedMs = performance.now();
         follower.startAgain();
       }
-      await untilHealthy(follower.admin);
+      await waitForHealthyMember(follower.admin);
       // The member has been back for less than five seconds, unless its restart was slow.
       if (performance.now() - startedMs < 3_000)
         await expectKind(leader.admin.memberAdd([nobody], role), 'unhealthyCluster');
@@ -75,8 +81,8 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       const { revision } = await admin(0).hashKV('0');
       expect(revision).toBe((await admin(0).status()).revision);
       await admin(1).put('one more', 'value');
-      await untilHealthy(admin(0));
-      await untilHealthy(admin(2));
+      await waitForHealthyMember(admin(0));
+      await waitForHealthyMember(admin(2));
       const hashes = await Promise.all(members.map((each) => each.admin.hashKV(revision)));
       expect(hashes[0]).toMatchObject({ revision, hash: expect.any(Number) });
       for (const hash of hashes) expect(hash).toEqual(hashes[0]);
@@ -156,7 +162,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         await expectKind((await changing(0)).memberPromote(added.id), 'conflict');
         await expectKind((await changing(0)).memberPromote(unknownId), 'notFound');
       }
-      await untilHealthy(newcomer.admin);
+      await waitForHealthyMember(newcomer.admin);
       const list = await admin(2).memberList({ linearizable: true });
       expect(list.find(({ id }) => id === added.id)).toMatchObject({
         name: 'newcomer',

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { MemberStatus } from './admin.js';
 import { makeCertificates, type TestCertificates } from './real-etcd/certificates.js';
-import { newMembers, RealMember, untilHealthy } from './real-etcd/cluster.js';
+import { newMembers, RealMember, waitForHealthyMember } from './real-etcd/cluster.js';
 import { freePorts, presentVersions } from './real-etcd/processes.js';
 import { isWalSegment } from './wal.js';
 import { isBehind, type WalTail, WalTailReader } from './wal-tail.js';
@@ -35,7 +35,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
         expect(tail).toMatchObject({ kind: 'position', torn: false });
         expectReaches(tail, status);
         member.startAgain();
-        await untilHealthy(member.admin);
+        await waitForHealthyMember(member.admin);
       }
     });
 
@@ -63,7 +63,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       if (tail.kind === 'position') {
         expect(isBehind(tail, { term: status.raftTerm, index: status.raftIndex })).toBe(true);
         member.startAgain();
-        await untilHealthy(member.admin);
+        await waitForHealthyMember(member.admin);
         // etcd resumed from the position before the torn write and appended a few entries in a new term.
         const after = await member.admin.status();
         expect(Number(after.raftIndex)).toBeGreaterThanOrEqual(Number(tail.lastIndex));
@@ -105,7 +105,7 @@ async function startAlone(version: string): Promise<RealMember> {
     { ...settings!, quotaBackendBytes: 256 * 1024 * 1024 },
     certificates,
   );
-  await untilHealthy(member.admin);
+  await waitForHealthyMember(member.admin);
   return member;
 }
 

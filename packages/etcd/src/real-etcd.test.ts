@@ -17,7 +17,7 @@ import {
   envOf,
   newMembers,
   clusterToken as token,
-  untilHealthy,
+  waitForHealthyMember,
 } from './real-etcd/cluster.js';
 import { EtcdProcess, etcdBinary, freePorts, presentVersions } from './real-etcd/processes.js';
 import { featuresOf, parseEtcdVersion } from './versions.js';
@@ -52,7 +52,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
       }));
       for (const member of members) admins.push(await connectEtcd(asClient(member.advertiseClientURLs[0]!)));
       for (const member of members) processes.push(new EtcdProcess(binary, envOf(member, text)));
-      await Promise.all(admins.map((admin) => untilHealthy(admin)));
+      await Promise.all(admins.map((admin) => waitForHealthyMember(admin)));
     });
 
     afterAll(async () => {

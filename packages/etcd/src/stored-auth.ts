@@ -1,5 +1,5 @@
 /** Reads the authentication settings from a database or snapshot file. */
-import type { AuthSettings, EtcdUser } from './access-client.js';
+import type { AuthSettings, EtcdUser } from './auth-client.js';
 import { BoltError, BoltFile, type ReadAt } from './bolt.js';
 import { FieldReader, Malformed } from './wal-record.js';
 

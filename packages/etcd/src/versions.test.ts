@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareVersions, featuresOf, judgeVersion, minorOf, parseEtcdVersion } from './versions.js';
+import { checkVersionSupport, compareVersions, featuresOf, minorOf, parseEtcdVersion } from './versions.js';
 
 const version = (text: string) => parseEtcdVersion(text)!;
 
@@ -60,7 +60,7 @@ describe('etcd versions', () => {
     ['3.8.0', 'warn', /newer than any/],
     ['4.0.0', 'refuse', /major/],
   ])('%s is judged: %s', (text, kind, why) => {
-    const judgement = judgeVersion(version(text));
+    const judgement = checkVersionSupport(version(text));
     expect(judgement.kind).toBe(kind);
     if (judgement.kind !== 'ok') expect(judgement.why).toMatch(why!);
   });
@@ -69,7 +69,7 @@ describe('etcd versions', () => {
     const any = fc.tuple(fc.nat(5), fc.nat(12), fc.nat(40)).map((numbers) => version(numbers.join('.')));
     fc.assert(
       fc.property(any, (each) => {
-        if (judgeVersion(each).kind !== 'refuse')
+        if (checkVersionSupport(each).kind !== 'refuse')
           expect(featuresOf(each).gatewayPaths.length).toBeGreaterThan(0);
       }),
     );

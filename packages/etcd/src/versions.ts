@@ -175,7 +175,7 @@ export function isAtLeast(version: EtcdVersion, floor: `${number}.${number}.${nu
 }
 
 /**
- * Versions newer than the table get the newest known features; {@link judgeVersion} warns about them. Throws RangeError
+ * Versions newer than the table get the newest known features; {@link checkVersionSupport} warns about them. Throws RangeError
  * for versions older than 3.3, which callers should already have rejected.
  */
 export function featuresOf(version: EtcdVersion): VersionFeatures {
@@ -228,7 +228,7 @@ export function authFixedIn(version: EtcdVersion): string | undefined {
 }
 
 /** The preflight verdict on an etcd version. */
-export type VersionJudgement =
+export type VersionSupport =
   | { readonly kind: 'ok' }
   | { readonly kind: 'warn'; readonly why: string }
   | { readonly kind: 'refuse'; readonly why: string };
@@ -237,13 +237,16 @@ export type VersionJudgement =
  * Decides whether etcd-agent supports a version. A newer 3.x only causes a warning, because etcd keeps its client API
  * and variables stable within a major version and tolerates unknown variables. A new major version is rejected.
  */
-export function judgeVersion(version: EtcdVersion): VersionJudgement {
+export function checkVersionSupport(version: EtcdVersion): VersionSupport {
   const { text } = version;
   if (!isAtLeast(version, '3.3.0')) {
     return { kind: 'refuse', why: `etcd ${text} is too old: the oldest supported version is 3.3` };
   }
   if (version.major > 3) {
-    return { kind: 'refuse', why: `etcd ${text} is a major version that this etcd-agent release does not support` };
+    return {
+      kind: 'refuse',
+      why: `etcd ${text} is a major version that this etcd-agent release does not support`,
+    };
   }
   if (isAtLeast(version, '3.5.0') && !isAtLeast(version, '3.5.3')) {
     return {

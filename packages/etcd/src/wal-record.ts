@@ -34,14 +34,14 @@ function uint32At(bytes: Uint8Array, at: number): number {
 }
 
 /** Encodes decimal uint64 values as consecutive protobuf fields, starting at field 1. */
-export function fieldsOf(numbers: readonly string[]): Uint8Array {
+export function encodeUint64Fields(numbers: readonly string[]): Uint8Array {
   return Uint8Array.from(numbers.flatMap((number, at) => [(at + 1) << 3, ...varintOf(BigInt(number))]));
 }
 
 /** Encodes a record with etcd's length prefix and padding. `crc` is the running checksum including `data`. */
-export function frameOf(type: number, data: Uint8Array, crc: number): Uint8Array {
+export function encodeWalFrame(type: number, data: Uint8Array, crc: number): Uint8Array {
   const dataHead = [(3 << 3) | 2, ...varintOf(BigInt(data.length))];
-  const record = [...fieldsOf([String(type), String(crc)]), ...dataHead, ...data];
+  const record = [...encodeUint64Fields([String(type), String(crc)]), ...dataHead, ...data];
   const padding = (8 - (record.length % 8)) % 8;
   const frame = Buffer.alloc(frameHeadBytes + record.length + padding);
   frame.writeUInt32LE(record.length, 0);
@@ -127,7 +127,8 @@ export class FieldReader {
   }
 
   bytes(): Uint8Array {
-    if (this.string === undefined) throw new Malformed(`field ${this.field} of a record is a number, expected bytes`);
+    if (this.string === undefined)
+      throw new Malformed(`field ${this.field} of a record is a number, expected bytes`);
     return this.string;
   }
 

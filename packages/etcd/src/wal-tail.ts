@@ -10,10 +10,10 @@ import { crc32c } from './crc32c.js';
 import { isV2Request } from './v2-traces.js';
 import type { WalRecord } from './wal-record.js';
 import {
+  encodeUint64Fields,
+  encodeWalFrame,
   FieldReader,
-  fieldsOf,
   frameHeadBytes,
-  frameOf,
   Malformed,
   readFrameHead,
   readRecord,
@@ -129,8 +129,8 @@ export class WalTailReader {
   commitOfAll(): { readonly offset: number; readonly bytes: Uint8Array } | undefined {
     const tail = this.end();
     if (tail.kind !== 'position' || this.crc === undefined) return undefined;
-    const state = fieldsOf([tail.term, '0', tail.lastIndex]);
-    return { offset: this.offset, bytes: frameOf(recordType.state, state, crc32c(state, this.crc)) };
+    const state = encodeUint64Fields([tail.term, '0', tail.lastIndex]);
+    return { offset: this.offset, bytes: encodeWalFrame(recordType.state, state, crc32c(state, this.crc)) };
   }
 
   private brokenEnd(): { readonly torn: boolean; readonly why: string } | undefined {
@@ -152,7 +152,10 @@ export class WalTailReader {
       if (length > walRecordBytesMax) {
         // etcd 3.5 and later truncate the log here, as for any record that runs past the end. Older versions refuse to
         // start.
-        this.stopped = { torn: true, why: `the record at byte ${this.offset + at} has an invalid length of ${length} bytes` };
+        this.stopped = {
+          torn: true,
+          why: `the record at byte ${this.offset + at} has an invalid length of ${length} bytes`,
+        };
         return at;
       }
       this.wantedBytes = frameHeadBytes + length + padding;
@@ -177,8 +180,7 @@ export class WalTailReader {
 
   private take({ type, crc, data }: WalRecord): void {
     if (type === recordType.crc) {
-      if (this.crc !== undefined && crc !== this.crc)
-        throw new Malformed('the checksum chain is broken');
+      if (this.crc !== undefined && crc !== this.crc) throw new Malformed('the checksum chain is broken');
       this.crc = crc;
       return;
     }

@@ -60,8 +60,7 @@ function readHead(head: Uint8Array): WalMetadata {
   if (second.type !== recordType.metadata) {
     throw new Malformed(`the second record has type ${second.type}, expected metadata`);
   }
-  if (crc32c(second.data, first.crc) !== second.crc)
-    throw new Malformed('metadata checksum mismatch');
+  if (crc32c(second.data, first.crc) !== second.crc) throw new Malformed('metadata checksum mismatch');
   return idsOf(second.data);
 }
 

@@ -2,7 +2,7 @@
  * Statically checks a user-supplied CA chain for anything that Go (etcd), OpenSSL at security level 2 or this package
  * would reject.
  */
-import { children, DerError, readOnly, tags } from './der-read.js';
+import { children, DerError, readSingleTlv, tags } from './der-read.js';
 import { describeKey } from './key.js';
 import { describeNameConstraints } from './name-constraints.js';
 import { constraintOids, extensionOids } from './oids.js';
@@ -139,7 +139,7 @@ function* encoding({ x509, extensions, issuer }: Link): Problems {
   const { all, unknownCritical, issuerName, subjectName } = extensions;
   if (x509.serialNumber.startsWith('-'))
     yield fatal('has a negative serial number', reissue('with a positive serial number'));
-  if (children(readOnly(subjectName, tags.sequence)).length === 0)
+  if (children(readSingleTlv(subjectName, tags.sequence)).length === 0)
     yield fatal('has an empty subject', reissue('with a subject'));
   if (issuer !== undefined && !issuerName.equals(issuer.extensions.subjectName))
     yield fatal(
@@ -208,5 +208,5 @@ function* constraints(link: Link): Problems {
 
 function fieldsOf({ extensions }: Link, oid: string): number[] {
   const value = extensions.all.get(oid)?.value;
-  return value === undefined ? [] : children(readOnly(value, tags.sequence)).map(({ tag }) => tag);
+  return value === undefined ? [] : children(readSingleTlv(value, tags.sequence)).map(({ tag }) => tag);
 }

@@ -92,7 +92,10 @@ export async function crossCertify(authority: Authority, other: string, now: Dat
   const { certificate: issuer, key, notAfter } = openAuthority(authority, now);
   const subject = parseCertificate(other, 'the other CA certificate');
   if (issuer.extensions.pathLength === 0)
-    throw new PkiError('authorityUnusable', `the CA ${nameOf(issuer)} has path length 0 and cannot sign another CA`);
+    throw new PkiError(
+      'authorityUnusable',
+      `the CA ${nameOf(issuer)} has path length 0 and cannot sign another CA`,
+    );
   const usages = { ...x509Usages(['cert sign', 'crl sign']), extended: subject.extensions.usages.extended };
   const { pathLength, all } = subject.extensions;
   const serial = newSerial();

@@ -2,7 +2,7 @@
  * Parses certificate extensions from DER: SANs by type, usages, constraints and key identifiers. SANs are read from the
  * raw bytes because node:crypto joins them with commas, which a name can also contain.
  */
-import { children, DerError, expectTag, oidText, readOnly, type Tlv, tags } from './der-read.js';
+import { children, DerError, expectTag, oidText, readSingleTlv, type Tlv, tags } from './der-read.js';
 import type { SubjectAltNames } from './hosts.js';
 import { formatIp } from './ip-address.js';
 import { constraintOids, extensionOids, generalNameTags } from './oids.js';
@@ -26,7 +26,7 @@ export interface CertificateExtensions {
 
 /** Reads the extensions of a DER certificate that node:crypto has already parsed. Throws DerError. */
 export function readExtensions(der: Buffer): CertificateExtensions {
-  const certificate = children(readOnly(der, tags.sequence));
+  const certificate = children(readSingleTlv(der, tags.sequence));
   const fields = children(expectTag(certificate[0], tags.sequence));
   // Version 1 certificates omit the version field and have no extensions.
   const shift = fields[0]?.tag === tags.explicit0 ? 0 : -1;
@@ -61,7 +61,7 @@ export interface Extension {
 }
 
 function readList(list: Tlv): Extension[] {
-  const extensions = children(readOnly(list.content, tags.sequence)).map((tlv): Extension => {
+  const extensions = children(readSingleTlv(list.content, tags.sequence)).map((tlv): Extension => {
     const parts = children(expectTag(tlv, tags.sequence));
     const critical = parts[1]?.tag === tags.boolean && parts[1].content[0] !== 0;
     return { oid: oidText(parts[0]), critical, value: expectTag(parts.at(-1), tags.octetString).content };
@@ -72,7 +72,7 @@ function readList(list: Tlv): Extension[] {
 }
 
 function readAltNames(value: Buffer | undefined): SubjectAltNames {
-  const names = value === undefined ? [] : children(readOnly(value, tags.sequence));
+  const names = value === undefined ? [] : children(readSingleTlv(value, tags.sequence));
   const contentsOf = (tag: number) =>
     names.filter((name) => name.tag === (0x80 | tag)).map((name) => name.content);
   return {
@@ -97,7 +97,7 @@ function asciiText(bytes: Buffer): string {
 
 function readNamedBits(value: Buffer | undefined): number[] {
   if (value === undefined) return [];
-  const { content } = readOnly(value, tags.bitString);
+  const { content } = readSingleTlv(value, tags.bitString);
   const bytes = content.subarray(1);
   return Array.from({ length: bytes.length * 8 }, (_, bit) => bit).filter(
     (bit) => bytes[bit >> 3]! & (0x80 >> (bit & 7)),
@@ -105,15 +105,15 @@ function readNamedBits(value: Buffer | undefined): number[] {
 }
 
 function readOids(value: Buffer | undefined): string[] {
-  return value === undefined ? [] : children(readOnly(value, tags.sequence)).map(oidText);
+  return value === undefined ? [] : children(readSingleTlv(value, tags.sequence)).map(oidText);
 }
 
 function readPathLength(value: Buffer | undefined): number | undefined {
   if (value === undefined) return undefined;
-  const length = children(readOnly(value, tags.sequence)).find((part) => part.tag === tags.integer);
+  const length = children(readSingleTlv(value, tags.sequence)).find((part) => part.tag === tags.integer);
   return length === undefined ? undefined : length.content.readUIntBE(0, Math.min(length.content.length, 6));
 }
 
 function readKeyId(value: Buffer | undefined): Buffer | undefined {
-  return value === undefined ? undefined : readOnly(value, tags.octetString).content;
+  return value === undefined ? undefined : readSingleTlv(value, tags.octetString).content;
 }

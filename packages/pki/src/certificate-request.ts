@@ -3,8 +3,8 @@
  * from the topology, never from the requester.
  */
 import crypto from 'node:crypto';
-import { children, DerError, expectTag, oidText, readOnly, tags, wholeBitString } from './der-read.js';
-import { sortHosts } from './hosts.js';
+import { children, DerError, expectTag, oidText, readSingleTlv, tags, wholeBitString } from './der-read.js';
+import { toSubjectAltNames } from './hosts.js';
 import { type KeyRequest, publicKeySha256, readPrivateKey } from './key.js';
 import { decodePem, requestBytesMax } from './pem.js';
 import { PkiError } from './pki-error.js';
@@ -34,7 +34,7 @@ export async function createRequest(input: {
   hosts?: readonly string[];
 }): Promise<string> {
   checkSubject(input.subject, 'the certificate request', false);
-  const altNames = sortHosts(input.hosts ?? [], []);
+  const altNames = toSubjectAltNames(input.hosts ?? [], []);
   return signRequest({ subject: input.subject, altNames }, readPrivateKey(input.key));
 }
 
@@ -79,7 +79,7 @@ interface RequestParts {
 /** RFC 2986: { { version, subject, subjectPKInfo, [0] attributes }, signatureAlgorithm, signature }. */
 function takeApart(der: Buffer): RequestParts {
   try {
-    const request = children(readOnly(der, tags.sequence));
+    const request = children(readSingleTlv(der, tags.sequence));
     if (request.length !== 3) throw new DerError(`expected 3 elements, found ${request.length}`);
     const info = expectTag(request[0], tags.sequence);
     const fields = children(info);

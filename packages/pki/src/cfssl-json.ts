@@ -173,6 +173,7 @@ function unknownKeyMessage(key: string): string {
   const meant = knownKeys
     .split(' ')
     .find((known) => known !== key && known.toLowerCase() === key.toLowerCase());
-  const hint = meant === undefined ? 'cfssl would silently ignore it' : `did you mean ${JSON.stringify(meant)}?`;
+  const hint =
+    meant === undefined ? 'cfssl would silently ignore it' : `did you mean ${JSON.stringify(meant)}?`;
   return `unknown or misplaced key; ${hint}`;
 }

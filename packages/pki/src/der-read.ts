@@ -28,7 +28,7 @@ export const tags = {
 export class DerError extends Error {}
 
 /** Parses `bytes` as exactly one element with the given tag. */
-export function readOnly(bytes: Buffer, tag: number): Tlv {
+export function readSingleTlv(bytes: Buffer, tag: number): Tlv {
   const tlv = readAt(bytes, 0);
   if (tlv.der.length !== bytes.length) throw new DerError('unexpected trailing bytes');
   return expectTag(tlv, tag);

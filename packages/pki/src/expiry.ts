@@ -62,7 +62,10 @@ export function validityFor(input: { expiry: string; now: Date; backdateMs?: num
     );
   }
   if (notBeforeMs < notBeforeMsMin || notAfterMs > notAfterMsMax) {
-    throw new PkiError('badExpiry', `expiry ${input.expiry} results in a date outside the X.509 range of 1950 to 9999`);
+    throw new PkiError(
+      'badExpiry',
+      `expiry ${input.expiry} results in a date outside the X.509 range of 1950 to 9999`,
+    );
   }
   return { notBefore: new Date(notBeforeMs), notAfter: new Date(notAfterMs) };
 }

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { readHost, sortHosts } from './hosts.js';
+import { readHost, toSubjectAltNames } from './hosts.js';
 import { formatIp, parseIp } from './ip-address.js';
 
 describe('hosts', () => {
@@ -16,7 +16,7 @@ describe('hosts', () => {
       '127.0.0.1',
       '::ffff:10.0.0.1',
     ];
-    expect(sortHosts(hosts, ['etcd-agent://c/agent/n0'])).toEqual({
+    expect(toSubjectAltNames(hosts, ['etcd-agent://c/agent/n0'])).toEqual({
       dns: ['b.example', 'localhost', '*.a.example'],
       emails: ['ops@example.com'],
       ips: ['127.0.0.1', '::1', '10.0.0.1'],
@@ -78,13 +78,15 @@ describe('hosts', () => {
   });
 
   test('report every bad entry at once, with its index', () => {
-    expect(() => sortHosts(['ok.example', '999.1.1.1', 'a b'], [])).toThrow(/hosts\[1\].*\n.*hosts\[2\]/);
+    expect(() => toSubjectAltNames(['ok.example', '999.1.1.1', 'a b'], [])).toThrow(
+      /hosts\[1\].*\n.*hosts\[2\]/,
+    );
   });
 
   test.each(['nonsense', 'etcd-agent://c/a b', 'x:', 'http://é', 'http://[bad'])(
     'refuse %j as a URI',
     (uri) => {
-      expect(() => sortHosts([], [uri])).toThrow(/uris\[0\]/);
+      expect(() => toSubjectAltNames([], [uri])).toThrow(/uris\[0\]/);
     },
   );
 });

@@ -27,7 +27,7 @@ const uriCharactersMax = 1024;
  * Groups hosts and URIs by SAN type and removes duplicates. Throws PkiError `badHost` or `badUri`, listing every
  * invalid entry with its index.
  */
-export function sortHosts(hosts: readonly string[], uris: readonly string[]): SubjectAltNames {
+export function toSubjectAltNames(hosts: readonly string[], uris: readonly string[]): SubjectAltNames {
   throwProblems('badHost', 'bad hosts', hostProblems(hosts));
   throwProblems('badUri', 'bad URIs', uriProblems(uris));
   const sorted = hosts.map(readHost);

@@ -21,6 +21,12 @@ export {
   usageSchema,
 } from './cfssl-schemas.js';
 export { expiryMsMax, parseExpiry } from './expiry.js';
+export {
+  type CertificateLifetime,
+  classifyExpiry,
+  type ExpiryStatus,
+  isDueForRenewal,
+} from './expiry-status.js';
 export { decodeCertificateFile, decodeKeyFile } from './file-formats.js';
 export { type Host, hostProblems, readHost } from './hosts.js';
 export { type IssueInput, issue } from './issue.js';
@@ -36,7 +42,6 @@ export {
   splitCertificates,
 } from './read-certificate.js';
 export { createRevocationList, isRevocationListOf, revokedSerials, serialsOf } from './revocation-list.js';
-export { isDue, type Life, type Standing, standingOf } from './standing.js';
 export { type Subject, type SubjectName, subjectProblems } from './subject.js';
 export { isUsage, knownUsages, type Usage } from './usages.js';
 export { type ChainFault, type ChainVerdict, isIssuedBy, pathToRoot, verifyChain } from './verify-chain.js';

@@ -3,7 +3,7 @@
  * takes about a minute.
  */
 import { expect, test } from 'vitest';
-import { compareWithCfssl, fieldsOf, fixture } from './testdata/beside-cfssl.js';
+import { compareWithCfssl, fieldsOf, fixture } from './testdata/compare-with-cfssl.js';
 import { file, openssl, useScratchDirectory } from './testdata/tools.js';
 
 useScratchDirectory();

@@ -9,7 +9,7 @@ import { readConfigJson, readCsrJson } from './cfssl-json.js';
 import { issue } from './issue.js';
 import type { KeyRequest } from './key.js';
 import { readCertificate } from './read-certificate.js';
-import { compareWithCfssl, fixture, ours } from './testdata/beside-cfssl.js';
+import { compareWithCfssl, fixture, ours } from './testdata/compare-with-cfssl.js';
 import { names, p256, rsa2048, sampleAuthority, sampleKey, sampleLeaf } from './testdata/samples.js';
 import { cfssl, cfsslText, file, gencert, openssl, readFile, useScratchDirectory } from './testdata/tools.js';
 import { knownUsages } from './usages.js';

@@ -3,7 +3,7 @@ import type crypto from 'node:crypto';
 import { assertIssued } from './assert-issued.js';
 import { type Authority, openAuthority } from './authority.js';
 import { validityFor } from './expiry.js';
-import { sortHosts } from './hosts.js';
+import { toSubjectAltNames } from './hosts.js';
 import { decodePem, requestBytesMax } from './pem.js';
 import { PkiError } from './pki-error.js';
 import { readPublicKey } from './public-key.js';
@@ -45,7 +45,7 @@ export async function issueLeaf(
   const { subject, now, expiry } = input;
   // etcd treats the common name as a user name, so some client certificates must omit it.
   checkSubject(subject, 'the certificate', false);
-  const altNames = sortHosts(input.hosts, input.uris);
+  const altNames = toSubjectAltNames(input.hosts, input.uris);
   const usages = x509Usages(input.usages);
   if (input.usages.some((usage) => usage === 'cert sign' || usage === 'crl sign')) {
     throw new PkiError(

@@ -1,11 +1,11 @@
 /** Describes a nameConstraints extension (RFC 5280, 4.2.1.10). Enforcing it is left to the TLS libraries. */
-import { children, DerError, readOnly, type Tlv, tags } from './der-read.js';
+import { children, DerError, readSingleTlv, type Tlv, tags } from './der-read.js';
 import { formatIp } from './ip-address.js';
 import { generalNameTags } from './oids.js';
 
 /** `isKnownToGo` is true if only DNS names, IP addresses, email addresses and URIs are constrained. Throws DerError. */
 export function describeNameConstraints(value: Buffer): { text: string; isKnownToGo: boolean } {
-  const groups = children(readOnly(value, tags.sequence)).map((group) => ({
+  const groups = children(readSingleTlv(value, tags.sequence)).map((group) => ({
     kind: group.tag === tags.explicit0 ? 'permitted' : 'excluded',
     names: children(group).flatMap((subtree) => children(subtree).slice(0, 1)),
   }));

@@ -22,7 +22,10 @@ export function readPublicKey(
   );
   const key = keyRequestOf(publicKey);
   if (key === undefined)
-    throw new PkiError(code, `${what} has an unsupported key type (${describeKey(publicKey)}); ${supportedKinds}`);
+    throw new PkiError(
+      code,
+      `${what} has an unsupported key type (${describeKey(publicKey)}); ${supportedKinds}`,
+    );
   const exponent = publicKey.asymmetricKeyDetails?.publicExponent;
   if (exponent !== undefined && exponent !== publicExponent) {
     throw new PkiError(

@@ -9,7 +9,7 @@ import { describeKey, type KeyRequest, keyRequestOf, publicKeySha256, readPrivat
 import { certificateBytesMax, certificatePem, decodePem, pemBlocks } from './pem.js';
 import { PkiError } from './pki-error.js';
 import type { Subject, SubjectName } from './subject.js';
-import { usageWords } from './usages.js';
+import { cfsslUsageNames } from './usages.js';
 
 /** The fields of a certificate. Strings are verbatim, except that IP addresses are in canonical form. */
 export interface Certificate {
@@ -122,7 +122,7 @@ export function describeCertificate({ x509, extensions }: ParsedCertificate): Ce
     emails: extensions.altNames.emails,
     ips: extensions.altNames.ips,
     uris: extensions.altNames.uris,
-    usages: usageWords(extensions.usages),
+    usages: cfsslUsageNames(extensions.usages),
     isCA: x509.ca,
     pathLength: extensions.pathLength,
     key: keyRequestOf(key) ?? { algo: 'other', description: describeKey(key) },

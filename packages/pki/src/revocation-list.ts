@@ -1,7 +1,7 @@
 /** Certificate revocation lists (CRLs), which etcd reads on every new connection. */
 import crypto from 'node:crypto';
 import { type Authority, openAuthority } from './authority.js';
-import { children, DerError, expectTag, readOnly, tags, wholeBitString } from './der-read.js';
+import { children, DerError, expectTag, readSingleTlv, tags, wholeBitString } from './der-read.js';
 import { parseCertificates } from './read-certificate.js';
 import { signatureAlgorithmFor } from './signature-algorithm.js';
 import { type Revoked, signRevocationList } from './to-be-signed.js';
@@ -30,7 +30,7 @@ export function isRevocationListOf(authorities: string, der: Uint8Array): boolea
  */
 export function revokedSerials(der: Uint8Array): string[] | undefined {
   try {
-    const [body] = children(readOnly(Buffer.from(der), tags.sequence));
+    const [body] = children(readSingleTlv(Buffer.from(der), tags.sequence));
     // The entries follow the version, algorithm, issuer and two dates.
     const entries = children(expectTag(body, tags.sequence))[5];
     if (entries?.tag !== tags.sequence) return [];
@@ -60,7 +60,7 @@ function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   // A corporate root may use a key type that this package cannot sign with.
   if (algorithm === undefined) return false;
   try {
-    const [body, , signature] = children(readOnly(Buffer.from(der), tags.sequence));
+    const [body, , signature] = children(readSingleTlv(Buffer.from(der), tags.sequence));
     return crypto.verify(
       algorithm.hash,
       expectTag(body, tags.sequence).der,

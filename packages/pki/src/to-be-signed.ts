@@ -4,7 +4,7 @@
  */
 import crypto from 'node:crypto';
 import type { Extension } from './certificate-extensions.js';
-import { children, readOnly, tags, wholeBitString } from './der-read.js';
+import { children, readSingleTlv, tags, wholeBitString } from './der-read.js';
 import { type Asn1, type DerWriter, loadDerWriter } from './der-write.js';
 import type { Validity } from './expiry.js';
 import type { SubjectAltNames } from './hosts.js';
@@ -210,6 +210,6 @@ function spkiOf(publicKey: crypto.KeyObject): Buffer {
 }
 
 function publicKeyBits(publicKey: crypto.KeyObject): Buffer {
-  const [, bits] = children(readOnly(spkiOf(publicKey), tags.sequence));
+  const [, bits] = children(readSingleTlv(spkiOf(publicKey), tags.sequence));
   return wholeBitString(bits);
 }

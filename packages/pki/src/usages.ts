@@ -65,8 +65,7 @@ export function x509Usages(usages: readonly Usage[]): X509Usages {
 
 /** Returns all problems in a usage list, with paths such as `usages[2]`. */
 function usageProblems(usages: readonly string[]): Problem[] {
-  if (usages.length === 0)
-    return [{ path: 'usages', message: 'is empty; at least one usage is required' }];
+  if (usages.length === 0) return [{ path: 'usages', message: 'is empty; at least one usage is required' }];
   return usages.flatMap((word, index) =>
     isUsage(word)
       ? []
@@ -80,7 +79,7 @@ function usageProblems(usages: readonly string[]): Problem[] {
 }
 
 /** Maps each usage to its first cfssl name. Unknown OIDs are returned unchanged. */
-export function usageWords(found: X509Usages): string[] {
+export function cfsslUsageNames(found: X509Usages): string[] {
   const wordOf = (table: Record<string, number | string>, value: number | string) =>
     Object.keys(table).find((word) => table[word] === value) ?? String(value);
   return [

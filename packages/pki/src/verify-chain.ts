@@ -135,7 +135,10 @@ function criticalFault(what: string, { extensions }: ParsedCertificate): Fault |
 function orderFault(between: readonly ParsedCertificate[]): Fault | undefined {
   return between.every(({ x509 }) => x509.ca)
     ? undefined
-    : { kind: 'malformed', message: 'only CA certificates may follow the first certificate; check the order of the chain' };
+    : {
+        kind: 'malformed',
+        message: 'only CA certificates may follow the first certificate; check the order of the chain',
+      };
 }
 
 interface Path {
@@ -180,19 +183,25 @@ function isSigned({ x509 }: ParsedCertificate, { x509: issuer }: ParsedCertifica
 function lengthFault({ extensions: { pathLength } }: ParsedCertificate, below: number): Fault | undefined {
   return pathLength === undefined || below <= pathLength
     ? undefined
-    : { kind: 'foreign', message: `a CA certificate has path length ${pathLength}, but the chain requires ${below}` };
+    : {
+        kind: 'foreign',
+        message: `a CA certificate has path length ${pathLength}, but the chain requires ${below}`,
+      };
 }
 
 function issuerFault(leaf: ParsedCertificate, authority: ParsedCertificate): Fault | undefined {
   const ca = authority.x509;
-  if (!ca.ca) return { kind: 'foreign', message: 'the certificate supplied as the CA is not a CA certificate' };
+  if (!ca.ca)
+    return { kind: 'foreign', message: 'the certificate supplied as the CA is not a CA certificate' };
   if (!isSigned(authority, authority))
     return { kind: 'foreign', message: 'the CA certificate is not a root: it is not self-signed' };
   if (isSigned(leaf, authority)) return undefined;
   const issuer = describeCertificate(leaf).issuerCN;
   const own = describeCertificate(authority).subject.CN;
   const why =
-    issuer === own ? 'same name but a different key: the CA was recreated, or the certificate is forged' : 'a different CA';
+    issuer === own
+      ? 'same name but a different key: the CA was recreated, or the certificate is forged'
+      : 'a different CA';
   return {
     kind: 'foreign',
     message: `the certificate was issued by ${JSON.stringify(issuer)}, not by the trusted CA ${JSON.stringify(own)} (${why})`,
@@ -204,7 +213,10 @@ function dateFault(what: string, { x509 }: ParsedCertificate, now: Date): Fault 
   const notAfter = new Date(x509.validTo);
   const clock = `this host's clock says ${now.toISOString()}`;
   if (now < notBefore) {
-    return { kind: 'notYetValid', message: `${what} is not valid before ${notBefore.toISOString()}; ${clock}` };
+    return {
+      kind: 'notYetValid',
+      message: `${what} is not valid before ${notBefore.toISOString()}; ${clock}`,
+    };
   }
   // The comparison is negated so that an invalid date counts as expired. NotAfter is inclusive (RFC 5280, 4.1.2.5).
   if (!(now.getTime() < notAfter.getTime() + 1_000)) {

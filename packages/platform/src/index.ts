@@ -53,7 +53,13 @@ export { diskVerifiedText, readDiskVerified, startCondition } from './services/s
 export { readStartedWith, recordStart, wouldStartWith } from './services/started-with.js';
 export type { Throwaway, ThrowawayUnit } from './services/throwaway.js';
 export { WalChecksum } from './services/wal-checksum.js';
-export { hasWalMark, isMarked, isUndamaged, readWalMark, type WalMark } from './services/wal-mark.js';
+export {
+  dataDirMatchesMark,
+  hasWalMark,
+  readWalMark,
+  type WalMark,
+  walChecksumMatches,
+} from './services/wal-mark.js';
 
 export { openProcessServices } from './supervisor/services-process.js';
 export { supervisedProcess } from './supervisor/supervision-record.js';

@@ -74,11 +74,11 @@ export type {
 export {
   bumpRevisionMax,
   type ClusterOperation,
-  type FormerCluster,
-  formerClusterSchema,
-  formerClustersMax,
   type OperationView,
   operationSchema,
+  type PreviousCluster,
+  previousClusterSchema,
+  previousClustersMax,
 } from './schemas/operation.js';
 export { pathSchema } from './schemas/path.js';
 export { type Piece, pieceBytesMax } from './schemas/pieces.js';

@@ -4,8 +4,8 @@
  */
 import { isMap, isNode, LineCounter, type ParsedNode, parseDocument } from 'yaml';
 import type { z } from 'zod';
-import { unquoted } from './in-quotes.js';
-import { type Cause, strangeSpaceIn, syntaxCause, visibly } from './mistyped.js';
+import { type Cause, findUnicodeSpace, quoteWithEscapes, syntaxCause } from './mistyped.js';
+import { unquoted } from './quoted-scalars.js';
 
 export { type Decoded, decodeText } from './decode-text.js';
 
@@ -82,7 +82,7 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
     parsed = schema.safeParse(body);
   }
   if (parsed.success) return { kind: 'ok', value: parsed.data, locate };
-  const space = strangeSpaceIn(text);
+  const space = findUnicodeSpace(text);
   if (space !== undefined) return because(space);
   const problems = problemsOf(parsed.error.issues, body, locate);
   return { kind: 'problems', problems: problems.sort((a, b) => lineIn(a) - lineIn(b)) };
@@ -134,7 +134,7 @@ const quotedCharsMax = 80;
 /** Formats a scalar as JSON, truncated if necessary. Returns undefined for lists and mappings. */
 function quoted(value: unknown): string | undefined {
   if (value === undefined || (typeof value === 'object' && value !== null)) return undefined;
-  const text = typeof value === 'string' ? visibly(value) : JSON.stringify(value);
+  const text = typeof value === 'string' ? quoteWithEscapes(value) : JSON.stringify(value);
   return text.length > quotedCharsMax ? `${text.slice(0, quotedCharsMax)}...` : text;
 }
 

@@ -21,7 +21,7 @@ const lookalikes: readonly (readonly [where: RegExp, advice: string])[] = [
 ];
 
 /** Finds the first Unicode space that the parser would treat as part of a key or value. */
-export function strangeSpaceIn(text: string): Cause | undefined {
+export function findUnicodeSpace(text: string): Cause | undefined {
   return firstOf(text, lookalikes.slice(0, 1), () => true);
 }
 
@@ -100,7 +100,7 @@ function named(character: string): string {
 const unseen = /[\p{Cc}\p{Cf}\p{Zs}\p{Zl}\p{Zp}]/u;
 
 /** Quotes text as JSON, escaping all invisible characters except the plain space. */
-export function visibly(text: string): string {
+export function quoteWithEscapes(text: string): string {
   return JSON.stringify(text).replace(
     /(?! )[\p{Cc}\p{Cf}\p{Zs}\p{Zl}\p{Zp}]/gu,
     (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`,

@@ -1,4 +1,4 @@
-import { judgeExits, readWalMetadata, WalTailReader } from '@etcd-agent/etcd';
+import { classifyExits, readWalMetadata, WalTailReader } from '@etcd-agent/etcd';
 import { describe, expect, it } from 'vitest';
 import { ModelCluster, type ModelMember } from './etcd-cluster.js';
 import { cloneDisk, corruptSilently, damages, encodeWal } from './etcd-disk.js';
@@ -430,7 +430,7 @@ describe('what must not happen, and in the model does', () => {
 
   /** What production code makes of the end. */
   function codeOf({ ended }: ModelMember): string {
-    const run = judgeExits(ended?.lastWords ?? '').runs.at(-1);
+    const run = classifyExits(ended?.lastWords ?? '').runs.at(-1);
     return run?.kind === 'known' ? run.code : `${run?.kind}: ${run?.text}`;
   }
 });

@@ -3,7 +3,7 @@
  * and what is under way. Member specs follow from it.
  */
 import { bootstrapMemberId, clusterIdOf, type MemberId } from '@etcd-agent/etcd';
-import type { ClusterOperation, FormerCluster, MemberSpec } from '@etcd-agent/protocol';
+import type { ClusterOperation, MemberSpec, PreviousCluster } from '@etcd-agent/protocol';
 import { addressOf } from './sim-identities.js';
 
 export interface SimRecord {
@@ -21,7 +21,7 @@ export interface SimRecord {
   /** The oldest that members run. */
   readonly version: string;
   readonly heartbeatInterval: number;
-  readonly previous: readonly FormerCluster[];
+  readonly previous: readonly PreviousCluster[];
   readonly underWay: ClusterOperation | undefined;
 }
 
@@ -137,6 +137,6 @@ export function undone(
   return { ...former, generation, previous, underWay: operation };
 }
 
-function formerOf({ bootstrapId, clusterId }: SimRecord): FormerCluster {
+function formerOf({ bootstrapId, clusterId }: SimRecord): PreviousCluster {
   return { bootstrapId, clusterId };
 }

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { conditions } from './conditions.js';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
-import { stepOf, waits } from './testdata/asking.js';
 import { cluster, journal, observed, stopped, wiped } from './testdata/observed-states.js';
+import { stepOf, waits } from './testdata/plan-assertions.js';
 
 const access = { kind: 'refused', user: 'etcd', why: 'it may not read' } as const;
 const rulesOf = (seen: ObservedState) => planHeal(seen).waiting.map(({ rule }) => rule);

@@ -37,7 +37,7 @@ const needRoot: readonly HealStep['kind'][] = [
 ];
 
 /** Blocks a step that etcd would deny. */
-export function unlessRefused({ access }: ObservedState, outcome: HealOutcome): HealOutcome {
+export function blockIfAccessDenied({ access }: ObservedState, outcome: HealOutcome): HealOutcome {
   if (access.kind === 'allowed' || outcome.kind !== 'step' || !needRoot.includes(outcome.step.kind))
     return outcome;
   return block(

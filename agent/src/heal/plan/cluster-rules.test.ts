@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
-import { me, stepOf, waits } from './testdata/asking.js';
 import { cluster, id, member, observed, peer, silent } from './testdata/observed-states.js';
+import { me, stepOf, waits } from './testdata/plan-assertions.js';
 
 describe('a cluster that is well', () => {
   it('is left alone, and nothing is waited for', () => {

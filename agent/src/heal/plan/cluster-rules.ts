@@ -2,7 +2,7 @@
 
 import { quorum } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
-import { guardLosing } from './guards.js';
+import { guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
@@ -33,9 +33,11 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
   const silentMs = durations[`orphan:${orphan.id}`] ?? 0;
   const what = `entry ${orphan.id} of ${orphan.node || 'an unknown node'} (${orphan.started ? orphan.role : 'unstarted'}) belongs to a node that has been unreachable for ${timeText(silentMs)}`;
   if (silentMs < policy.orphanMs)
-    return report('removeOrphan', `${what}; it will be removed after ${timeText(policy.orphanMs)}`, { silentMs });
+    return report('removeOrphan', `${what}; it will be removed after ${timeText(policy.orphanMs)}`, {
+      silentMs,
+    });
   if (!isFirstHealthyVoter(observed)) return nothing;
-  const guard = guardLosing(cluster, orphan.id);
+  const guard = guardQuorumWithout(cluster, orphan.id);
   return guard.ok
     ? step('removeOrphan', { kind: 'removeOrphan', id: orphan.id }, what, { silentMs })
     : report('removeOrphan', `${what}; ${guard.reason}`, { silentMs });

@@ -9,10 +9,10 @@ type Seen = Omit<ObservedState, 'durations'>;
 
 /** Returns the names of the conditions that are currently true. */
 export function conditions(observed: Seen): readonly string[] {
-  const isUnasked = observed.cluster.kind === 'unknown' && unasked(observed).length > 0;
+  const isUnasked = observed.cluster.kind === 'unknown' && unreachableQuorumPeers(observed).length > 0;
   const named: [string, boolean][] = [
     ['dataGone', dataIsGone(observed)],
-    ['silent', runs(observed) && observed.own.kind === 'silent'],
+    ['silent', isEtcdRunning(observed) && observed.own.kind === 'silent'],
     ['nameCame', observed.data.nameCame],
     ['removed', isRemoved(observed)],
     ['alone', isIsolated(observed)],
@@ -32,7 +32,7 @@ export function conditions(observed: Seen): readonly string[] {
   ];
 }
 
-export function runs({ service }: Pick<ObservedState, 'service'>): boolean {
+export function isEtcdRunning({ service }: Pick<ObservedState, 'service'>): boolean {
   return service.kind === 'active' || service.kind === 'activating';
 }
 
@@ -46,7 +46,10 @@ export function isIsolated({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): 
  * Returns the unreachable peers if they could have formed a quorum with this node, and an empty list otherwise. Such a
  * quorum may have committed writes that the reachable peers never saw.
  */
-export function unasked({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
+export function unreachableQuorumPeers({
+  peers,
+  me,
+}: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
   const others = wanted({ peers, me });
   const silent = others.filter(({ kind }) => kind !== 'up');
   return silent.length > 0 && silent.length + 1 >= quorum(others.length + 1) ? silent : [];
@@ -67,11 +70,11 @@ function leads({ own }: Seen): boolean {
 }
 
 /** Whether the WAL predates a cluster restore that this node missed. */
-export function hasFormerData({ data, me }: Pick<ObservedState, 'data' | 'me'>): boolean {
+export function hasPreviousClusterData({ data, me }: Pick<ObservedState, 'data' | 'me'>): boolean {
   return data.wal.kind === 'present' && me.former.includes(data.wal.clusterId);
 }
 
-export function formerWords({ data, me }: Pick<ObservedState, 'data' | 'me'>): string {
+export function previousClusterReason({ data, me }: Pick<ObservedState, 'data' | 'me'>): string {
   const former = data.wal.kind === 'present' ? data.wal.clusterId : 'unknown';
   return `the WAL belongs to cluster ${former}, which an operator has replaced with cluster ${me.clusterId}`;
 }
@@ -85,7 +88,7 @@ export function stoppedByHand({ service }: Pick<ObservedState, 'service'>): bool
  * Whether etcd should be running but needs this agent's approval: the unit's start condition failed, or etcd exited
  * while the agent was down.
  */
-export function startIsAskedFor(observed: Pick<ObservedState, 'service'>): boolean {
+export function isStartRequested(observed: Pick<ObservedState, 'service'>): boolean {
   const { kind } = observed.service;
   return kind === 'conditionFailed' || (kind === 'inactive' && !stoppedByHand(observed));
 }

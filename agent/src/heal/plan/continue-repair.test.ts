@@ -4,8 +4,8 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
-import { data, me, stepOf, waits } from './testdata/asking.js';
 import { cluster, id, journal, member, observed, peer, stopped, wiped } from './testdata/observed-states.js';
+import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
 
 describe('a repair under way', () => {
   const repairing = (change: Partial<ObservedState> = {}) => wiped({ journal: journal(), ...change });

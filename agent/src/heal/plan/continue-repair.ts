@@ -10,20 +10,20 @@ import type { MemberId } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
 import type { Journal } from '../../host/journal.js';
 import { guardAccess } from './access-rules.js';
-import { hasCorruptAlarm, hasFormerData, isStopped, runs } from './conditions.js';
+import { hasCorruptAlarm, hasPreviousClusterData, isEtcdRunning, isStopped } from './conditions.js';
 import type { Guard } from './guard.js';
 import {
   causeOf,
   failing,
+  formatGuardReasons,
   guardAdd,
   guardForecast,
   guardFreeSpace,
-  guardLosing,
   guardPause,
   guardPromote,
-  type Known,
+  guardQuorumWithout,
+  type KnownClusterFacts,
   ownEntry,
-  sentence,
 } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { startChecked } from './own-rules.js';
@@ -49,8 +49,12 @@ const retryMsMax = 300_000;
 /** Restores the files that etcd needs to start. The `restoreFiles` rule is not evaluated during a repair. */
 function restoreBefore(observed: ObservedState, journal: Journal): HealOutcome | undefined {
   const { files } = observed;
-  if (files.kind !== 'damaged' || runs(observed)) return undefined;
-  return act(journal, { kind: 'restoreFiles' }, `files differ from the agent's copies: ${files.which.join(', ')}`);
+  if (files.kind !== 'damaged' || isEtcdRunning(observed)) return undefined;
+  return act(
+    journal,
+    { kind: 'restoreFiles' },
+    `files differ from the agent's copies: ${files.which.join(', ')}`,
+  );
 }
 
 function startAgain(observed: ObservedState, journal: Journal): HealOutcome {
@@ -79,7 +83,11 @@ export function continueRepair(observed: ObservedState, journal: Journal): HealO
 }
 
 /** Returns the member ID in the WAL if that member is listed with this node's peer URLs but is not part of this repair. */
-function replacedByHand({ data, me }: ObservedState, journal: Journal, cluster: Known): MemberId | undefined {
+function replacedByHand(
+  { data, me }: ObservedState,
+  journal: Journal,
+  cluster: KnownClusterFacts,
+): MemberId | undefined {
   if (data.wal.kind !== 'present' || data.wal.clusterId !== journal.clusterId) return undefined;
   const { memberId } = data.wal;
   if (memberId === journal.oldId || memberId === journal.newId) return undefined;
@@ -92,7 +100,7 @@ function replacedByHand({ data, me }: ObservedState, journal: Journal, cluster: 
  * Whether the data directory still contains the data that this repair marked for quarantine. It matches on either the
  * WAL or the directory's device and inode, because device numbers can change across reboots.
  */
-export function isToQuarantine(
+export function isMarkedForQuarantine(
   { data }: Pick<ObservedState, 'data'>,
   { condemned, oldId, clusterId }: Journal,
 ): boolean {
@@ -105,7 +113,7 @@ export function isToQuarantine(
 function beforeRemoval(
   observed: ObservedState,
   journal: Journal,
-  cluster: Known,
+  cluster: KnownClusterFacts,
   oldId: MemberId,
 ): HealOutcome {
   const { own, durations, me, policy, access } = observed;
@@ -124,7 +132,7 @@ function beforeRemoval(
     { guard: 'mode', ok: policy.mode === 'heal', reason: `mode is ${policy.mode}` },
     { guard: 'wanted', ok: me.unwantedBy === undefined, reason: me.unwantedBy ?? '' },
     guardAccess(observed),
-    guardLosing(cluster, oldId),
+    guardQuorumWithout(cluster, oldId),
     ...(journal.rule === 'rejoinHashDiffers' && hasCorruptAlarm(cluster)
       ? []
       : [guardForecast(observed, cluster, oldId)]),
@@ -134,7 +142,7 @@ function beforeRemoval(
     // If this repair stopped the member, bringing it back now takes priority over the repair.
     return mayServe(observed, journal)
       ? startAgain(observed, journal)
-      : block(`resumeRepair/${causeOf(failed, observed)}`, sentence(failed), {}, true);
+      : block(`resumeRepair/${causeOf(failed, observed)}`, formatGuardReasons(failed), {}, true);
   }
   const leads = own.kind === 'answers' && own.leader === own.memberId;
   // Skip members that are also about to be replaced, since they would transfer leadership back.
@@ -148,14 +156,23 @@ function beforeRemoval(
   if (leads && transferee !== undefined && (durations.leading ?? 0) < leadingMsMax)
     return act(journal, { kind: 'moveLeader', to: transferee.id }, 'this member is the leader');
   if (!isStopped(observed)) return act(journal, { kind: 'stopVoter' }, 'this member is about to be removed');
-  return act(journal, { kind: 'removeMember', id: oldId }, sentence([guardLosing(cluster, oldId)]));
+  return act(
+    journal,
+    { kind: 'removeMember', id: oldId },
+    formatGuardReasons([guardQuorumWithout(cluster, oldId)]),
+  );
 }
 
 /**
  * Plans the steps after the old member is removed. The removal cannot be undone, so each step is retried until it
  * succeeds.
  */
-function beforeAdd(observed: ObservedState, journal: Journal, cluster: Known, oldId: MemberId): HealOutcome {
+function beforeAdd(
+  observed: ObservedState,
+  journal: Journal,
+  cluster: KnownClusterFacts,
+  oldId: MemberId,
+): HealOutcome {
   const { data, stalledMs } = observed;
   if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, 'this member has been removed');
   if (observed.me.unwantedBy !== undefined)
@@ -165,9 +182,12 @@ function beforeAdd(observed: ObservedState, journal: Journal, cluster: Known, ol
   if (data.fileSystem === 'other')
     return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
   const isOthers = data.wal.kind === 'present' && data.wal.clusterId !== journal.clusterId;
-  if (data.wal.kind === 'present' && isOthers && !hasFormerData(observed))
-    return block('resumeRepair', `refusing to move the data: the WAL belongs to cluster ${data.wal.clusterId}`);
-  if (data.content && !journal.joining && !isToQuarantine(observed, journal)) {
+  if (data.wal.kind === 'present' && isOthers && !hasPreviousClusterData(observed))
+    return block(
+      'resumeRepair',
+      `refusing to move the data: the WAL belongs to cluster ${data.wal.clusterId}`,
+    );
+  if (data.content && !journal.joining && !isMarkedForQuarantine(observed, journal)) {
     return block(
       'resumeRepair',
       `${journal.condemned?.path} is not the directory that was marked for quarantine; inspect it, and move it aside manually if it is not needed`,
@@ -177,23 +197,33 @@ function beforeAdd(observed: ObservedState, journal: Journal, cluster: Known, ol
   const entry = ownEntry(cluster, observed);
   if (entry !== undefined) {
     if (entry.started && entry.role === 'voter') return removeFormer(observed, journal, cluster, entry.id);
-    return act(journal, { kind: 'adoptEntry', id: entry.id }, 'reusing the existing member entry for this node');
+    return act(
+      journal,
+      { kind: 'adoptEntry', id: entry.id },
+      'reusing the existing member entry for this node',
+    );
   }
   const failed = failing(guardAdd(cluster, observed, oldId));
-  if (failed.length > 0) return block(`resumeRepair/${causeOf(failed, observed)}`, sentence(failed));
+  if (failed.length > 0)
+    return block(`resumeRepair/${causeOf(failed, observed)}`, formatGuardReasons(failed));
   const waitMs =
     journal.attempts === 0 ? 0 : Math.min(retryMsFirst * 2 ** (journal.attempts - 1), retryMsMax);
   if (stalledMs < waitMs)
     return block('resumeRepair', `attempt ${journal.attempts + 1} starts in ${timeText(waitMs - stalledMs)}`);
   const role = observed.me.learners ? 'learner' : 'voter';
-  return act(journal, { kind: 'addMember', role }, sentence(guardAdd(cluster, observed, oldId)));
+  return act(journal, { kind: 'addMember', role }, formatGuardReasons(guardAdd(cluster, observed, oldId)));
 }
 
 /**
  * Removes a started voter that has this node's peer URL but an unknown ID, which happens if the node ran on a different
  * disk in the meantime. The voter must have been inactive for `replaceMs`.
  */
-function removeFormer(observed: ObservedState, journal: Journal, cluster: Known, id: MemberId): HealOutcome {
+function removeFormer(
+  observed: ObservedState,
+  journal: Journal,
+  cluster: KnownClusterFacts,
+  id: MemberId,
+): HealOutcome {
   const inactiveMs = observed.durations[`inactive:${id}`] ?? 0;
   if (inactiveMs < observed.policy.replaceMs) {
     return block(
@@ -202,21 +232,36 @@ function removeFormer(observed: ObservedState, journal: Journal, cluster: Known,
       { inactiveMs },
     );
   }
-  const failed = failing([guardLosing(cluster, id), guardForecast(observed, cluster, id)]);
-  if (failed.length > 0) return block(`resumeRepair/${causeOf(failed, observed)}`, sentence(failed));
-  return act(journal, { kind: 'removeMember', id }, `member ${id}, which has this node's peer URL, is inactive`, {
-    inactiveMs,
-  });
+  const failed = failing([guardQuorumWithout(cluster, id), guardForecast(observed, cluster, id)]);
+  if (failed.length > 0)
+    return block(`resumeRepair/${causeOf(failed, observed)}`, formatGuardReasons(failed));
+  return act(
+    journal,
+    { kind: 'removeMember', id },
+    `member ${id}, which has this node's peer URL, is inactive`,
+    {
+      inactiveMs,
+    },
+  );
 }
 
 /** Plans the steps after the new member is added. etcd must run only with the new member ID. */
-function afterAdd(observed: ObservedState, journal: Journal, cluster: Known, newId: MemberId): HealOutcome {
+function afterAdd(
+  observed: ObservedState,
+  journal: Journal,
+  cluster: KnownClusterFacts,
+  newId: MemberId,
+): HealOutcome {
   const { data, service, own, exits } = observed;
   const entry = cluster.members.find(({ id }) => id === newId);
   if (entry === undefined) {
     if (!isStopped(observed))
       return act(journal, { kind: 'stopEtcd' }, `member ${newId} is no longer in the member list`);
-    return act(journal, { kind: 'forgetEntry', id: newId }, `member ${newId} is no longer in the member list`);
+    return act(
+      journal,
+      { kind: 'forgetEntry', id: newId },
+      `member ${newId} is no longer in the member list`,
+    );
   }
   const strange =
     data.wal.kind === 'unreadable' ||
@@ -230,7 +275,13 @@ function afterAdd(observed: ObservedState, journal: Journal, cluster: Known, new
   }
   // A started member may have voted or acknowledged writes, so its ID cannot be reused without its data.
   if (data.wal.kind === 'none' && entry.started)
-    return takeBack(observed, journal, cluster, newId, 'the new member lost its data after it started serving');
+    return takeBack(
+      observed,
+      journal,
+      cluster,
+      newId,
+      'the new member lost its data after it started serving',
+    );
   if (data.wal.kind === 'none' && journal.joining && isStopped(observed))
     return takeBack(observed, journal, cluster, newId, 'the new member may have run, but it has no WAL');
   if (data.wal.kind === 'none' && data.fileSystem === 'other')
@@ -253,11 +304,14 @@ function afterAdd(observed: ObservedState, journal: Journal, cluster: Known, new
   if (entry.role === 'learner') {
     const guard = guardPromote(cluster, newId);
     if (BigInt(own.appliedIndex) * 10n < BigInt(cluster.leaderIndex) * 9n) {
-      return block('resumeRepair', `the learner has applied ${own.appliedIndex} of ${cluster.leaderIndex} entries`);
+      return block(
+        'resumeRepair',
+        `the learner has applied ${own.appliedIndex} of ${cluster.leaderIndex} entries`,
+      );
     }
     return guard.ok
-      ? act(journal, { kind: 'promote', id: newId }, sentence([guard]))
-      : block(`resumeRepair/${causeOf([guard], observed)}`, sentence([guard]));
+      ? act(journal, { kind: 'promote', id: newId }, formatGuardReasons([guard]))
+      : block(`resumeRepair/${causeOf([guard], observed)}`, formatGuardReasons([guard]));
   }
   return own.healthy
     ? act(journal, { kind: 'finishRepair', id: newId }, 'the new member serves linearizable reads')
@@ -273,11 +327,11 @@ function afterAdd(observed: ObservedState, journal: Journal, cluster: Known, new
  */
 function startsLate(
   { durations, service }: ObservedState,
-  cluster: Known,
+  cluster: KnownClusterFacts,
   newId: MemberId,
 ): string | undefined {
   const isLate = (durations.nameCame ?? 0) >= nameMsMax && service.vainRestarts === 0 && !service.hasAnswered;
-  return isLate && guardLosing(cluster, newId).ok
+  return isLate && guardQuorumWithout(cluster, newId).ok
     ? 'the snapshot has arrived, and a restart avoids a startup delay of several seconds'
     : undefined;
 }
@@ -290,12 +344,13 @@ function startsLate(
 function takeBack(
   observed: ObservedState,
   journal: Journal,
-  cluster: Known,
+  cluster: KnownClusterFacts,
   newId: MemberId,
   why: string,
 ): HealOutcome {
-  const guard = guardLosing(cluster, newId);
-  if (!guard.ok) return block(`resumeRepair/${causeOf([guard], observed)}`, `${why}; ${sentence([guard])}`);
+  const guard = guardQuorumWithout(cluster, newId);
+  if (!guard.ok)
+    return block(`resumeRepair/${causeOf([guard], observed)}`, `${why}; ${formatGuardReasons([guard])}`);
   if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, why);
   const room = guardFreeSpace(observed, cluster);
   const isLearner = cluster.members.some(({ id, role }) => id === newId && role === 'learner');
@@ -304,7 +359,7 @@ function takeBack(
     return act(
       journal,
       { kind: 'removeReceived', id: newId },
-      `${why}; deleting the received data to free disk space for the next attempt (${sentence([room])})`,
+      `${why}; deleting the received data to free disk space for the next attempt (${formatGuardReasons([room])})`,
     );
   return act(journal, { kind: 'takeBack', id: newId }, why);
 }
@@ -313,13 +368,22 @@ function takeBack(
  * etcd gets its member ID from the first peer that responds, and that peer's list may be stale. Start etcd only when
  * every reachable peer lists the new member and not the old one.
  */
-function firstStart(observed: ObservedState, journal: Journal, cluster: Known, newId: MemberId): HealOutcome {
+function firstStart(
+  observed: ObservedState,
+  journal: Journal,
+  cluster: KnownClusterFacts,
+  newId: MemberId,
+): HealOutcome {
   const { service } = observed;
   if (service.kind === 'masked') return block('resumeRepair/masked', 'etcd.service is masked');
-  if (runs(observed) || service.kind === 'restarting' || service.kind === 'deactivating') {
+  if (isEtcdRunning(observed) || service.kind === 'restarting' || service.kind === 'deactivating') {
     if (service.forMs < walMsMax)
       return block('resumeRepair', 'etcd is starting and has not written its WAL yet');
-    return act(journal, { kind: 'stopEtcd' }, `etcd has not written a WAL ${timeText(service.forMs)} after starting`);
+    return act(
+      journal,
+      { kind: 'stopEtcd' },
+      `etcd has not written a WAL ${timeText(service.forMs)} after starting`,
+    );
   }
   const stale = cluster.local.filter(
     ({ ids }) => !ids.includes(newId) || ids.some((id) => id === journal.oldId),
@@ -336,7 +400,8 @@ function firstStart(observed: ObservedState, journal: Journal, cluster: Known, n
 function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState): string | undefined {
   if (disk.kind === 'checked' && disk.behind)
     return `the new member's disk is behind its last recorded position (${disk.why})`;
-  if (stalledMs >= policy.joinStallMs) return `the new member has received no data for ${timeText(stalledMs)}`;
+  if (stalledMs >= policy.joinStallMs)
+    return `the new member has received no data for ${timeText(stalledMs)}`;
   const dies = service.kind === 'restarting' || service.kind === 'failed';
   if (dies && (exits.corruptInARow >= 3 || exits.code === 'tocommit'))
     return `etcd exited with: ${exits.text.slice(0, 200)}`;
@@ -351,11 +416,13 @@ function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState):
 function isAbandoned(
   observed: ObservedState,
   journal: Journal,
-  cluster: Known,
+  cluster: KnownClusterFacts,
   newId: MemberId,
 ): string | undefined {
   const isStoppedForIt = journal.stage === 'stopping' && isStopped(observed);
-  return isStoppedForIt && guardLosing(cluster, newId).ok ? 'the new member failed to join' : undefined;
+  return isStoppedForIt && guardQuorumWithout(cluster, newId).ok
+    ? 'the new member failed to join'
+    : undefined;
 }
 
 /** Whether the data is safe to start on, judging by the rule that triggered the repair. */

@@ -1,10 +1,10 @@
 /** Tests which steps the guards block and which they allow. */
 import { describe, expect, it } from 'vitest';
-import { guardFlapping, guardForecast, type Known } from './guards.js';
+import { guardFlapping, guardForecast, type KnownClusterFacts } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
-import { data, waits } from './testdata/asking.js';
 import { cluster, id, member, observed } from './testdata/observed-states.js';
+import { data, waits } from './testdata/plan-assertions.js';
 
 const stepOf = (seen: ObservedState) => planHeal(seen).decision?.step;
 
@@ -63,7 +63,7 @@ describe('a repair of the future', () => {
 });
 
 describe('a member that keeps another from being added again', () => {
-  const five = cluster([0, 1, 2, 3, 4], [0, 1, 2]) as Known;
+  const five = cluster([0, 1, 2, 3, 4], [0, 1, 2]) as KnownClusterFacts;
 
   it('is named with a command for each that can be run', () => {
     expect(guardForecast(observed(), five, id(2)).reason).toBe(

@@ -9,22 +9,31 @@ import { guardAccess } from './access-rules.js';
 import type { Guard } from './guard.js';
 import type { ClusterFacts, ClusterMember, ObservedState } from './observed-state.js';
 
-export type Known = Extract<ClusterFacts, { kind: 'known' }>;
+export type KnownClusterFacts = Extract<ClusterFacts, { kind: 'known' }>;
 
 /** Counts all voters, and the healthy voters other than `id`. */
-export function countsWithout(cluster: Known, id: MemberId | undefined): { n: number; healthy: number } {
+export function countsWithout(
+  cluster: KnownClusterFacts,
+  id: MemberId | undefined,
+): { n: number; healthy: number } {
   const voters = cluster.members.filter(({ role }) => role === 'voter');
   const healthy = voters.filter((voter) => voter.id !== id && cluster.healthy.includes(voter.id));
   return { n: voters.length, healthy: healthy.length };
 }
 
 /** Finds this node's member entry by peer URL, regardless of its ID. */
-export function ownEntry({ members }: Known, { me }: Pick<ObservedState, 'me'>): ClusterMember | undefined {
+export function ownEntry(
+  { members }: KnownClusterFacts,
+  { me }: Pick<ObservedState, 'me'>,
+): ClusterMember | undefined {
   return members.find(({ peerURLs }) => peerURLs.some((url) => me.peerURLs.includes(url)));
 }
 
 /** Returns the unstarted members and learners on other nodes. */
-export function othersInFlight(cluster: Known, { me }: Pick<ObservedState, 'me'>): readonly ClusterMember[] {
+export function othersInFlight(
+  cluster: KnownClusterFacts,
+  { me }: Pick<ObservedState, 'me'>,
+): readonly ClusterMember[] {
   return cluster.members.filter(
     ({ started, role, peerURLs }) =>
       (!started || role === 'learner') && !peerURLs.some((url) => me.peerURLs.includes(url)),
@@ -32,7 +41,7 @@ export function othersInFlight(cluster: Known, { me }: Pick<ObservedState, 'me'>
 }
 
 /** Checks that a member can be stopped or removed. The other voters must have quorum both before and after the removal. */
-export function guardLosing(cluster: Known, id: MemberId): Guard {
+export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Guard {
   const entry = cluster.members.find((member) => member.id === id);
   const { n, healthy } = countsWithout(cluster, id);
   if (entry !== undefined && entry.role === 'learner') {
@@ -52,7 +61,11 @@ export function guardLosing(cluster: Known, id: MemberId): Guard {
  * Checks that a member can be added. A second voter is never added directly: the cluster would lose quorum until that
  * voter starts, and starting it requires a quorum read of the member list.
  */
-export function guardAdd(cluster: Known, observed: ObservedState, oldId: MemberId): readonly Guard[] {
+export function guardAdd(
+  cluster: KnownClusterFacts,
+  observed: ObservedState,
+  oldId: MemberId,
+): readonly Guard[] {
   const { n, healthy } = countsWithout(cluster, undefined);
   const needed = observed.me.learners ? quorum(n) : quorum(n + 1);
   const flying = othersInFlight(cluster, observed);
@@ -69,7 +82,7 @@ export function guardAdd(cluster: Known, observed: ObservedState, oldId: MemberI
 }
 
 /** Checks that the cluster has quorum both before and after the promotion. */
-export function guardPromote(cluster: Known, id: MemberId): Guard {
+export function guardPromote(cluster: KnownClusterFacts, id: MemberId): Guard {
   const { n, healthy } = countsWithout(cluster, id);
   return view(
     'quorum',
@@ -125,7 +138,7 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     ...guards,
     guardFreeSpace(observed, cluster),
     inFlight(othersInFlight(cluster, observed)),
-    ...(cluster.members.some(({ id }) => id === oldId) ? [guardLosing(cluster, oldId)] : []),
+    ...(cluster.members.some(({ id }) => id === oldId) ? [guardQuorumWithout(cluster, oldId)] : []),
     ...(alarmed ? [] : [guardForecast(observed, cluster, oldId)]),
   ];
 }
@@ -135,7 +148,7 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
  * the leader's entire database file, including free pages. Space for one copy is enough, because the received file is
  * renamed into place.
  */
-export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: Known): Guard {
+export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: KnownClusterFacts): Guard {
   const room = leaderDbBytes + freeSpaceBytesMin;
   return view(
     'room',
@@ -162,8 +175,13 @@ export function guardPause({ pause }: ObservedState): Guard {
  * is connected. An unreachable voter does not block the repair if its agent is about to replace it too, because both
  * are then removed first.
  */
-export function guardForecast({ me, peers }: ObservedState, cluster: Known, oldId: MemberId): Guard {
-  if (me.addNeeds === 'quorum') return view('forecast', true, 'this etcd version only needs quorum to add a member');
+export function guardForecast(
+  { me, peers }: ObservedState,
+  cluster: KnownClusterFacts,
+  oldId: MemberId,
+): Guard {
+  if (me.addNeeds === 'quorum')
+    return view('forecast', true, 'this etcd version only needs quorum to add a member');
   // Ignore an entry that was added manually for this node, because the repair will start it.
   const missing = cluster.members.filter(
     ({ role, id, node }) =>
@@ -231,7 +249,7 @@ function pastRepairs({ history, policy, wallMs }: ObservedState) {
 const passing: readonly WaitCause[] = ['quorum', 'forecast', 'nothingInFlight', 'watched'];
 
 /** Whether all of these failures can clear without an operator. */
-export function passByThemselves(failed: readonly Guard[]): boolean {
+export function areGuardsTransient(failed: readonly Guard[]): boolean {
   return failed.every(({ guard }) => passing.includes(guard));
 }
 
@@ -255,7 +273,7 @@ export function failing<G extends GuardView>(guards: readonly G[]): readonly G[]
   return guards.filter(({ ok }) => !ok);
 }
 
-export function sentence(guards: readonly GuardView[]): string {
+export function formatGuardReasons(guards: readonly GuardView[]): string {
   return guards.map(({ guard, reason }) => `${guard}: ${reason}`).join('; ');
 }
 

@@ -13,7 +13,7 @@ export interface ObservedState {
   readonly watchedMs: number;
   readonly policy: HealingPolicy;
   readonly pause: Pause | undefined;
-  readonly me: Me;
+  readonly me: LocalNodeFacts;
   readonly service: ServiceFacts;
   readonly data: DataFacts;
   readonly disk: DiskCheck;
@@ -39,7 +39,7 @@ export interface ObservedState {
 }
 
 /** This node's desired identity and host facts. */
-export interface Me {
+export interface LocalNodeFacts {
   readonly node: string;
   readonly generation: number;
   readonly clusterId: ClusterId;

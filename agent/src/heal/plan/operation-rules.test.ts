@@ -1,8 +1,8 @@
 /** Tests how a node behaves during and after an operation that replaces its cluster. */
 import { describe, expect, it } from 'vitest';
 import type { ObservedState } from './observed-state.js';
-import { data, me, stepOf, waits } from './testdata/asking.js';
 import { cluster, id, journal, observed, peer, silent, stopped, wiped } from './testdata/observed-states.js';
+import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
 
 describe('a cluster that was bootstrapped or restored anew elsewhere', () => {
   const peers = [peer(0, { generation: 5, clusterId: 'ffffffffffffffff' }), peer(1)];

@@ -2,7 +2,7 @@
  * Rules for operations that replace the whole cluster: bootstrap, restore and recovery. The old and new clusters must
  * never serve at the same time, and healing is suspended during the operation.
  */
-import { formerWords, hasFormerData, isStopped } from './conditions.js';
+import { hasPreviousClusterData, isStopped, previousClusterReason } from './conditions.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, step } from './step.js';
 
@@ -44,6 +44,6 @@ export function operation({ me: { underOperation } }: ObservedState): HealOutcom
 
 /** Stops etcd if it is running on data from a cluster that has been replaced. The data is kept. */
 export function stopFormer(observed: ObservedState): HealOutcome {
-  if (!hasFormerData(observed) || isStopped(observed)) return nothing;
-  return step('stopFormer', { kind: 'stopEtcd' }, formerWords(observed));
+  if (!hasPreviousClusterData(observed) || isStopped(observed)) return nothing;
+  return step('stopFormer', { kind: 'stopEtcd' }, previousClusterReason(observed));
 }

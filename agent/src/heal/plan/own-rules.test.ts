@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { conditions } from './conditions.js';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
-import { data, me, stepOf, waits } from './testdata/asking.js';
 import { cluster, id, member, observed, peer, silent, stopped } from './testdata/observed-states.js';
+import { data, me, stepOf, waits } from './testdata/plan-assertions.js';
 
 describe('etcd down with its data intact', () => {
   const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;

@@ -3,9 +3,16 @@
  * rejoin-evidence.ts.
  */
 import { type Evidence, timeText, type WaitName, type WaitRule } from '@etcd-agent/protocol';
-import { isIsolated, isStopped, myId, runs, stoppedByHand, unasked } from './conditions.js';
+import {
+  isEtcdRunning,
+  isIsolated,
+  isStopped,
+  myId,
+  stoppedByHand,
+  unreachableQuorumPeers,
+} from './conditions.js';
 import { crashCause } from './crash-causes.js';
-import { guardLosing, guardPromote } from './guards.js';
+import { guardPromote, guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from './step.js';
 
@@ -76,7 +83,7 @@ export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
 export function wrongAddress(observed: ObservedState): HealOutcome {
   if (observed.me.addressHere) return nothing;
   const reason = `${observed.me.peerURLs.join(', ')} is not an address of this host; the host may be a clone, or its address may have changed`;
-  return runs(observed) ? report('wrongAddress', reason) : block('wrongAddress', reason);
+  return isEtcdRunning(observed) ? report('wrongAddress', reason) : block('wrongAddress', reason);
 }
 
 /** Preconditions: the agent's copies are complete, and etcd.conf or a PEM file under /etc/etcd differs from them. */
@@ -89,7 +96,7 @@ export function restoreFiles(observed: ObservedState): HealOutcome {
       `files differ from the agent's copies: ${files.which.join(', ')}`,
     );
   if (files.kind === 'intact') return nothing;
-  return runs(observed) ? report('restoreFiles', files.why) : block('restoreFiles', files.why);
+  return isEtcdRunning(observed) ? report('restoreFiles', files.why) : block('restoreFiles', files.why);
 }
 
 /**
@@ -101,7 +108,7 @@ export function startEtcd(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;
   if (data.kind === 'unknown' && data.begun) {
     const reason = `cannot inspect the data directory, which may still contain data: ${data.why}`;
-    return runs(observed)
+    return isEtcdRunning(observed)
       ? report('startEtcd/dataDirUnseen', reason)
       : block('startEtcd/dataDirUnseen', reason);
   }
@@ -145,7 +152,8 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
     );
   if (disk.kind === 'notChecked' || disk.forMs > comparedMsMax)
     return step(rule, { kind: 'checkDisk' }, "comparing the WAL with this member's last recorded position");
-  if (disk.behind) return block(`${rule}/diskBehind`, `${disk.why}, which is behind this member's last recorded position`);
+  if (disk.behind)
+    return block(`${rule}/diskBehind`, `${disk.why}, which is behind this member's last recorded position`);
   const asks = asksOn(observed);
   if (asks !== undefined)
     return block(
@@ -155,9 +163,14 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
         peers.flatMap((peer) => (peer.kind === 'silent' ? [[peer.node, peer.why.slice(0, 200)]] : [])),
       ),
     );
-  return step(rule, { kind: 'startEtcd' }, `${disk.why}, and no agent recorded a later position${notAsked(observed)}`, {
-    asked: peers.filter(({ kind }) => kind === 'up').length,
-  });
+  return step(
+    rule,
+    { kind: 'startEtcd' },
+    `${disk.why}, and no agent recorded a later position${notAsked(observed)}`,
+    {
+      asked: peers.filter(({ kind }) => kind === 'up').length,
+    },
+  );
 }
 
 /**
@@ -170,7 +183,7 @@ function asksOn(observed: ObservedState): { readonly forMs: number; readonly why
   const alone = isIsolated(observed);
   if (cluster.kind === 'known')
     return alone ? wait(askMsMax - (durations.alone ?? 0), 'no agent is responding') : undefined;
-  const silent = unasked(observed);
+  const silent = unreachableQuorumPeers(observed);
   if (silent.length === 0) return undefined;
   // Use an overall deadline, so that flapping agents cannot keep resetting the wait.
   const inAllMs = unaskedMsMax - (durations.unasked ?? 0);
@@ -187,7 +200,7 @@ function notAsked(observed: ObservedState): string {
   const seesQuorum = cluster.kind === 'known';
   if (isIsolated(observed))
     return `; no other agent could be reached for ${timeText((seesQuorum ? durations.alone : durations.unasked) ?? 0)}`;
-  const silent = seesQuorum ? [] : unasked(observed);
+  const silent = seesQuorum ? [] : unreachableQuorumPeers(observed);
   return silent.length === 0
     ? ''
     : `; ${namesOf(silent)} could not be reached for ${timeText(durations.unasked ?? 0)}`;
@@ -226,15 +239,20 @@ export function unhang(observed: ObservedState): HealOutcome {
     return waits(
       `the last restart did not help, so the next is delayed until etcd has run for ${timeText(uptimeMs)}`,
     );
-  if (seesIt !== undefined) return waits(`${seesIt.node} reports it as healthy, so check the connection from this agent to etcd`);
-  if (observed.data.busy !== '')
-    return waits(`its database is busy (${observed.data.busy})`);
+  if (seesIt !== undefined)
+    return waits(`${seesIt.node} reports it as healthy, so check the connection from this agent to etcd`);
+  if (observed.data.busy !== '') return waits(`its database is busy (${observed.data.busy})`);
   if ((me.ioPressure ?? 0) > ioPressureMax)
     return waits(`the host is stalled on disk I/O ${me.ioPressure}% of the time`);
   if (cluster.kind === 'unknown') return waits(cluster.why, 'unhang/quorum');
-  const guard = guardLosing(cluster, myId(observed));
+  const guard = guardQuorumWithout(cluster, myId(observed));
   if (!guard.ok) return waits(guard.reason);
-  return step('unhang', { kind: 'restartEtcd' }, `etcd has not responded for ${timeText(silentMs)}`, evidence);
+  return step(
+    'unhang',
+    { kind: 'restartEtcd' },
+    `etcd has not responded for ${timeText(silentMs)}`,
+    evidence,
+  );
 }
 
 /**

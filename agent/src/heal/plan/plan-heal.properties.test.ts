@@ -7,7 +7,7 @@ import { waitCauses, waitRules } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crashCauses } from './crash-causes.js';
-import { failing, guardAdd, guardLosing, guardPromote } from './guards.js';
+import { failing, guardAdd, guardPromote, guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { planHeal } from './plan-heal.js';
 import type { HealStep } from './step.js';
@@ -343,7 +343,7 @@ describe('for every picture', () => {
     always(
       kind,
       (seen, { id: gone }) =>
-        guardLosing(known(seen), gone!).ok &&
+        guardQuorumWithout(known(seen), gone!).ok &&
         !['active', 'activating', 'restarting'].includes(seen.service.kind),
     );
   });
@@ -402,7 +402,7 @@ describe('for every picture', () => {
   });
 
   it('a running etcd is restarted only where the others are enough', () => {
-    always('restartEtcd', (seen) => guardLosing(known(seen), id(2)).ok);
+    always('restartEtcd', (seen) => guardQuorumWithout(known(seen), id(2)).ok);
   });
 });
 

@@ -3,11 +3,18 @@
  * function of the observed state. Rules are evaluated in order until one returns a step or blocks.
  */
 import type { Waiting, WaitRule } from '@etcd-agent/protocol';
-import { accessDenied, unlessRefused } from './access-rules.js';
+import { accessDenied, blockIfAccessDenied } from './access-rules.js';
 import { disarmCorrupt, hostSilent, noSpace, quorumLost, removeOrphan } from './cluster-rules.js';
-import { startIsAskedFor } from './conditions.js';
+import { isStartRequested } from './conditions.js';
 import { continueRepair } from './continue-repair.js';
-import { causeOf, failing, guardPause, guardsToBegin, passByThemselves, sentence } from './guards.js';
+import {
+  areGuardsTransient,
+  causeOf,
+  failing,
+  formatGuardReasons,
+  guardPause,
+  guardsToBegin,
+} from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { fence, operation, stopFormer } from './operation-rules.js';
 import {
@@ -72,7 +79,7 @@ export function planHeal(
   const waiting: Waiting[] = [];
   let wantsRejoin = false;
   for (const rule of Object.values(rules)) {
-    const outcome = unlessRefused(observed, unlessBlocked(observed, rule(observed)));
+    const outcome = blockIfAccessDenied(observed, unlessBlocked(observed, rule(observed)));
     if (outcome.kind === 'nothing') continue;
     if (outcome.kind === 'step') {
       const { kind: _, ...decision } = outcome;
@@ -113,7 +120,7 @@ const startsIt: readonly HealStep['kind'][] = ['adoptMember', 'restoreFiles', 's
 function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutcome {
   if (outcome.kind !== 'step' || observed.journal !== undefined || outcome.step.kind === 'checkDisk')
     return outcome;
-  if (startsIt.includes(outcome.step.kind) && startIsAskedFor(observed)) return outcome;
+  if (startsIt.includes(outcome.step.kind) && isStartRequested(observed)) return outcome;
   if (servesAbandoned.includes(outcome.rule)) return outcome;
   const pause = guardPause(observed);
   const why = pause.ok ? (observed.policy.mode === 'watch' ? 'mode is watch' : undefined) : pause.reason;
@@ -136,7 +143,12 @@ function begin(
   if (failed.length === 0) return step(rule, { kind: 'beginRepair', oldId }, why, evidence);
   const runsOn = rule === 'rejoinHashDiffers' || rule === 'replaceMember';
   // Announce the rejoin to peers only if every blocker is transient.
-  const wants = passByThemselves(failed);
-  const waits = block(`${rule}/${causeOf(failed, observed)}`, `${why}; ${sentence(failed)}`, evidence, wants);
+  const wants = areGuardsTransient(failed);
+  const waits = block(
+    `${rule}/${causeOf(failed, observed)}`,
+    `${why}; ${formatGuardReasons(failed)}`,
+    evidence,
+    wants,
+  );
   return waits.kind === 'waiting' && runsOn ? { ...waits, blocks: false } : waits;
 }

@@ -68,7 +68,11 @@ function goesBefore(node: string, claim: Claim, peer: PeerFacts): boolean {
 }
 
 function turn(ok: boolean, reason: string): Guard {
-  return { guard: 'turn', ok, reason: ok ? reason : `the lock is unavailable because etcd is rejecting writes; ${reason}` };
+  return {
+    guard: 'turn',
+    ok,
+    reason: ok ? reason : `the lock is unavailable because etcd is rejecting writes; ${reason}`,
+  };
 }
 
 function namesOf(peers: readonly PeerFacts[]): string {

@@ -4,7 +4,14 @@
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import { type Evidence, timeText, type WaitRule } from '@etcd-agent/protocol';
-import { formerWords, hasCorruptAlarm, hasFormerData, isStopped, myId, stoppedByHand } from './conditions.js';
+import {
+  hasCorruptAlarm,
+  hasPreviousClusterData,
+  isStopped,
+  myId,
+  previousClusterReason,
+  stoppedByHand,
+} from './conditions.js';
 import { countsWithout, ownEntry } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from './step.js';
@@ -20,7 +27,7 @@ export interface RejoinEvidence {
    */
   readonly alarmed: boolean;
 }
-export type Found = RejoinEvidence | HealOutcome;
+export type RejoinFinding = RejoinEvidence | HealOutcome;
 
 /** Number of starts that must fail with a corruption error before the data is considered corrupt. */
 export const corruptExitsMin = 3;
@@ -30,7 +37,7 @@ const readAgainMs = 60_000;
 type RejoinRule = Extract<WaitRule, `rejoin${string}` | 'replaceMember'>;
 
 /** The rejoin rules by name, in evaluation order. */
-export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) => Found>> = {
+export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) => RejoinFinding>> = {
   rejoinFormer,
   rejoinMisled,
   rejoinReplaced,
@@ -46,9 +53,9 @@ export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) 
  * Rejoins a node that missed a restore. Preconditions: etcd is stopped, and the WAL belongs to a previous cluster
  * listed in the spec.
  */
-function rejoinFormer(observed: ObservedState): Found {
-  if (!hasFormerData(observed)) return nothing;
-  const why = formerWords(observed);
+function rejoinFormer(observed: ObservedState): RejoinFinding {
+  if (!hasPreviousClusterData(observed)) return nothing;
+  const why = previousClusterReason(observed);
   const { me, cluster } = observed;
   if (!isStopped(observed)) return block('rejoinFormer', `${why}; waiting for etcd to exit`);
   if (me.unwantedBy !== undefined) return block('rejoinFormer/wanted', `${why}; ${me.unwantedBy}`);
@@ -62,7 +69,7 @@ function rejoinFormer(observed: ObservedState): Found {
  * one. This happens if the peers switch clusters at that moment, leaving etcd with an existing member's ID but none of
  * its data.
  */
-function rejoinMisled({ data, me }: ObservedState): Found {
+function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
   const { wal } = data;
   if (!data.begunForOther || wal.kind !== 'present' || wal.clusterId !== me.clusterId) return nothing;
   const why = `etcd started with an empty data directory to join another cluster, but received member ID ${wal.memberId} from its peers`;
@@ -73,7 +80,7 @@ function rejoinMisled({ data, me }: ObservedState): Found {
  * Preconditions: the spec names a member for this node to replace, that member is inactive, and etcd has never started
  * on this host.
  */
-function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState): Found {
+function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState): RejoinFinding {
   const id = me.replaces;
   if (id === undefined || data.begunHere || data.wal.kind !== 'none') return nothing;
   if (data.content || data.kind === 'unknown')
@@ -96,7 +103,7 @@ function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState)
 }
 
 /** Preconditions: the WAL has been missing for `evidenceMs`, and the data directory is still on the same file system. */
-function rejoinDataGone(observed: ObservedState): Found {
+function rejoinDataGone(observed: ObservedState): RejoinFinding {
   const { durations, policy, data, service } = observed;
   const goneMs = durations.dataGone ?? 0;
   if (goneMs === 0 || data.kind === 'unknown') return nothing;
@@ -127,7 +134,7 @@ function rejoinDataGone(observed: ObservedState): Found {
  * - Three starts failed with an unrecognized error, and a scan found corruption.
  * - etcd is stopped, its WAL is damaged, and an agent recorded a position beyond the point where etcd may truncate it.
  */
-function rejoinCorrupt(observed: ObservedState): Found {
+function rejoinCorrupt(observed: ObservedState): RejoinFinding {
   const { disk, exits, service } = observed;
   if (disk.kind === 'checked' && disk.behind && disk.damaged)
     return rejoinBehind('rejoinCorrupt', observed, disk);
@@ -160,7 +167,7 @@ function rejoinCorrupt(observed: ObservedState): Found {
  * Preconditions: etcd is stopped or has just started, its WAL is behind a position that an agent recorded, and the
  * other voters have quorum. Also applies if the WAL belongs to a member that has already been replaced.
  */
-function rejoinRolledBack(observed: ObservedState): Found {
+function rejoinRolledBack(observed: ObservedState): RejoinFinding {
   const { disk, cluster, data, me } = observed;
   const stale =
     cluster.kind === 'known' &&
@@ -170,7 +177,11 @@ function rejoinRolledBack(observed: ObservedState): Found {
     !cluster.inSomeList.includes(data.wal.memberId) &&
     cluster.members.some(({ id }) => id === me.memberId);
   if (stale)
-    return found(me.memberId, "the data belongs to this node's previous member, from before the last repair", {});
+    return found(
+      me.memberId,
+      "the data belongs to this node's previous member, from before the last repair",
+      {},
+    );
   if (disk.kind !== 'checked' || !disk.behind) return nothing;
   return rejoinBehind('rejoinRolledBack', observed, disk);
 }
@@ -183,7 +194,7 @@ function rejoinBehind(
   rule: 'rejoinCorrupt' | 'rejoinRolledBack',
   observed: ObservedState,
   { position, remembered, why: end, damaged, forMs }: Extract<ObservedState['disk'], { kind: 'checked' }>,
-): Found {
+): RejoinFinding {
   const { cluster } = observed;
   if (isStopped(observed) && forMs > readAgainMs)
     return step(rule, { kind: 'checkDisk' }, 'rechecking the last WAL position');
@@ -206,7 +217,12 @@ function rejoinBehind(
     );
   const { n, healthy } = countsWithout(cluster, id);
   if (healthy < quorum(n))
-    return block(`${rule}/diskBehind`, `${why}; only ${healthy} of ${n} voters are healthy without this member`, evidence, true);
+    return block(
+      `${rule}/diskBehind`,
+      `${why}; only ${healthy} of ${n} voters are healthy without this member`,
+      evidence,
+      true,
+    );
   return found(id, why, evidence);
 }
 
@@ -214,7 +230,7 @@ function rejoinBehind(
  * Preconditions: the member has been missing from two other endpoints' linearizable lists for `removedMs`, and the node
  * still belongs in the cluster.
  */
-function rejoinRemoved(observed: ObservedState): Found {
+function rejoinRemoved(observed: ObservedState): RejoinFinding {
   const { durations, policy, me } = observed;
   const removedMs = durations.removed ?? 0;
   if (removedMs === 0 && !isDropped(observed)) return nothing;
@@ -226,9 +242,13 @@ function rejoinRemoved(observed: ObservedState): Found {
   }
   if (removedMs < policy.removedMs) {
     const inMs = policy.removedMs - removedMs;
-    return report('rejoinRemoved', `member ${id} is no longer in the member list; it rejoins in ${timeText(inMs)}`, {
-      removedMs,
-    });
+    return report(
+      'rejoinRemoved',
+      `member ${id} is no longer in the member list; it rejoins in ${timeText(inMs)}`,
+      {
+        removedMs,
+      },
+    );
   }
   return found(id, `member ${id} was removed manually`, { removedMs });
 }
@@ -251,7 +271,7 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
  * Preconditions: a quorum of voters has the same hash, and only this member has differed from it for `evidenceMs`.
  * Hashes are compared continuously during a CORRUPT alarm and periodically otherwise.
  */
-function rejoinHashDiffers(observed: ObservedState): Found {
+function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
   const alarmed = hasCorruptAlarm(cluster);
   // Without an alarm, a full comparison runs only after two members were found to differ.
@@ -268,12 +288,19 @@ function rejoinHashDiffers(observed: ObservedState): Found {
   const differsMs = durations.hashDiffers ?? 0;
   const evidence = { agreeing: hashes.agreeing, differsMs };
   if (differsMs < policy.evidenceMs)
-    return report('rejoinHashDiffers', `this member's keys differ from those on ${hashes.agreeing} other members`, evidence);
-  return { ...found(id, `only this member's keys differ; the other ${hashes.agreeing} members agree`, evidence), alarmed };
+    return report(
+      'rejoinHashDiffers',
+      `this member's keys differ from those on ${hashes.agreeing} other members`,
+      evidence,
+    );
+  return {
+    ...found(id, `only this member's keys differ; the other ${hashes.agreeing} members agree`, evidence),
+    alarmed,
+  };
 }
 
 /** Precondition: an operator has requested the replacement. */
-function replaceMember(observed: ObservedState): Found {
+function replaceMember(observed: ObservedState): RejoinFinding {
   const { order } = observed;
   if (order === undefined) return nothing;
   return found(myId(observed), `requested by ${order.by}`, {});

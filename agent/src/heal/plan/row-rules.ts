@@ -29,5 +29,9 @@ export function memberRows({ rows, cluster, durations, journal }: ObservedState)
     cluster.members.find(({ role }) => role === 'voter');
   return writes && voter !== undefined
     ? step('memberRows', { kind: 'writeRow', id: voter.id }, why, evidence)
-    : report('memberRows', `${why}; an upgrade to etcd 3.6 would fail or bring back these stale entries`, evidence);
+    : report(
+        'memberRows',
+        `${why}; an upgrade to etcd 3.6 would fail or bring back these stale entries`,
+        evidence,
+      );
 }

@@ -18,7 +18,9 @@ const packagesOf = { apt: ['etcd-server', 'etcd-client'], dnf: ['etcd'], yum: ['
 
 export function packageChoice({ osRelease, programs, systemd }: HostPackages): PackageChoice {
   if (!systemd)
-    return unavailable('the agent needs systemd to run a package manager, but systemd is not in use on this host');
+    return unavailable(
+      'the agent needs systemd to run a package manager, but systemd is not in use on this host',
+    );
   const family = [...valuesOf(osRelease, 'ID'), ...valuesOf(osRelease, 'ID_LIKE')];
   if (family.some((id) => id === 'debian' || id === 'ubuntu')) {
     return programs.includes('/usr/bin/apt-get')

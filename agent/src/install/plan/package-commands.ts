@@ -122,7 +122,10 @@ export function explainPackageFailure(tail: string): { readonly cause: string; r
       tail,
     )
   )
-    return { cause: 'that host cannot reach its repositories', next: `fix the host's network access, or ${fromFile}` };
+    return {
+      cause: 'that host cannot reach its repositories',
+      next: `fix the host's network access, or ${fromFile}`,
+    };
   return {
     cause: 'the package manager failed',
     next: 'check the output above, and try running the package manager manually on that host',

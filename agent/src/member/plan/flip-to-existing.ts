@@ -10,5 +10,8 @@ import type { RuleOutcome } from './step.js';
 export function flipToExisting({ hasSpec, dataDir, confState }: Local): RuleOutcome {
   if (!hasSpec || confState !== 'new') return { kind: 'nothing' };
   if (dataDir.kind === 'ours' && dataDir.hasWal) return { kind: 'step', step: { kind: 'flipConf' } };
-  return { kind: 'waiting', reason: 'the cluster state in etcd.conf stays "new" until etcd has written its WAL' };
+  return {
+    kind: 'waiting',
+    reason: 'the cluster state in etcd.conf stays "new" until etcd has written its WAL',
+  };
 }

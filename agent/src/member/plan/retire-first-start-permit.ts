@@ -12,5 +12,8 @@ export function retireFirstStartPermit({ firstStartPermit, dataDir, etcdMoves }:
   if (dataDir.hasWal)
     return { kind: 'step', step: { kind: 'removePermit', why: 'etcd has written its WAL' } };
   if (!etcdMoves) return { kind: 'step', step: { kind: 'removePermit', why: 'no start is in progress' } };
-  return { kind: 'waiting', reason: 'etcd is starting on an empty data directory and has not written its WAL yet' };
+  return {
+    kind: 'waiting',
+    reason: 'etcd is starting on an empty data directory and has not written its WAL yet',
+  };
 }

@@ -2,7 +2,7 @@
 import { isOlderMinor, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
-import { runs } from '../../heal/plan/conditions.js';
+import { isEtcdRunning } from '../../heal/plan/conditions.js';
 import { crashCause } from '../../heal/plan/crash-causes.js';
 import type { ObservedState } from '../../heal/plan/observed-state.js';
 
@@ -49,7 +49,8 @@ export function planRollback(facts: TrialFacts): string | undefined {
  */
 export function canServe(observed: ObservedState): boolean {
   const { cluster, peers, me, data, journal } = observed;
-  if (!runs(observed) || data.busy !== '' || journal !== undefined || !me.certificate.usable) return false;
+  if (!isEtcdRunning(observed) || data.busy !== '' || journal !== undefined || !me.certificate.usable)
+    return false;
   const others = peers.filter(({ node }) => !me.unwanted.includes(node));
   // With fewer than three members, the others cannot form a quorum without this one.
   return (

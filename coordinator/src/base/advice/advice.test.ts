@@ -2,14 +2,14 @@
 import { type Evidence, waitCauses, waitRules } from '@etcd-agent/protocol';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { program } from '../../cli/program/whole-program.js';
-import { commandWords, objection } from '../../testing/named-commands.js';
+import { commandLinePattern, commandUsageError } from '../../testing/named-commands.js';
 import { adviceOn, adviceOnWait, withoutCommand } from './advice.js';
 import {
-  commandsOnState,
+  commandsUsingState,
   coordinator,
   sameCommand,
+  setCommandArgs,
   setStateFlag,
-  setTypedWords,
   withState,
 } from './coordinator.js';
 import { refusals } from './refusals.js';
@@ -27,8 +27,8 @@ describe('a situation has a cause, and commands that can be typed', () => {
     const { cause, next } = adviceOn(name, about);
     expect(cause).toMatch(/[^.\s]$/);
     expect(next.length).toBeGreaterThan(0);
-    const commands = next.flatMap((line) => [...line.matchAll(commandWords)].map(([words]) => words));
-    expect(commands.map(objection).filter((why) => why !== undefined)).toEqual([]);
+    const commands = next.flatMap((line) => [...line.matchAll(commandLinePattern)].map(([words]) => words));
+    expect(commands.map(commandUsageError).filter((why) => why !== undefined)).toEqual([]);
     expect(next.join('\n')).toMatch(/coordinator |on etcd1: /);
     // `explain` must offer more than a pointer to itself.
     expect(withoutCommand(next, 'explain etcd1')).not.toEqual([]);
@@ -88,18 +88,18 @@ type UnionToIntersection<U> = (U extends unknown ? (each: U) => void : never) ex
   : never;
 
 describe('a refusal names a next step, and each command in it can be typed', () => {
-  beforeEach(() => setTypedWords(['recover']));
-  afterEach(() => setTypedWords([]));
+  beforeEach(() => setCommandArgs(['recover']));
+  afterEach(() => setCommandArgs([]));
 
   it.each(Object.entries(refusals))('%s', (name, row) => {
-    if (name === 'nodeStillMember') setTypedWords(['apply', '-f', 'cluster.yaml']);
+    if (name === 'nodeStillMember') setCommandArgs(['apply', '-f', 'cluster.yaml']);
     const { cause = 'it is so', next } = (row as (facts: typeof sample) => { cause?: string; next: string })(
       sample,
     );
     expect(cause).toMatch(/[^.\s]$/);
     expect(next).toMatch(/\S/);
-    const commands = [...next.matchAll(commandWords)].map(([words]) => words);
-    expect(commands.map(objection).filter((why) => why !== undefined)).toEqual([]);
+    const commands = [...next.matchAll(commandLinePattern)].map(([words]) => words);
+    expect(commands.map(commandUsageError).filter((why) => why !== undefined)).toEqual([]);
   });
 });
 
@@ -125,7 +125,7 @@ describe('what an agent waits for', () => {
 describe('a printed command', () => {
   afterEach(() => {
     setStateFlag(undefined);
-    setTypedWords([]);
+    setCommandArgs([]);
   });
 
   it('is plain where the environment or the default names the state', () => {
@@ -156,7 +156,7 @@ describe('a printed command', () => {
 
   it('that is to be typed again has every option that was given, so that it does no more than was asked for', () => {
     const again = (...words: string[]) => {
-      setTypedWords(words);
+      setCommandArgs(words);
       return sameCommand('--yes');
     };
     expect(again('snapshot', 'prune', '--keep', '20', '--max-age=90d', '--dry-run')).toBe(
@@ -176,6 +176,6 @@ describe('a printed command', () => {
   it('knows every command that acts on a state', () => {
     const own = ['template', 'playground', 'state', 'help'];
     const all = program.commands.map((each) => each.name()).filter((name) => !own.includes(name));
-    expect([...commandsOnState].sort()).toEqual(all.sort());
+    expect([...commandsUsingState].sort()).toEqual(all.sort());
   });
 });

@@ -14,7 +14,7 @@
  */
 import { type WaitCause, type Waiting, type WaitRule, waitCauses, waitRules } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
-import type { About, Row } from './row.js';
+import type { AdviceContext, Row } from './row.js';
 import { type ClusterSituation, situationAdvice } from './situations.js';
 import { causeAdvice, ruleAdvice } from './waits.js';
 
@@ -28,7 +28,7 @@ export type Situation = WaitRule | WaitCause | ClusterSituation;
 
 const table: Readonly<Record<Situation, Row>> = { ...ruleAdvice, ...causeAdvice, ...situationAdvice };
 
-export function adviceOn(situation: Situation, about: About): Advice {
+export function adviceOn(situation: Situation, about: AdviceContext): Advice {
   const { cause, next } = table[situation];
   return { situation, cause, next: next(about) };
 }
@@ -36,7 +36,7 @@ export function adviceOn(situation: Situation, about: About): Advice {
 /** Looks up advice by cause, falling back to the rule. Returns undefined for an unknown rule from a newer agent. */
 export function adviceOnWait(
   { rule, cause, evidence }: Pick<Waiting, 'rule' | 'cause' | 'evidence'>,
-  where: Omit<About, 'evidence'>,
+  where: Omit<AdviceContext, 'evidence'>,
 ): Advice | undefined {
   const about = { ...where, evidence };
   const byRule = waitRules.includes(rule as WaitRule) ? adviceOn(rule as WaitRule, about) : undefined;

@@ -17,7 +17,7 @@ export function setStateFlag(flag: string | undefined): void {
 }
 
 /** Call once with the process arguments. */
-export function setTypedWords(words: readonly string[]): void {
+export function setCommandArgs(words: readonly string[]): void {
   typedWords = words;
 }
 
@@ -54,7 +54,7 @@ export function withState(text: string): string {
 }
 
 /** Commands that use a cluster's state directory. `state import` and `playground` specify their own directories. */
-export const commandsOnState = [
+export const commandsUsingState = [
   'alarm',
   'apply',
   'audit',
@@ -99,4 +99,7 @@ export function storedCommand(command: string): string {
 }
 
 /** Matches `coordinator` at the start of the text or after a delimiter, when followed by a complete command name. */
-const spelled = new RegExp(`(^|[\\s\`'"(;:])coordinator(?= (?:${commandsOnState.join('|')})(?![\\w-]))`, 'g');
+const spelled = new RegExp(
+  `(^|[\\s\`'"(;:])coordinator(?= (?:${commandsUsingState.join('|')})(?![\\w-]))`,
+  'g',
+);

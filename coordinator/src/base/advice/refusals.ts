@@ -7,7 +7,7 @@
  * to the matching topic file. A new parameter also needs a sample value in advice.test.ts, or that file will not
  * compile. Tests catch nonexistent commands and next steps defined outside this table.
  */
-import { askingRefusals } from './refusals/asking.js';
+
 import { bootstrapRefusals } from './refusals/bootstrap.js';
 import { certificateRefusals } from './refusals/certificates.js';
 import { checkRefusals } from './refusals/checks.js';
@@ -26,9 +26,10 @@ import { spaceRefusals } from './refusals/space.js';
 import { sshRefusals } from './refusals/ssh.js';
 import { stateRefusals } from './refusals/state.js';
 import { topologyRefusals } from './refusals/topology.js';
+import { usageRefusals } from './refusals/usage.js';
 
 export const refusals = {
-  ...askingRefusals,
+  ...usageRefusals,
   ...bootstrapRefusals,
   ...certificateRefusals,
   ...clientRefusals,

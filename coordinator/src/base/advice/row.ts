@@ -5,11 +5,11 @@ export interface Row {
   /** One sentence with no trailing period. Describes the problem, not the fix. */
   readonly cause: string;
   /** Returns one or more lines, most likely fix first. Each is a command, optionally prefixed with `condition: `. */
-  readonly next: (about: About) => readonly string[];
+  readonly next: (about: AdviceContext) => readonly string[];
 }
 
 /** Values that advice text can refer to. */
-export interface About {
+export interface AdviceContext {
   readonly node: string;
   /** The node's etcd data directory. Defaults to /var/lib/etcd. */
   readonly dataDir?: string | undefined;

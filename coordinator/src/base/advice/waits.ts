@@ -3,20 +3,21 @@ import { upgradeFloors } from '@etcd-agent/etcd';
 import type { WaitCause, WaitRule } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
 import { readdressAdvice } from './refusals/recovery.js';
-import type { About, Row } from './row.js';
+import type { AdviceContext, Row } from './row.js';
 import { shellWord } from './shell-word.js';
 
 /** Advice for situations that need no operator action. */
-export const watchCommand = (node: string) => `to watch progress: ${coordinator()} events --node ${node} --follow`;
-const watch = ({ node }: About) => [watchCommand(node)];
-const onItsHost = (command: string | ((dataDir: string) => string)) => (about: About) => [
+export const watchCommand = (node: string) =>
+  `to watch progress: ${coordinator()} events --node ${node} --follow`;
+const watch = ({ node }: AdviceContext) => [watchCommand(node)];
+const onItsHost = (command: string | ((dataDir: string) => string)) => (about: AdviceContext) => [
   `on ${about.node}: ${typeof command === 'string' ? command : command(dirOf(about))}`,
 ];
 /** Without systemd, etcd logs to a file and the agent reports the command for reading it. */
-const etcdSays = ({ node, evidence }: About) =>
+const etcdSays = ({ node, evidence }: AdviceContext) =>
   `check the etcd log on ${node}: ${evidence?.log ?? 'journalctl -u etcd -n 50'}`;
-const dirOf = ({ dataDir = '/var/lib/etcd' }: About) => shellWord(dataDir);
-const movedAway = (about: About) => `on ${about.node}: mv ${dirOf(about)} ${dirOf(about)}.old`;
+const dirOf = ({ dataDir = '/var/lib/etcd' }: AdviceContext) => shellWord(dataDir);
+const movedAway = (about: AdviceContext) => `on ${about.node}: mv ${dirOf(about)} ${dirOf(about)}.old`;
 const applied = (change: string) => `${change} in the topology, then ${coordinator()} apply -f FILE`;
 const newCertificates = () => [`${coordinator()} bootstrap   # issues new certificates, and keeps the data`];
 const restoreGoesOn = () => [
@@ -35,7 +36,7 @@ const accessCause =
  * An agent without its own client certificate presents the node's etcd certificate, whose common name comes from the
  * topology.
  */
-const giveRole = ({ evidence }: About) => {
+const giveRole = ({ evidence }: AdviceContext) => {
   const user = shellWord(String(evidence?.user ?? 'etcd'));
   const add =
     evidence?.passwordless === false
@@ -59,8 +60,7 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   stopFormer: { cause: 'etcd is still running on data from before a restore', next: watch },
   wrongAddress: {
-    cause:
-      'this host does not have the address listed in the topology; it may be a clone of another host',
+    cause: 'this host does not have the address listed in the topology; it may be a clone of another host',
     next: ({ node }) => [
       `list the addresses on ${node}: ip address`,
       `if its address has changed: ${applied('set the new address')}`,
@@ -97,8 +97,7 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   rejoinDataGone: { cause: 'its data is gone', next: watch },
   newDisk: {
-    cause:
-      'the data directory is empty and its file system has changed; the volume may not be mounted',
+    cause: 'the data directory is empty and its file system has changed; the volume may not be mounted',
     next: ({ node }) => [
       `if the volume is missing, mount it on ${node}`,
       `if the disk was replaced intentionally: ${coordinator()} node accept-disk ${node}`,
@@ -141,7 +140,10 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     cause: 'the member list has an entry for an unreachable node',
     next: () => [`to identify the entry: ${coordinator()} member list`],
   },
-  quorumLost: { cause: 'too few members are responding to form a quorum, so etcd cannot accept writes', next: lostQuorum },
+  quorumLost: {
+    cause: 'too few members are responding to form a quorum, so etcd cannot accept writes',
+    next: lostQuorum,
+  },
   noSpace: {
     cause: 'the database has reached its quota, so etcd is rejecting writes',
     next: () => [`for recovery steps: ${coordinator()} alarm list`],
@@ -186,7 +188,10 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
       `after fixing it: ${applied('lower healing.hold or raise healing.repairsPerDayMax')}; or wait 24 hours`,
     ],
   },
-  coolDown: { cause: 'the member failed again after its last repair, so the next repair is delayed', next: watch },
+  coolDown: {
+    cause: 'the member failed again after its last repair, so the next repair is delayed',
+    next: watch,
+  },
   certificate: { cause: 'its certificates are missing, expired or not valid yet', next: newCertificates },
   access: { cause: accessCause, next: giveRole },
   address: {
@@ -268,8 +273,7 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     next: onItsHost((dataDir) => `ls -la ${dataDir}; dmesg | tail`),
   },
   diskBehind: {
-    cause:
-      'its data is older than last recorded or its WAL is corrupt, so the agent will not start etcd',
+    cause: 'its data is older than last recorded or its WAL is corrupt, so the agent will not start etcd',
     next: ({ node }) => [
       ...lostQuorum(),
       `if no other node has newer data, back up the data directory, then start etcd anyway on ${node}: echo >/run/etcd-agent/cleared && systemctl start etcd`,

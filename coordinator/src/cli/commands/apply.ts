@@ -9,7 +9,7 @@ import type { ApplyRequest } from '../../operations/apply/plan/apply-facts.js';
 import { isReaddressingTo } from '../../operations/readdress/readdress-change.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
 import { readTopology } from '../../store/topology/read.js';
-import { appliedView, applyPreview, keptView, plannedView } from '../output/apply.js';
+import { appliedView, applyPreview, plannedView, storedTopologyView } from '../output/apply.js';
 import { readdress, readdressMsMax } from './readdress.js';
 import { resumeRestore } from './restore.js';
 
@@ -51,6 +51,6 @@ export async function apply(context: CommandContext, flags: ApplyFlags): Promise
   if (outcome.kind !== 'done')
     return plannedView(plan, observed, request, { notes: outcome.notes, exitCode: flags.exitCode });
   return plan.kind === 'store'
-    ? keptView(plan, observed)
+    ? storedTopologyView(plan, observed)
     : appliedView(plan, observed, outcome.result!, file);
 }

@@ -33,7 +33,9 @@ export async function auditList({ stateDir }: CommandContext, flags: AuditListFl
     table: shown.length === 0 ? '' : auditTable(shown),
     notes: [
       ...(shown.length === 0 ? ['no matching operations'] : []),
-      ...(shown.length < wanted.length ? [`${wanted.length - shown.length} older not shown; use --limit N to see more`] : []),
+      ...(shown.length < wanted.length
+        ? [`${wanted.length - shown.length} older not shown; use --limit N to see more`]
+        : []),
       ...unreadableNotes(state, log),
       ...(await openNotes(state, log.records)),
     ],

@@ -3,7 +3,7 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
+import { failedAgentNotes } from '../../cluster/core/ask-agents.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { certificateExit, certificateRows, renewals } from '../../cluster/status/certificates.js';
 import { gatherCertificates } from '../../cluster/status/gather-certificates.js';
@@ -57,7 +57,7 @@ export async function certsRenew(
 export function renewalNotes({ missed, agentsWait, authorities }: Omit<Renewed, 'certificates'>): string[] {
   const restarts = authorities.filter((name) => name !== 'agent');
   return [
-    ...silentNotes(missed, 'still has its previous certificates'),
+    ...failedAgentNotes(missed, 'still has its previous certificates'),
     ...(agentsWait === undefined ? [] : [`agent certificates were not renewed yet: ${agentsWait}`]),
     ...(restarts.length === 0
       ? []

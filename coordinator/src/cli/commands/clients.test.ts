@@ -9,8 +9,8 @@ import { certificateExit, certificateRows, renewals } from '../../cluster/status
 import { listClients } from '../../operations/clients/list-clients.js';
 import type { ClientRequest } from '../../operations/clients/plan/plan-client.js';
 import { initState } from '../../operations/init/init-state.js';
-import { clientRows, keepIssued, readIssued } from '../../store/ca/issued.js';
-import { keepRotation } from '../../store/ca/rotation-record.js';
+import { clientRows, readIssued, saveIssued } from '../../store/ca/issued.js';
+import { saveRotation } from '../../store/ca/rotation-record.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { certsClient } from './clients.js';
 
@@ -73,7 +73,7 @@ it('a replaced certificate is reported until it expires or is revoked, and its k
   expect(renewals(await rowsIn(95))).toEqual([expect.stringContaining(`certs revoke ${serial}`)]);
   expect(await rowsIn(101)).toMatchObject([{ standing: 'good' }]);
   const [old, current] = await readIssued(state);
-  await keepIssued(state, [{ ...old!, revokedAt: new Date().toISOString() }, current!]);
+  await saveIssued(state, [{ ...old!, revokedAt: new Date().toISOString() }, current!]);
   expect(await rowsIn(95)).toMatchObject([{ standing: 'good' }]);
   await issue();
   expect(readFileSync(path('app/client-key.pem'), 'utf8')).toBe(key);
@@ -124,7 +124,7 @@ it('writes no files for a certificate that OpenSSL rejects', async () => {
 
 it('is refused until the new CA of a rotation signs', async () => {
   await init();
-  await keepRotation(state, {
+  await saveRotation(state, {
     stage: 'trusting',
     startedAt: new Date().toISOString(),
     former: { etcd: 'a'.repeat(64) },

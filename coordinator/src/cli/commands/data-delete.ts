@@ -3,7 +3,7 @@ import { sameCommand } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import { deleteChange } from '../../operations/data/delete-prefixes.js';
-import { type Preset, presets } from '../../operations/data/plan/what-to-delete.js';
+import { type Preset, presets } from '../../operations/data/plan/deletion-ranges.js';
 import { runChange } from '../../operations/runner/run-change.js';
 import { countTable, deletedView } from '../output/deletion.js';
 

@@ -4,7 +4,7 @@ import type { CommandContext } from '../../base/context.js';
 import type { OutputFormat, View } from '../../base/view.js';
 import { utf8 } from '../../operations/data/key-text.js';
 import { readKey } from '../../operations/data/read-key.js';
-import { factsView } from '../output/keys.js';
+import { keyMetadataView } from '../output/keys.js';
 
 export async function dataGet(context: CommandContext, text: string, format: OutputFormat): Promise<View> {
   const { value, revision, ...facts } = await readKey(context, text);
@@ -16,7 +16,7 @@ export async function dataGet(context: CommandContext, text: string, format: Out
   return {
     document: {
       kind: 'KeyValue',
-      ...factsView(facts),
+      ...keyMetadataView(facts),
       revision,
       bytes: value.length,
       valueBase64: Buffer.from(value).toString('base64'),

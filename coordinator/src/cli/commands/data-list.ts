@@ -1,13 +1,13 @@
 /** `coordinator data list`. */
 import { once } from 'node:events';
-import type { KeyFacts } from '@etcd-agent/etcd';
+import type { KeyMetadata } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
 import type { OutputFormat, View } from '../../base/view.js';
-import { keyOf, keyText } from '../../operations/data/key-text.js';
+import { keyText, parseEscapedKey } from '../../operations/data/key-text.js';
 import type { KeyListing } from '../../operations/data/list-keys.js';
 import { countKeys, listKeys } from '../../operations/data/list-keys.js';
 import type { GroupCounts } from '../../operations/data/plan/group-counts.js';
-import { factsView } from '../output/keys.js';
+import { keyMetadataView } from '../output/keys.js';
 import { table } from '../output/table.js';
 
 export interface ListFlags {
@@ -23,10 +23,10 @@ export async function dataList(
   { depth, keys, format }: ListFlags,
 ): Promise<View> {
   if (!keys) {
-    const counted = await countKeys(context, keyOf(prefix), depth);
+    const counted = await countKeys(context, parseEscapedKey(prefix), depth);
     return countsView(prefix, counted.groups, counted, compactionNotes(counted));
   }
-  const request = { prefix: keyOf(prefix), withLeases: format !== 'table' };
+  const request = { prefix: parseEscapedKey(prefix), withLeases: format !== 'table' };
   const listing = await listKeys(context, request, (page) => print(page, format));
   return { document: undefined, table: undefined, notes: compactionNotes(listing) };
 }
@@ -57,16 +57,18 @@ function countsView(
       ...notes,
       ...(beyond === 0
         ? []
-        : [`${beyond} more keys are outside the first ${rows.length} groups; lower --depth to get fewer groups`]),
+        : [
+            `${beyond} more keys are outside the first ${rows.length} groups; lower --depth to get fewer groups`,
+          ]),
     ],
   };
 }
 
 /** Prints one key per line, respecting backpressure on stdout. */
-async function print(keys: readonly KeyFacts[], format: OutputFormat): Promise<void> {
+async function print(keys: readonly KeyMetadata[], format: OutputFormat): Promise<void> {
   const lines = keys.map((facts) => {
     if (format === 'table') return keyText(facts.key);
-    return JSON.stringify(factsView(facts));
+    return JSON.stringify(keyMetadataView(facts));
   });
   const head = format === 'yaml' ? '- ' : '';
   const text = lines.map((line) => `${head}${line}\n`).join('');

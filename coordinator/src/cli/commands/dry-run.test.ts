@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { silentContext } from '../../base/context.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { finishedCluster } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { restore } from './restore.js';
 import { restoreUndo } from './restore-undo.js';
 
@@ -18,7 +18,7 @@ const flags = {
 };
 
 async function whileUnderWay(underWay: Partial<ClusterRecord['underWay']>) {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   const base = { id: randomUUID(), command: 'coordinator restore --resume', nodes: ['n0', 'n1', 'n2'] };
   await cluster.state.writeJson({ ...record, underWay: { ...base, ...underWay } }, 'bootstrap.json');
   return {

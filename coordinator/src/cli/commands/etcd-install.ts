@@ -8,7 +8,7 @@ import type { ExitName } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
 import type { InstallReport } from '../../operations/etcd-install/install-etcd.js';
 import { installEtcdChange } from '../../operations/etcd-install/install-etcd.js';
-import type { InstallOutcome } from '../../operations/etcd-install/install-on.js';
+import type { InstallOutcome } from '../../operations/etcd-install/install-on-nodes.js';
 import { describeDecision, type InstallDecision } from '../../operations/etcd-install/plan/plan-install.js';
 import { runChange } from '../../operations/runner/run-change.js';
 import { table } from '../output/table.js';

@@ -4,7 +4,7 @@ import { adviceOnWait } from '../../base/advice/advice.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { OutputFormat, View } from '../../base/view.js';
-import { exitOfAnswers, silentDocument, silentNotes } from '../../cluster/core/ask-agents.js';
+import { exitForResponses, failedAgentNotes, failedAgentsDocument } from '../../cluster/core/ask-agents.js';
 import type { EventQuery } from '../../cluster/events/query-events.js';
 import { queryEvents, streamEvents } from '../../cluster/events/query-events.js';
 import { eventLine, eventTable } from '../output/event-lines.js';
@@ -15,12 +15,12 @@ export async function events({ stateDir }: CommandContext, query: EventQuery): P
     document: {
       kind: 'Events',
       events: shown,
-      silent: silentDocument(answers.silent),
+      silent: failedAgentsDocument(answers.silent),
     },
     table: shown.length === 0 ? '' : eventTable(shown),
-    exit: exitOfAnswers(answers),
+    exit: exitForResponses(answers),
     notes: [
-      ...silentNotes(answers.silent),
+      ...failedAgentNotes(answers.silent),
       ...(shown.length === 0 ? ['no events'] : []),
       ...answers.answered.flatMap(({ nodeAddress, value }) => waitingNotes(nodeAddress.name, value)),
     ],

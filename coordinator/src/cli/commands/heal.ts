@@ -5,9 +5,9 @@ import type { View } from '../../base/view.js';
 import {
   type Answers,
   askAgents,
-  exitOfAnswers,
-  silentDocument,
-  silentNotes,
+  exitForResponses,
+  failedAgentNotes,
+  failedAgentsDocument,
   withAgents,
 } from '../../cluster/core/ask-agents.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
@@ -27,11 +27,11 @@ export async function healStatus({ stateDir }: CommandContext): Promise<View> {
     document: {
       kind: 'HealStatus',
       nodes: answers.answered.map(({ value }) => value),
-      silent: silentDocument(answers.silent),
+      silent: failedAgentsDocument(answers.silent),
     },
     table: healingTable(order, answers, new Date()),
-    exit: exitOfAnswers(answers),
-    notes: silentNotes(answers.silent),
+    exit: exitForResponses(answers),
+    notes: failedAgentNotes(answers.silent),
   };
 }
 
@@ -40,9 +40,9 @@ export async function healPause(context: CommandContext, request: PauseRequest):
   return {
     document: { kind: 'HealPause', ...pause, ...notifiedAgents(answers) },
     table: `paused until ${pause.until}: ${named(answers)}`,
-    exit: exitOfAnswers(answers),
+    exit: exitForResponses(answers),
     notes: [
-      ...silentNotes(answers.silent, 'was not notified and is not paused'),
+      ...failedAgentNotes(answers.silent, 'was not notified and is not paused'),
       `any repair that has already removed the old member will run to completion; see ${coordinator()} heal status`,
     ],
   };
@@ -57,8 +57,8 @@ export async function healResume(context: CommandContext): Promise<View> {
   return {
     document: { kind: 'HealResume', by, wasPaused, ...notifiedAgents(answers) },
     table: `healing resumed: ${named(answers)}${wasPaused.length === 0 ? ' (no agent was paused)' : ''}`,
-    exit: exitOfAnswers(answers),
-    notes: silentNotes(answers.silent, 'was not notified and stays paused until the pause expires'),
+    exit: exitForResponses(answers),
+    notes: failedAgentNotes(answers.silent, 'was not notified and stays paused until the pause expires'),
   };
 }
 

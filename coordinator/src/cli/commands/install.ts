@@ -75,7 +75,9 @@ async function sourceOf({ packages, repository }: InstallFlags): Promise<Desired
   if (repository === packages.length > 0) {
     throw new Failure({
       exit: 'usage',
-      what: repository ? '--package and --repo are mutually exclusive' : 'either --package or --repo is required',
+      what: repository
+        ? '--package and --repo are mutually exclusive'
+        : 'either --package or --repo is required',
       ...refusals.noPackages(),
     });
   }

@@ -4,7 +4,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { ExitName } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
+import { failedAgentNotes } from '../../cluster/core/ask-agents.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
 import { clientNotes } from '../../operations/members/clients.js';
 import { removeChange } from '../../operations/members/remove-change.js';
@@ -136,7 +136,7 @@ function notified(published: Published | undefined) {
 
 /** Skips the removed host, which is usually unreachable. Agents also learn of the removal from each other. */
 function notNotified(node: string, { missed }: Published): string[] {
-  return silentNotes(
+  return failedAgentNotes(
     missed.filter(({ nodeAddress }) => nodeAddress.name !== node),
     'was not notified',
   );

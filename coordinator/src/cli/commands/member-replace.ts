@@ -30,7 +30,9 @@ export async function memberReplace(
   });
   const { preview, isWanted, status } = outcome.observed;
   if (outcome.kind !== 'done') {
-    const unwanted = isWanted ? [] : [`${node} was removed by an operator; replacing it would add it back to the cluster`];
+    const unwanted = isWanted
+      ? []
+      : [`${node} was removed by an operator; replacing it would add it back to the cluster`];
     const view = plannedView(node, preview, outcome.plan.length > 0, [...unwanted, ...outcome.notes]);
     return outcome.kind === 'declined' ? { ...view, exit: 'failed' } : view;
   }

@@ -58,7 +58,9 @@ export async function quotaSet(context: CommandContext, { bytes, yes }: QuotaFla
     notes: [
       `also set this in your topology file: etcd: { quotaBackendBytes: ${bytes} }`,
       ...(bytes > advisedBytesMax
-        ? [`the recommended maximum for etcd is ${size(advisedBytesMax)}; a larger database slows down snapshots and repairs`]
+        ? [
+            `the recommended maximum for etcd is ${size(advisedBytesMax)}; a larger database slows down snapshots and repairs`,
+          ]
         : []),
       ...(after.alarms.some(({ type }) => type === 'NOSPACE') ? [`next: ${refusals.spaceFreed().next}`] : []),
     ],

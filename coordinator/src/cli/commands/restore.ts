@@ -14,7 +14,7 @@ import { resumeChange } from '../../operations/restore/resume-change.js';
 import { isUndoing } from '../../operations/restore/run-operation.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
 import { StateDir } from '../../store/state/state-dir.js';
-import { nothingUnderWayView, restoredView, restorePlanText } from '../output/restore.js';
+import { nothingToResumeView, restoredView, restorePlanText } from '../output/restore.js';
 
 export interface RestoreFlags {
   readonly without: readonly string[];
@@ -70,10 +70,10 @@ export async function resumeRestore(
   );
   if (outcome.kind !== 'done') throw declined();
   const { observed, result } = outcome;
-  return 'operation' in result ? restoredView(observed.cluster, result) : nothingUnderWayView(result, begin);
+  return 'operation' in result ? restoredView(observed.cluster, result) : nothingToResumeView(result, begin);
 }
 
-export function noFileNamed(): Failure {
+export function missingSnapshotArgument(): Failure {
   return new Failure({
     exit: 'usage',
     what: 'no snapshot file specified',

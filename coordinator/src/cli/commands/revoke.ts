@@ -4,7 +4,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
+import { failedAgentNotes } from '../../cluster/core/ask-agents.js';
 import { revokeChange } from '../../operations/revoke/revoke-change.js';
 import { numbered, resultOfChange, runChange } from '../../operations/runner/run-change.js';
 
@@ -36,14 +36,14 @@ export async function certsRevoke(
     return {
       document: { ...document, missed },
       table: numbered(steps),
-      notes: [...silentNotes(silent, 'would not be updated'), ...notes],
+      notes: [...failedAgentNotes(silent, 'would not be updated'), ...notes],
     };
   return {
     document: { ...document, missed },
     table: `revoked: ${operator ? "the operator's previous certificates" : name}`,
     exit: silent.length === 0 ? 'ok' : 'degraded',
     notes: [
-      ...silentNotes(silent, 'does not enforce the revocation yet'),
+      ...failedAgentNotes(silent, 'does not enforce the revocation yet'),
       ...(silent.length === 0 ? [] : [`to send the revocation again: ${coordinator()} certs renew --due`]),
       `established connections stay open; to close them: ${coordinator()} restart`,
       ...(operator

@@ -3,16 +3,16 @@ import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { askAgents, exitOfAnswers, silentNotes, withAgents } from '../../cluster/core/ask-agents.js';
+import { askAgents, exitForResponses, failedAgentNotes, withAgents } from '../../cluster/core/ask-agents.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
-import { isThere, savedSnapshots } from '../../store/state/saved-snapshots.js';
+import { savedSnapshots, snapshotFileExists } from '../../store/state/saved-snapshots.js';
 import { scheduleLines, snapshotTable } from '../output/snapshots.js';
 
 export async function snapshotList({ stateDir }: CommandContext): Promise<View> {
   const cluster = await openCluster(stateDir);
   const notes = await savedSnapshots(cluster.state);
   const here = await Promise.all(
-    notes.map(async (note) => ({ where: 'here' as const, ...note, there: await isThere(note) })),
+    notes.map(async (note) => ({ where: 'here' as const, ...note, there: await snapshotFileExists(note) })),
   );
   const { answered, silent } = await withAgents(cluster, cluster.nodeAddresses, (reached) =>
     askAgents(reached, (link) => link.call('snapshot.list', {})),
@@ -30,10 +30,12 @@ export async function snapshotList({ stateDir }: CommandContext): Promise<View> 
       snapshotTable(here, onNodes),
       ...answered.flatMap(({ nodeAddress, value }) => scheduleLines(nodeAddress.name, value.schedule)),
     ].join('\n'),
-    exit: exitOfAnswers({ answered, silent }),
+    exit: exitForResponses({ answered, silent }),
     notes: [
-      ...silentNotes(silent, 'could not be queried'),
-      ...(here.length + onNodes.length === 0 ? [`no snapshots found; next: ${coordinator()} snapshot save`] : []),
+      ...failedAgentNotes(silent, 'could not be queried'),
+      ...(here.length + onNodes.length === 0
+        ? [`no snapshots found; next: ${coordinator()} snapshot save`]
+        : []),
     ],
   };
 }

@@ -1,7 +1,7 @@
 /** `coordinator snapshot prune`. */
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
+import { failedAgentNotes } from '../../cluster/core/ask-agents.js';
 import type { RunOptions } from '../../operations/runner/change.js';
 import { runChange } from '../../operations/runner/run-change.js';
 import type { PruneRequest } from '../../operations/snapshots/prune.js';
@@ -20,7 +20,7 @@ export async function snapshotPrune(
     document: { kind: 'SnapshotPrune', snapshots: plan, removed: kind === 'done' },
     table: plan.length === 0 || kind === 'declined' ? undefined : pruneTable(plan),
     notes: [
-      ...silentNotes(observed.silent, 'could not be queried'),
+      ...failedAgentNotes(observed.silent, 'could not be queried'),
       ...(plan.length === 0 ? ['no snapshot is superseded by newer verified ones'] : []),
       ...(kind === 'done' ? ['removed'] : notes),
     ],

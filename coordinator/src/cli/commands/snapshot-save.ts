@@ -22,11 +22,15 @@ export async function snapshotSave(context: CommandContext, flags: SaveFlags): P
     exit: outOfTouch ? 'degraded' : 'ok',
     notes: [
       ...(outOfTouch
-        ? [`warning: ${source.name} has lost contact with the other members, so the snapshot may be missing recent writes`]
+        ? [
+            `warning: ${source.name} has lost contact with the other members, so the snapshot may be missing recent writes`,
+          ]
         : []),
       ...(unlisted === undefined
         ? []
-        : [`warning: the snapshot was saved but will not appear in ${coordinator()} snapshot list: ${unlisted}`]),
+        : [
+            `warning: the snapshot was saved but will not appear in ${coordinator()} snapshot list: ${unlisted}`,
+          ]),
       ...(flags.verify ? [] : [`next: ${coordinator()} snapshot verify ${shellWord(taken.file)}`]),
     ],
   };

@@ -4,7 +4,7 @@ import type { CommandContext } from '../../base/context.js';
 import type { Progress } from '../../base/progress.js';
 import type { View } from '../../base/view.js';
 import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
-import { isOfCluster } from '../../operations/snapshots/snapshot-file.js';
+import { isFromCluster } from '../../operations/snapshots/snapshot-file.js';
 import { verifySnapshotFile, verifySnapshotOnNode } from '../../operations/snapshots/verify-snapshot.js';
 import { verifiedLines } from '../output/snapshots.js';
 
@@ -28,7 +28,7 @@ async function ofFile(
 ): Promise<View> {
   const { tried, unlisted } = await verifySnapshotFile(cluster, path, on, progress);
   const { backend, ...file } = tried;
-  const ours = isOfCluster(backend, cluster.nodeAddresses);
+  const ours = isFromCluster(backend, cluster.nodeAddresses);
   return {
     document: {
       kind: 'SnapshotVerification',

@@ -4,7 +4,7 @@ import type { View } from '../../base/view.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { clusterStatus } from '../../cluster/status/cluster-status.js';
 import { gatherStatus } from '../../cluster/status/gather.js';
-import { openKeyNotes } from '../../store/ca/authority.js';
+import { keyPermissionWarnings } from '../../store/ca/authority.js';
 import { statusDocument, statusNotes, statusPage } from '../output/status.js';
 
 export async function status({ stateDir }: CommandContext): Promise<View> {
@@ -15,6 +15,6 @@ export async function status({ stateDir }: CommandContext): Promise<View> {
     document: statusDocument(found),
     table: statusPage(found),
     exit: found.verdict,
-    notes: [...(await openKeyNotes(cluster.state)), ...statusNotes(found, facts.agents.notes)],
+    notes: [...(await keyPermissionWarnings(cluster.state)), ...statusNotes(found, facts.agents.notes)],
   };
 }

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { sizeText } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
+import { failedAgentNotes } from '../../cluster/core/ask-agents.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { table } from '../output/table.js';
 import { collect } from '../support/collect.js';
@@ -16,7 +16,9 @@ export async function supportBundle(
   const cluster = await openCluster(stateDir);
   const folder = `${cluster.topology.name}-support-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}`;
   const path = file ?? `${folder}.tar.gz`;
-  const { files, silent } = await progress.phase('Collect diagnostics from the agents', () => collect(cluster));
+  const { files, silent } = await progress.phase('Collect diagnostics from the agents', () =>
+    collect(cluster),
+  );
   await writeBundle(path, folder, files);
   const { size: bytes } = statSync(path);
   const contents = files.map(({ path: name, what, text }) => ({
@@ -37,7 +39,7 @@ export async function supportBundle(
       contents.map((each) => [each.path, sizeText(each.bytes), each.what]),
     ),
     notes: [
-      ...silentNotes(silent, 'is not included'),
+      ...failedAgentNotes(silent, 'is not included'),
       `${path} (${sizeText(bytes)}) contains host names and addresses, but no keys, tokens or etcd data. Review it before sharing.`,
     ],
   };

@@ -3,7 +3,7 @@ import { tolerates } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
-import { exitOfAnswers, silentNotes } from '../../cluster/core/ask-agents.js';
+import { exitForResponses, failedAgentNotes } from '../../cluster/core/ask-agents.js';
 import { isPending, pendingText } from '../../cluster/core/plan/pending.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
 import type { ApplyObserved } from '../../operations/apply/apply-change.js';
@@ -92,7 +92,7 @@ export function quorumNotes(
   ];
 }
 
-export function keptView(plan: ApplyPlan, observed: ApplyObserved): View {
+export function storedTopologyView(plan: ApplyPlan, observed: ApplyObserved): View {
   const { changes } = plan;
   const { record } = observed;
   const next =
@@ -131,10 +131,10 @@ export function appliedView(
       `generation ${record.generation}: ${told.join(', ') || 'no agents updated'}`,
       ...(restarted.length === 0 ? [] : [`restarted: ${restarted.join(', ')}`]),
     ].join('\n'),
-    exit: exitOfAnswers({ answered: told, silent: missed }),
+    exit: exitForResponses({ answered: told, silent: missed }),
     notes: [
       ...remarksOf(plan, observed),
-      ...silentNotes(missed, 'still uses the previous policies'),
+      ...failedAgentNotes(missed, 'still uses the previous policies'),
       ...(changes.some(isInstall)
         ? [`next: ${coordinator()} upgrade   # switches members to the version in etcd.install`]
         : []),

@@ -37,7 +37,9 @@ export function deletedView(
     notes: [
       ...(left === 0 || interrupted
         ? []
-        : [`${left} keys were written during the deletion: ${refusals.keysWrittenMeanwhile({ command }).next}`]),
+        : [
+            `${left} keys were written during the deletion: ${refusals.keysWrittenMeanwhile({ command }).next}`,
+          ]),
       ...(interrupted ? [`next: ${refusals.deletionCutShort({ command }).next}`] : []),
       ...undoNotes(saved),
       ...(left === 0

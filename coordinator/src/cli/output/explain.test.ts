@@ -1,7 +1,7 @@
 /** Tests the output of `explain`: node state, next step, blockers and advice. */
 import type { Evidence, HealStatus, Reachability } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
-import { reachedOf } from '../../testing/fake-agents.js';
+import { fakeConnections } from '../../testing/fake-agents.js';
 import { healStatusOf, peerView } from '../../testing/healing.js';
 import { nodeAddresses } from '../../testing/situations.js';
 import { type ExplainInputs, explanation } from './explain.js';
@@ -209,7 +209,7 @@ it('the table of all nodes has a row for those that do not answer, and a line fo
         { nodeAddress: n0!, value: healStatusOf('n0', { pause, history }) },
         { nodeAddress: n1!, value: healStatusOf('n1', { waiting }) },
       ],
-      silent: reachedOf([], [n2!]).failures,
+      silent: fakeConnections([], [n2!]).failures,
     },
     now,
   ).split('\n');

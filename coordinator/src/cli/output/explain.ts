@@ -57,7 +57,9 @@ function ownWords({ view, seen, history }: HealStatus): string[] {
     ...seen.map(({ text }) => text),
     ...(last === undefined
       ? []
-      : [`last repair (${last.rule}) finished at ${last.endedAt}: ${last.oldMemberId} -> ${last.newMemberId}`]),
+      : [
+          `last repair (${last.rule}) finished at ${last.endedAt}: ${last.oldMemberId} -> ${last.newMemberId}`,
+        ]),
   ];
 }
 
@@ -88,7 +90,9 @@ function nextWords({ own, isUnwanted }: ExplainInputs, now: Date, isWell: boolea
     return [
       `no action yet: etcd has been ${view.etcd} for ${ageText(view.etcdForMs)}; the agent will check again in a few seconds`,
     ];
-  return [isWell ? 'no action needed' : "no automatic action: this node's agent reports that etcd is healthy"];
+  return [
+    isWell ? 'no action needed' : "no automatic action: this node's agent reports that etcd is healthy",
+  ];
 }
 
 function known({ node, dataDir, own, isUnwanted, tlsRemedy }: ExplainInputs): readonly Advice[] {

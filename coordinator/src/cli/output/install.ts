@@ -1,13 +1,14 @@
 /** Formats the plan and result of `coordinator install` for each host. */
-import { runAgainToResume } from '../../base/advice/again.js';
+
 import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
+import { runAgainToResume } from '../../base/advice/retry.js';
 import type { ExitName, Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
 import type { InstallContext } from '../../operations/install/context.js';
 import type { HostPlan, InstallResult } from '../../operations/install/install-agents.js';
 import type { HostObservation, HostOutcome } from '../../operations/install/install-host.js';
 import type { InstallStep } from '../../operations/install/plan/plan.js';
-import { type Call, shownCall } from '../../operations/install/ssh.js';
+import { type Call, formatSshCall } from '../../operations/install/ssh.js';
 import { table } from './table.js';
 
 export function installView(
@@ -117,7 +118,7 @@ function planOf({ plan, calls }: HostObservation, tag: string): PlanOf {
   if (plan.kind === 'refuse') return { refused: plan.what, next: plan.next };
   return {
     kept: plan.kept,
-    steps: plan.steps.map((step) => ({ step: step.kind, run: callsOf(step, calls, tag).map(shownCall) })),
+    steps: plan.steps.map((step) => ({ step: step.kind, run: callsOf(step, calls, tag).map(formatSshCall) })),
   };
 }
 

@@ -1,7 +1,7 @@
 /** Formats a key and its revisions for JSON and YAML output. */
-import type { KeyFacts } from '@etcd-agent/etcd';
+import type { KeyMetadata } from '@etcd-agent/etcd';
 import { keyText } from '../../operations/data/key-text.js';
 
-export function factsView({ key, createRevision, modRevision, version, lease }: KeyFacts) {
+export function keyMetadataView({ key, createRevision, modRevision, version, lease }: KeyMetadata) {
   return { key: keyText(key), createRevision, modRevision, version, lease };
 }

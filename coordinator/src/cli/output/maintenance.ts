@@ -41,9 +41,7 @@ export function sizeNotes({ members, alarms }: ClusterState): string[] {
     ...silent.map(({ node, why }) => `${node} is not responding: ${why}`),
     ...(alarms.length > 0 ? [`an alarm is active: ${refusals.alarmActive().next}`] : []),
     ...(full || nearly ? [`next: ${refusals.databaseFull().next}`] : []),
-    ...(hasGaps && !full && !nearly
-      ? [`next: ${coordinator()} defrag   # reclaims unused disk space`]
-      : []),
+    ...(hasGaps && !full && !nearly ? [`next: ${coordinator()} defrag   # reclaims unused disk space`] : []),
   ];
 }
 
@@ -57,7 +55,10 @@ export function alarmLineTable(lines: readonly AlarmLine[]): string {
 /** Returns the steps to clear a NOSPACE alarm, in the order they must run. */
 export function noSpaceSteps(): readonly string[] {
   const steps: readonly (readonly [string, string])[] = [
-    [`${coordinator()} data list`, `see what is using space; remove unneeded keys with ${coordinator()} data delete PREFIX`],
+    [
+      `${coordinator()} data list`,
+      `see what is using space; remove unneeded keys with ${coordinator()} data delete PREFIX`,
+    ],
     [`${coordinator()} compact`, 'discard the history of all keys'],
     [`${coordinator()} defrag`, 'shrink the database files, one member at a time'],
     [

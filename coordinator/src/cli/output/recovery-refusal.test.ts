@@ -1,12 +1,12 @@
 import { afterEach, expect, it } from 'vitest';
-import { setTypedWords } from '../../base/advice/coordinator.js';
+import { setCommandArgs } from '../../base/advice/coordinator.js';
 import { requireReport } from '../../operations/recover/plan/refuse-recovery.js';
 import { noRecoveryView } from './recovery-refusal.js';
 
-afterEach(() => setTypedWords([]));
+afterEach(() => setCommandArgs([]));
 
 it('silent nodes are to be given up beside those that were given up already', () => {
-  setTypedWords(['recover', '--give-up', 'n2', '--from', 'n0', '--dry-run']);
+  setCommandArgs(['recover', '--give-up', 'n2', '--from', 'n0', '--dry-run']);
   const seen = { candidates: [], empty: [], silent: [], voters: [] };
   const { notes } = noRecoveryView('c1', { kind: 'silent', missing: ['n3', 'n4'], enough: false, ...seen });
   expect(notes?.[0]).toMatch(/: coordinator recover --give-up n2 --from n0 --give-up n3 --give-up n4$/);

@@ -1,7 +1,7 @@
 /** Formats a recovery plan: the survivor comparison, potential data loss and steps. */
 import { lossSentences } from '../../operations/recover/plan/losses.js';
 import type { ObservedDisks, Recovery } from '../../operations/recover/plan/plan-recover.js';
-import { stepsOf } from '../../operations/recover/plan/steps.js';
+import { describeRecoverySteps } from '../../operations/recover/plan/steps.js';
 import { numbered } from '../../operations/runner/run-change.js';
 import { table } from './table.js';
 
@@ -26,7 +26,9 @@ export function survivorTable({ candidates, empty, silent }: ObservedDisks): str
     ...candidates.flatMap(({ survivor: { node, behind } }) =>
       behind === undefined
         ? []
-        : [`${node}: its disk was rolled back: ${behind.by} previously saw this member at entry ${behind.index}`],
+        : [
+            `${node}: its disk was rolled back: ${behind.by} previously saw this member at entry ${behind.index}`,
+          ],
     ),
   ];
   return [...(rows.length === 0 ? [] : [table(head, rows)]), ...others].join('\n');
@@ -50,7 +52,7 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
     ...warnings(plan).map((warning) => `  - ${warning}`),
     '',
     'Steps:',
-    numbered(stepsOf(plan)).replace(/^/gm, ' '),
+    numbered(describeRecoverySteps(plan)).replace(/^/gm, ' '),
     ...(candidates.length > 1
       ? [
           `To use another survivor: --from ${candidates

@@ -2,7 +2,7 @@
 import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
+import { failedAgentNotes } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
 import { memberRows } from '../../cluster/status/members.js';
@@ -11,7 +11,7 @@ import { watchingClients } from '../../operations/restore/plan/revisions.js';
 import type { RestorableFile } from '../../operations/restore/restorable-file.js';
 import type { ObservedRestore } from '../../operations/restore/restore-change.js';
 import type { OperationResult } from '../../operations/restore/run-operation.js';
-import { canTakeBack } from '../../operations/restore/run-operation.js';
+import { canUndoOperation } from '../../operations/restore/run-operation.js';
 import type { ObservedUndo, Undo } from '../../operations/restore/undo-change.js';
 import { numbered } from '../../operations/runner/run-change.js';
 import { healthLine } from './health-line.js';
@@ -81,14 +81,16 @@ export function restoredView(
         (name) =>
           `${name} is back in its previous state but is not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
       ),
-      ...silentNotes(missed, 'was not notified and still uses its previous configuration'),
+      ...failedAgentNotes(missed, 'was not notified and still uses its previous configuration'),
       ...(record.revisions?.repeated === true
         ? [`the revision moved backward: restart ${watchingClients} now, including any that kept running`]
         : []),
       ...(missed.length === 0
         ? []
-        : [`once those nodes are reachable: ${storedCommand(operation.command)}; they will then rejoin automatically`]),
-      canTakeBack(operation, record)
+        : [
+            `once those nodes are reachable: ${storedCommand(operation.command)}; they will then rejoin automatically`,
+          ]),
+      canUndoOperation(operation, record)
         ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
         : 'the previous data is kept on every node, next to the data directory',
     ],
@@ -96,7 +98,7 @@ export function restoredView(
 }
 
 /** `begin` is the command that starts a new operation. */
-export function nothingUnderWayView({ record: now, updated: told, missed }: Published, begin: string): View {
+export function nothingToResumeView({ record: now, updated: told, missed }: Published, begin: string): View {
   return {
     document: { kind: 'Restore', outcome: 'nothingUnderWay', generation: now.generation, told },
     table:
@@ -105,7 +107,7 @@ export function nothingUnderWayView({ record: now, updated: told, missed }: Publ
         : `no restore is in progress; ${told.join(', ')} now ${told.length === 1 ? 'has' : 'have'} generation ${now.generation}`,
     exit: missed.length === 0 ? 'ok' : 'degraded',
     notes: [
-      ...silentNotes(missed, 'still uses its previous configuration'),
+      ...failedAgentNotes(missed, 'still uses its previous configuration'),
       told.length === 0 ? `to start one: ${begin}` : `next: ${coordinator()} explain ${told[0]}`,
     ],
   };

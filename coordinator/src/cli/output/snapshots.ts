@@ -2,15 +2,18 @@
 import type { SnapshotContent, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { sizeText } from '@etcd-agent/protocol';
 import type { Source } from '../../operations/snapshots/plan/pick-source.js';
-import type { SavedSnapshotNote } from '../../store/state/saved-snapshots.js';
+import type { SavedSnapshotEntry } from '../../store/state/saved-snapshots.js';
 import { table } from './table.js';
 
-export function savedLines(taken: SavedSnapshotNote & { readonly source: Source }): string {
+export function savedLines(taken: SavedSnapshotEntry & { readonly source: Source }): string {
   const { file, revision, keys, bytes, sha256, verified, source } = taken;
   return lines(`saved ${file}`, [
     ['from', `${source.name} (${source.role}, etcd ${source.version})`],
     ['revision', revision],
-    ['keys', keys === null ? 'unknown (the revision was compacted before the keys were counted)' : count(keys)],
+    [
+      'keys',
+      keys === null ? 'unknown (the revision was compacted before the keys were counted)' : count(keys),
+    ],
     ['size', `${sizeText(bytes)} (${bytes} bytes)`],
     ['sha256', sha256],
     ['verified', verified === null ? 'not yet' : testRestoreText(verified.on, verified.content)],
@@ -36,7 +39,7 @@ export function verifiedLines(name: string, { on, bytes, sha256, content }: Veri
 }
 
 /** `there` is true if the file still exists at its original path. */
-export type LocalSnapshot = SavedSnapshotNote & { readonly there: boolean };
+export type LocalSnapshot = SavedSnapshotEntry & { readonly there: boolean };
 export type RemoteSnapshot = StoredSnapshot & { readonly where: string };
 
 export function snapshotTable(here: readonly LocalSnapshot[], nodes: readonly RemoteSnapshot[]): string {

@@ -63,8 +63,7 @@ export function statusPage(status: ClusterStatus): string {
   const id = record === undefined ? '' : ` (${record.clusterId})`;
   const names = agents.map(({ name }) => name);
   const wanted = names.filter((name) => record?.unwanted.includes(name) !== true);
-  const missing =
-    status.withoutVoter.length === 0 ? '' : `; not voting: ${status.withoutVoter.join(', ')}`;
+  const missing = status.withoutVoter.length === 0 ? '' : `; not voting: ${status.withoutVoter.join(', ')}`;
   return [
     `Cluster ${status.name}${id}: ${verdictText(verdict, quorum, alarms)}${missing}`,
     ...(record?.underWay === undefined ? [] : ['', underWayText(record.underWay, isUndoing(record))]),

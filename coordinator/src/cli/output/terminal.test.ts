@@ -1,11 +1,11 @@
 import { createInterface } from 'node:readline/promises';
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { answerOn } from './terminal.js';
+import { promptOnTerminal } from './terminal.js';
 
 function answerTo(keys: string | undefined): Promise<string> {
   const input = new PassThrough();
-  const answer = answerOn(createInterface({ input, output: new PassThrough(), terminal: true }), '?');
+  const answer = promptOnTerminal(createInterface({ input, output: new PassThrough(), terminal: true }), '?');
   if (keys === undefined) input.end();
   else input.write(keys);
   return answer;

@@ -9,13 +9,13 @@ export function processTerminal(): Terminal {
     show: (text) => void output.write(`${text}\n`),
     ask:
       input.isTTY && output.isTTY
-        ? (question) => answerOn(createInterface({ input, output }), question)
+        ? (question) => promptOnTerminal(createInterface({ input, output }), question)
         : undefined,
   };
 }
 
 /** Prompts for an answer, then closes the terminal. Throws Failure if interrupted. */
-export async function answerOn(terminal: Interface, question: string): Promise<string> {
+export async function promptOnTerminal(terminal: Interface, question: string): Promise<string> {
   const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted' });
   // A disconnected terminal only emits `close`, which would leave the prompt pending forever.
   const closed = new Promise<never>((_, reject) => terminal.once('close', () => reject(interrupted)));

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { nodeAddresses } from '../../testing/situations.js';
-import { middleOf, ownEtcd } from './break-node.js';
+import { middleRecordOffset, playgroundEtcdProcess } from './break-node.js';
 import { layout } from './layout.js';
 
 /** Builds a WAL frame: an 8-byte length, the record, and padding to a multiple of 8 bytes. */
@@ -21,13 +21,13 @@ const unwritten = Array<number>(4_096).fill(0);
 describe('the byte of a log that is flipped', () => {
   it('is the last of the record in the middle, however much of the segment is still unwritten', () => {
     const segment = [...frame([1, 2, 3]), ...frame([4, 5, 6, 7, 99]), ...frame([8]), ...unwritten];
-    const at = middleOf(Uint8Array.from(segment));
+    const at = middleRecordOffset(Uint8Array.from(segment));
     expect(segment[at!]).toBe(99);
   });
 
   it('is none where nothing was written', () => {
-    expect(middleOf(Uint8Array.from(unwritten))).toBeUndefined();
-    expect(middleOf(new Uint8Array())).toBeUndefined();
+    expect(middleRecordOffset(Uint8Array.from(unwritten))).toBeUndefined();
+    expect(middleRecordOffset(new Uint8Array())).toBeUndefined();
   });
 });
 
@@ -41,15 +41,15 @@ describe('data that is not the playground’s own', () => {
   it.each(['/var/lib/etcd', `${at.node('n0')}-other/data`, `${at.node('n0')}/../n1/data`])(
     'at %s is refused',
     async (dataDir) => {
-      await expect(ownEtcd(at, { ...nodeAddress!, dataDir })).rejects.toMatchObject(refused);
+      await expect(playgroundEtcdProcess(at, { ...nodeAddress!, dataDir })).rejects.toMatchObject(refused);
     },
   );
 
   it('behind a symbolic link is refused', async () => {
     mkdirSync(at.node('n0'));
     symlinkSync('/var/lib', `${at.node('n0')}/data`);
-    await expect(ownEtcd(at, { ...nodeAddress!, dataDir: `${at.node('n0')}/data` })).rejects.toMatchObject(
-      refused,
-    );
+    await expect(
+      playgroundEtcdProcess(at, { ...nodeAddress!, dataDir: `${at.node('n0')}/data` }),
+    ).rejects.toMatchObject(refused);
   });
 });

@@ -30,7 +30,7 @@ export const faults = ['kill', 'hang', 'wipe', 'corrupt', 'remove'] as const;
 export type Fault = (typeof faults)[number];
 
 /** User-facing description of each fault. */
-export const faultWords: Readonly<Record<Fault, string>> = {
+export const faultDescriptions: Readonly<Record<Fault, string>> = {
   kill: 'killed etcd (SIGKILL)',
   hang: 'suspended etcd (SIGSTOP)',
   wipe: 'killed etcd and deleted all of its data',
@@ -59,7 +59,7 @@ const removeMsMax = 10_000;
 const removeRetryMs = 500;
 
 /** Returns the node's etcd process. Throws Failure if it is not running or does not belong to this playground. */
-export async function ownEtcd(at: Layout, nodeAddress: NodeAddress): Promise<ProcessIdentity> {
+export async function playgroundEtcdProcess(at: Layout, nodeAddress: NodeAddress): Promise<ProcessIdentity> {
   const { name, dataDir } = nodeAddress;
   const dir = await linuxFiles.stat(dataDir);
   if (!dataDir.startsWith(at.node(name) + sep) || dataDir.includes('/..') || ('link' in dir && dir.link))
@@ -118,7 +118,7 @@ async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
   for (const segment of segments) {
     const file = await open(join(walDir, segment), 'r+');
     try {
-      const at = middleOf(await file.readFile());
+      const at = middleRecordOffset(await file.readFile());
       if (at === undefined) continue;
       const { buffer } = await file.read(Buffer.alloc(1), 0, 1, at);
       await file.write(Buffer.from([buffer[0]! ^ 1]), 0, 1, at);
@@ -132,7 +132,7 @@ async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
 }
 
 /** Returns the offset of the middle record's last byte, or undefined if the segment is empty. */
-export function middleOf(segment: Uint8Array): number | undefined {
+export function middleRecordOffset(segment: Uint8Array): number | undefined {
   const ends: number[] = [];
   for (let at = 0; at + frameHeadBytes <= segment.length; ) {
     const head = readFrameHead(segment, at);

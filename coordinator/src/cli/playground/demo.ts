@@ -15,12 +15,12 @@ import { memberRows } from '../../cluster/status/members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { healthLine } from '../output/health-line.js';
 import { memberTable } from '../output/members.js';
-import { breakNode, faultWords } from './break-node.js';
-import { followHealing, newestEvent, type StoryLine, storyText } from './follow-healing.js';
+import { breakNode, faultDescriptions } from './break-node.js';
+import { followHealing, newestEvent, type RepairTimelineEntry, timelineEntryText } from './follow-healing.js';
 import { onInterruption, settled, untilAborted } from './interruption.js';
 import { layout } from './layout.js';
 import { down, up } from './playground.js';
-import { missingOf, startWriter, type Written } from './steady-writer.js';
+import { findMissingWrites, type SteadyWriterResult, startWriter } from './steady-writer.js';
 import { victimOf } from './victim.js';
 
 /** The cluster must keep quorum after losing one member. */
@@ -100,7 +100,7 @@ async function show(
   const writer = await progress.phase('Start a client that writes unique keys continuously', () =>
     startWriter(cluster.nodeAddresses, credentials, signal),
   );
-  let written: Written | undefined;
+  let written: SteadyWriterResult | undefined;
   try {
     const repair = await breakAndFollow(run, () => writer.count());
     await pause(calmMs);
@@ -124,16 +124,16 @@ async function breakAndFollow({ cluster, credentials, dir, signal, tell }: Run, 
   );
   const { nodeAddress, memberId } = victim;
   const afterEvent = await newestEvent(cluster, nodeAddress);
-  const story: StoryLine[] = [];
-  const add = (line: StoryLine) => {
+  const story: RepairTimelineEntry[] = [];
+  const add = (line: RepairTimelineEntry) => {
     story.push(line);
-    tell(storyText(line));
+    tell(timelineEntryText(line));
   };
   tell(`${writes()} writes so far. Now wiping ${nodeAddress.name}, a follower:`);
   signal.throwIfAborted();
   const faultAt = Date.now();
   await breakNode('wipe', victim, credentials);
-  add({ atMs: 0, node: nodeAddress.name, text: faultWords.wipe });
+  add({ atMs: 0, node: nodeAddress.name, text: faultDescriptions.wipe });
   const healed = await followHealing({
     cluster,
     credentials,
@@ -152,13 +152,13 @@ async function breakAndFollow({ cluster, credentials, dir, signal, tell }: Run, 
 async function summary(
   { cluster, credentials, progress }: Run,
   repair: Repair,
-  written: Written,
+  written: SteadyWriterResult,
 ): Promise<View> {
   const { nodeAddresses } = cluster;
   const { nodeAddress, memberBefore, memberId, healMs, story } = repair;
   const { acknowledged, refused, longestStallMs } = written;
   const missing = await progress.phase(`Read every acknowledged write through ${nodeAddress.name}`, () =>
-    missingOf(acknowledged, nodeAddress, credentials),
+    findMissingWrites(acknowledged, nodeAddress, credentials),
   );
   const seen = await viewCluster(nodeAddresses, credentials);
   const members = memberRows(nodeAddresses, seen);

@@ -7,21 +7,21 @@ import type { HealStatus } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type Cluster, credentialsOf } from '../../cluster/core/open-cluster.js';
-import { entryOf } from '../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../cluster/core/plan/member-entry.js';
 import { type AdminCredentials, viewCluster } from '../../cluster/core/probe-members.js';
 import { readEventsAfter } from '../../cluster/events/read-events.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { reachNode } from '../../cluster/link/reach-node.js';
 import { waitingText } from '../../cluster/status/healing-text.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { repairWords } from './repair-words.js';
+import { describeRepairEvent } from './repair-messages.js';
 
 /** Poll frequently, because a repair takes only seconds. */
 const pollMs = 100;
 const readMsMax = 1_000;
 
 /** A timeline entry. `atMs` is relative to the fault. */
-export interface StoryLine {
+export interface RepairTimelineEntry {
   readonly atMs: number;
   readonly node: string;
   readonly text: string;
@@ -39,7 +39,7 @@ export interface FollowHealingOptions {
   readonly formerMemberId: string | undefined;
   /** If set, this process must have exited before the member counts as repaired. */
   readonly formerEtcd: ProcessIdentity | undefined;
-  readonly tell: (line: StoryLine) => void;
+  readonly tell: (line: RepairTimelineEntry) => void;
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
 }
@@ -74,7 +74,7 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
         const read = await readEventsAfter(link, after);
         after = read.newest;
         for (const event of read.events) {
-          const text = repairWords(event);
+          const text = describeRepairEvent(event);
           if (text !== undefined) tell({ atMs: Date.parse(event.at) - faultAt, node: name, text });
         }
         const status = await link.call('heal.status', {});
@@ -114,7 +114,7 @@ async function healedMember({
 }: FollowHealingOptions): Promise<string | undefined> {
   if (formerEtcd !== undefined && (await isSameProcess(formerEtcd))) return undefined;
   const { endpoints, members } = await viewCluster(cluster.nodeAddresses, credentials, readMsMax);
-  const entry = entryOf(nodeAddress, members ?? []);
+  const entry = findMemberEntry(nodeAddress, members ?? []);
   const isWell = endpoints.some(({ name, health }) => name === nodeAddress.name && health.kind === 'healthy');
   if (!isWell || entry === undefined || entry.role !== 'voter' || entry.id === formerMemberId)
     return undefined;
@@ -141,6 +141,6 @@ async function reach(cluster: Cluster, nodeAddress: NodeAddress): Promise<NodeLi
 }
 
 /** Formats a line such as `   2.1 s  etcd1  stopped etcd`. */
-export function storyText({ atMs, node, text }: StoryLine): string {
+export function timelineEntryText({ atMs, node, text }: RepairTimelineEntry): string {
   return `${(atMs / 1000).toFixed(1).padStart(6)} s  ${node}  ${text}`;
 }

@@ -14,7 +14,7 @@ const markSchema = z.strictObject({
   etcd: z.string(),
   nodes: z.array(z.strictObject({ name: z.string(), agent: processSchema.optional() })),
 });
-export type PlaygroundMark = z.infer<typeof markSchema>;
+export type PlaygroundMarker = z.infer<typeof markSchema>;
 
 /** Returns `--dir`, or the per-user default. */
 export function playgroundDir(flag: string | undefined): string {
@@ -42,7 +42,7 @@ export type Layout = ReturnType<typeof layout>;
  * Reads the marker file. Returns undefined if the directory is missing or empty, and throws Failure if it is not a
  * playground.
  */
-export async function readMark({ dir, mark }: Layout): Promise<PlaygroundMark | undefined> {
+export async function readPlaygroundMarker({ dir, mark }: Layout): Promise<PlaygroundMarker | undefined> {
   const status = await linuxFiles.stat(dir);
   if (status.kind === 'missing') return undefined;
   const names = status.kind === 'directory' ? await linuxFiles.list(dir) : undefined;
@@ -58,12 +58,12 @@ export async function readMark({ dir, mark }: Layout): Promise<PlaygroundMark | 
   });
 }
 
-export async function writeMark({ mark }: Layout, content: PlaygroundMark): Promise<void> {
+export async function writePlaygroundMarker({ mark }: Layout, content: PlaygroundMarker): Promise<void> {
   await linuxFiles.writeAtomic(mark, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
 }
 
 /** Returns the agents in the marker file that are still running. */
-export async function runningAgents(mark: PlaygroundMark): Promise<ReadonlyMap<string, ProcessIdentity>> {
+export async function runningAgents(mark: PlaygroundMarker): Promise<ReadonlyMap<string, ProcessIdentity>> {
   const running = new Map<string, ProcessIdentity>();
   for (const { name, agent } of mark.nodes) {
     if (agent !== undefined && (await isSameProcess(agent))) running.set(name, agent);
@@ -72,9 +72,9 @@ export async function runningAgents(mark: PlaygroundMark): Promise<ReadonlyMap<s
 }
 
 /** Returns true if the playground has been stopped, removed or recreated since this marker was read. */
-export async function isStoppedSince(at: Layout, { createdAt }: PlaygroundMark): Promise<boolean> {
+export async function isStoppedSince(at: Layout, { createdAt }: PlaygroundMarker): Promise<boolean> {
   // Treat an unreadable marker as a removed playground.
-  const mark = await readMark(at).catch(() => undefined);
+  const mark = await readPlaygroundMarker(at).catch(() => undefined);
   return mark?.createdAt !== createdAt || mark.nodes.every(({ agent }) => agent === undefined);
 }
 

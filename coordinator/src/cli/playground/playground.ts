@@ -19,14 +19,21 @@ import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
 import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
-import { makeToken } from '../../cluster/link/join-tokens.js';
+import { createJoinToken } from '../../cluster/link/join-tokens.js';
 import { readNode } from '../../cluster/link/node-records.js';
 import { bootstrap } from '../../operations/bootstrap/run.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { init } from '../commands/init.js';
 import { awaitRepairs } from './await-repairs.js';
-import { type Layout, layout, type PlaygroundMark, readMark, runningAgents, writeMark } from './layout.js';
+import {
+  type Layout,
+  layout,
+  type PlaygroundMarker,
+  readPlaygroundMarker,
+  runningAgents,
+  writePlaygroundMarker,
+} from './layout.js';
 import { freePorts } from './ports.js';
 
 /** An agent needs about half a second of CPU time to start listening, but a busy machine can take much longer. */
@@ -53,7 +60,7 @@ export async function up(options: UpOptions): Promise<Cluster> {
   const { progress, etcd } = options;
   requireAgent();
   const at = layout(options.dir);
-  let mark = await readMark(at);
+  let mark = await readPlaygroundMarker(at);
   if (mark === undefined) {
     await linuxFiles.makeDirectory(at.dir, { mode: 0o700 });
     const nodes = Array.from({ length: options.nodes }, (_, index) => ({ name: `etcd${index}` }));
@@ -65,7 +72,7 @@ export async function up(options: UpOptions): Promise<Cluster> {
       nodes,
     };
   } else mark = { ...mark, etcd };
-  await writeMark(at, mark);
+  await writePlaygroundMarker(at, mark);
   if (!(await linuxFiles.exists(at.topology))) {
     await linuxFiles.writeAtomic(
       at.topology,
@@ -102,7 +109,7 @@ export async function down(
   options: { readonly remove: boolean; readonly leave?: ReadonlySet<string> },
 ): Promise<{ stopped: number }> {
   const at = layout(dir);
-  const mark = await readMark(at);
+  const mark = await readPlaygroundMarker(at);
   if (mark === undefined) {
     throw new Failure({
       exit: 'failed',
@@ -126,13 +133,13 @@ export async function down(
   // was just stopped may still have a write in flight.
   if (options.remove) await rm(dir, { recursive: true, maxRetries: 5, retryDelay: 100 });
   else if (nodes.length === mark.nodes.length)
-    await writeMark(at, { ...mark, nodes: nodes.map(({ name }) => ({ name })) });
+    await writePlaygroundMarker(at, { ...mark, nodes: nodes.map(({ name }) => ({ name })) });
   return { stopped: nodes.length };
 }
 
 async function startAgents(
   at: Layout,
-  mark: PlaygroundMark,
+  mark: PlaygroundMarker,
   { state, topology, nodeAddresses }: Cluster,
 ): Promise<void> {
   const running = await runningAgents(mark);
@@ -145,7 +152,7 @@ async function startAgents(
         mode: 0o644,
       });
       if ((await readNode(state, name)) !== undefined) return;
-      const { text } = await makeToken(state, topology.name, name, agentCa, tokenMs);
+      const { text } = await createJoinToken(state, topology.name, name, agentCa, tokenMs);
       await localAgent(at.agentConfig(name)).enrol(text);
     }),
   );
@@ -158,7 +165,7 @@ async function startAgents(
       const known = agents[index] ?? running.get(nodeAddress.name);
       return known === undefined ? { name: nodeAddress.name } : { name: nodeAddress.name, agent: known };
     });
-    await writeMark(at, { ...mark, nodes });
+    await writePlaygroundMarker(at, { ...mark, nodes });
   }
   await Promise.all(
     nodeAddresses.map((nodeAddress, index) =>

@@ -17,7 +17,7 @@ const avoidMs = 300;
 const readersMax = 16;
 const readMsMax = 5_000;
 
-export interface Written {
+export interface SteadyWriterResult {
   /** Key and value of every write that etcd acknowledged. */
   readonly acknowledged: ReadonlyMap<string, string>;
   /** Number of unacknowledged attempts across all members. */
@@ -30,7 +30,7 @@ export interface SteadyWriter {
   /** Returns the number of acknowledged writes. */
   count(): number;
   /** Stops after the current write finishes. */
-  stop(): Promise<Written>;
+  stop(): Promise<SteadyWriterResult>;
 }
 
 /** Returns once the first write has been acknowledged. */
@@ -76,7 +76,7 @@ class Writer implements SteadyWriter {
     return this.acknowledged.size;
   }
 
-  async stop(): Promise<Written> {
+  async stop(): Promise<SteadyWriterResult> {
     this.stopped = true;
     await this.running;
     const { acknowledged, refused, longestStallMs } = this;
@@ -114,7 +114,7 @@ class Writer implements SteadyWriter {
  * Reads every acknowledged key linearizably through one member. Returns the keys that are missing or have the wrong
  * value.
  */
-export async function missingOf(
+export async function findMissingWrites(
   acknowledged: ReadonlyMap<string, string>,
   through: NodeAddress,
   credentials: AdminCredentials,

@@ -2,11 +2,11 @@
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
-import { entryOf } from '../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../cluster/core/plan/member-entry.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { leaderOf } from '../../cluster/status/members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { ownEtcd, type Victim } from './break-node.js';
+import { playgroundEtcdProcess, type Victim } from './break-node.js';
 import type { Layout } from './layout.js';
 
 /** Throws Failure if the name is unknown or the node is already broken. */
@@ -17,7 +17,7 @@ export async function victimOf(
   seen: ClusterView,
 ): Promise<Victim> {
   const nodeAddress = placeNamed(name, nodeAddresses, seen);
-  const memberId = entryOf(nodeAddress, seen.members ?? [])?.id;
+  const memberId = findMemberEntry(nodeAddress, seen.members ?? [])?.id;
   if (memberId === undefined) {
     throw new Failure({
       exit: 'failed',
@@ -26,12 +26,12 @@ export async function victimOf(
     });
   }
   const other = nodeAddresses.find((each) => each.name !== nodeAddress.name && isHealthy(each, seen));
-  return { nodeAddress, memberId, etcd: await ownEtcd(at, nodeAddress), other };
+  return { nodeAddress, memberId, etcd: await playgroundEtcdProcess(at, nodeAddress), other };
 }
 
 function placeNamed(name: string, nodeAddresses: readonly NodeAddress[], seen: ClusterView): NodeAddress {
   const leader = leaderOf(seen);
-  const leads = (nodeAddress: NodeAddress) => entryOf(nodeAddress, seen.members ?? [])?.id === leader;
+  const leads = (nodeAddress: NodeAddress) => findMemberEntry(nodeAddress, seen.members ?? [])?.id === leader;
   if (name !== 'leader' && name !== 'follower') {
     const found = nodeAddresses.find((nodeAddress) => nodeAddress.name === name);
     if (found !== undefined) return found;

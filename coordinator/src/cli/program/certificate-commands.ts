@@ -31,7 +31,9 @@ export function certificateCommands(): void {
     .option('--cn', 'use the application name as the common name (the default for most programs)')
     .option('--no-cn', 'omit the common name, which etcd treats as a user name')
     .option('--expiry <duration>', 'certificate lifetime, such as 2160h (default: pki.expiry)')
-    .addOption(new Option('--for <program>', 'print the connection settings for this program').choices(programs))
+    .addOption(
+      new Option('--for <program>', 'print the connection settings for this program').choices(programs),
+    )
     .action((name: string, options: ClientOptions) =>
       runCommand(async () =>
         (await import('../commands/clients.js')).certsClient(await context(), {

@@ -61,17 +61,18 @@ export function clusterCommands(): void {
   command(program, 'topology', 'print the current topology').action(() =>
     runCommand(async () => (await import('../commands/topology.js')).topology(await context())),
   );
-  command(
-    program,
-    'apply',
-    'apply topology changes, with a rolling restart if etcd settings change',
-  )
+  command(program, 'apply', 'apply topology changes, with a rolling restart if etcd settings change')
     .requiredOption('-f, --file <file>', 'edited topology file')
     .option('--dry-run', 'print the differences without making changes')
     .option('--exit-code', 'with --dry-run, exit with code 8 if changes are pending')
     .option('--no-restart', 'update the settings now and restart later with coordinator restart --pending')
     .option('--canary <node>', 'restart this member first, then monitor the cluster before continuing')
-    .option('--soak <duration>', 'how long to monitor the cluster after the canary, such as 10m', duration, soakMsDefault)
+    .option(
+      '--soak <duration>',
+      'how long to monitor the cluster after the canary, such as 10m',
+      duration,
+      soakMsDefault,
+    )
     .option('--remove <nodes...>', 'permanently remove these nodes, which must be absent from the file', [])
     .option('-y, --yes', 'restart or remove members without asking for confirmation')
     .option('--confirm <name>', 'cluster name; required with --yes to change addresses without a quorum')
@@ -95,8 +96,8 @@ export function clusterCommands(): void {
   command(program, 'status', 'show cluster health, members, agents and certificates').action(() =>
     runCommand(async () => (await import('../commands/status.js')).status(await context())),
   );
-  command(program, 'health', 'check every endpoint, like etcdctl endpoint health').action(
-    () => runCommand(async () => (await import('../commands/members.js')).health(await context())),
+  command(program, 'health', 'check every endpoint, like etcdctl endpoint health').action(() =>
+    runCommand(async () => (await import('../commands/members.js')).health(await context())),
   );
   command(program, 'env', 'print environment variables for etcdctl').action(() =>
     runCommand(async () => (await import('../commands/env.js')).env(await context())),
@@ -106,7 +107,12 @@ export function clusterCommands(): void {
 function installCommand(): void {
   const several = (value: string, before: readonly string[]) => [...before, value];
   command(program, 'install [nodes...]', 'install etcd-agent on hosts over ssh (default: all nodes)')
-    .option('--package <file>', 'etcd-agent .deb or .rpm file; repeat for hosts that need different packages', several, [])
+    .option(
+      '--package <file>',
+      'etcd-agent .deb or .rpm file; repeat for hosts that need different packages',
+      several,
+      [],
+    )
     .option('--repo', 'install from a package repository configured on the hosts')
     .option('--user <name>', 'ssh user; must be root or have passwordless sudo')
     .option('--host <node=host>', 'ssh destination for a node, if different from its address', several, [])

@@ -21,9 +21,16 @@ export function dataCommands(): void {
       (await import('../commands/data-get.js')).dataGet(await context(), key, outputFormat()),
     ),
   );
-  command(data, 'delete [prefixes...]', 'take a verified snapshot, then delete all keys with the given prefixes')
+  command(
+    data,
+    'delete [prefixes...]',
+    'take a verified snapshot, then delete all keys with the given prefixes',
+  )
     .addOption(
-      new Option('--preset <name>', 'use the predefined prefixes for this platform').choices(['openshift', 'kubernetes']),
+      new Option('--preset <name>', 'use the predefined prefixes for this platform').choices([
+        'openshift',
+        'kubernetes',
+      ]),
     )
     .option('--snapshot <file>', 'snapshot path (default: a new file in the current directory)')
     .option('--dry-run', 'count the keys without deleting them')

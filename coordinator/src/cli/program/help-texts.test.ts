@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { objection } from '../../testing/named-commands.js';
+import { commandUsageError } from '../../testing/named-commands.js';
 import { examples } from './help-texts.js';
 import { program } from './whole-program.js';
 
@@ -7,7 +7,7 @@ it('every command has its group, and every example can be typed', () => {
   expect(program.commands.filter((each) => each.helpGroup() === '').map((each) => each.name())).toEqual([]);
   const wrong = Object.values(examples)
     .flat()
-    .map((example) => [example, objection(`${program.name()} ${example}`)])
+    .map((example) => [example, commandUsageError(`${program.name()} ${example}`)])
     .filter(([, why]) => why !== undefined);
   expect(wrong).toEqual([]);
 });

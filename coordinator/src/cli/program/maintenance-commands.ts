@@ -62,7 +62,12 @@ export function maintenanceCommands(): void {
     .option('--pending', 'restart only members with a pending restart, as shown by status')
     .option('--reboot', 'reboot the hosts, for example to apply OS updates')
     .option('--canary <node>', 'restart this member first, then monitor the cluster before continuing')
-    .option('--soak <duration>', 'how long to monitor the cluster after the canary, such as 10m', duration, soakMsDefault)
+    .option(
+      '--soak <duration>',
+      'how long to monitor the cluster after the canary, such as 10m',
+      duration,
+      soakMsDefault,
+    )
     .option('--dry-run', 'print the member order without making changes')
     .option('-y, --yes', 'skip the confirmation prompt')
     .action((nodes: string[], options: RestartOptions) =>
@@ -80,13 +85,14 @@ export function maintenanceCommands(): void {
         options.dryRun,
       ),
     );
-  command(
-    program,
-    'upgrade',
-    'take a verified snapshot, then upgrade etcd one member at a time',
-  )
+  command(program, 'upgrade', 'take a verified snapshot, then upgrade etcd one member at a time')
     .option('--canary <node>', 'upgrade this member first, then monitor the cluster before continuing')
-    .option('--soak <duration>', 'how long to monitor the cluster after the canary, such as 1h', duration, soakMsDefault)
+    .option(
+      '--soak <duration>',
+      'how long to monitor the cluster after the canary, such as 1h',
+      duration,
+      soakMsDefault,
+    )
     .option('--snapshot <file>', 'snapshot path (default: a new file in the current directory)')
     .option('--dry-run', 'print the upgrade order and any blockers without restarting members')
     .option('--exit-code', 'with --dry-run, exit with code 8 if any member needs upgrading')

@@ -2,8 +2,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { commandsOnState } from '../../base/advice/coordinator.js';
-import { commandWords, objection } from '../../testing/named-commands.js';
+import { commandsUsingState } from '../../base/advice/coordinator.js';
+import { commandLinePattern, commandUsageError } from '../../testing/named-commands.js';
 
 const root = resolve(import.meta.dirname, '../../../..');
 
@@ -23,7 +23,7 @@ function inSource(text: string): string[] {
 }
 
 function found(text: string, before: RegExp): string[] {
-  return [...text.matchAll(commandWords)]
+  return [...text.matchAll(commandLinePattern)]
     .filter(({ index }) => before.test(text.slice(0, index)))
     .map(([words]) => words);
 }
@@ -48,21 +48,21 @@ it.each([
   );
   expect(named.length).toBeGreaterThan(atLeast);
   const wrong = named.flatMap(({ path, line }) => {
-    const why = objection(line);
+    const why = commandUsageError(line);
     return why === undefined ? [] : [`${path}: ${line} (${why})`];
   });
   expect(wrong).toEqual([]);
 });
 
 it('what cannot be typed is seen', () => {
-  expect(objection('coordinator member destroy n1')).toContain('no command destroy');
-  expect(objection('coordinator member remove n1 --quickly')).toContain('--quickly is no option');
-  expect(objection('coordinator --state DIR member remove NODE --yes')).toBeUndefined();
+  expect(commandUsageError('coordinator member destroy n1')).toContain('no command destroy');
+  expect(commandUsageError('coordinator member remove n1 --quickly')).toContain('--quickly is no option');
+  expect(commandUsageError('coordinator --state DIR member remove NODE --yes')).toBeUndefined();
 });
 
 /** Finds commands that omit the user's `--state` and could target the wrong cluster if pasted. */
 function withoutState(text: string): string[] {
-  const spelled = new RegExp(`\\bcoordinator (${commandsOnState.join('|')})\\b`);
+  const spelled = new RegExp(`\\bcoordinator (${commandsUsingState.join('|')})\\b`);
   // Lock descriptions and stored commands are not meant to be pasted.
   const isOther =
     /\.(?:lock|whileLocked)\(|StateDir\.create\(|(?:change|note)Saved\(|^export const \w+Command = |^\s*(\/\/|\/?\*)/;

@@ -38,7 +38,11 @@ export function playgroundCommands(): void {
         ),
       ),
     );
-  command(playground, 'break <node>', 'inject a fault and watch the repair; NODE is a node name, leader or follower')
+  command(
+    playground,
+    'break <node>',
+    'inject a fault and watch the repair; NODE is a node name, leader or follower',
+  )
     .option('--kill', 'kill etcd with SIGKILL')
     .option('--hang', 'suspend etcd with SIGSTOP')
     .option('--wipe', 'kill etcd and delete its data')
@@ -77,7 +81,11 @@ export function playgroundCommands(): void {
         }),
       ),
     );
-  command(playground, 'demo', 'create a cluster, wipe a member under load, watch the repair and verify every write')
+  command(
+    playground,
+    'demo',
+    'create a cluster, wipe a member under load, watch the repair and verify every write',
+  )
     .option('--nodes <n>', 'number of nodes', wholeNumber, 3)
     .option('--etcd <path>', 'etcd binary (default: ETCD_BIN, or etcd on the PATH)')
     .action((options: { nodes: number; etcd?: string }) =>

@@ -3,8 +3,8 @@
  * directory define the commands and import their implementations lazily, to keep help and completion fast.
  */
 import { Command, Help, InvalidArgumentError, Option } from 'commander';
-import { runAgainToResume } from '../../base/advice/again.js';
-import { setStateFlag, setTypedWords } from '../../base/advice/coordinator.js';
+import { setCommandArgs, setStateFlag } from '../../base/advice/coordinator.js';
+import { runAgainToResume } from '../../base/advice/retry.js';
 import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { durationText, parseDuration } from '../../base/durations.js';
@@ -13,14 +13,13 @@ import { type OutputFormat, outputFormats, type View } from '../../base/view.js'
 import { version } from '../../version.js';
 
 export const program = new Command('coordinator')
-  .description(
-    'Bootstraps and manages etcd clusters through the etcd-agent on each host. Holds the CA keys.',
-  )
+  .description('Bootstraps and manages etcd clusters through the etcd-agent on each host. Holds the CA keys.')
   .version(version, '-V, --version')
-  .option('--state <dir>', 'state directory (env: COORDINATOR_STATE; default for root: /var/lib/etcd-coordinator)')
-  .addOption(
-    new Option('-o, --output <format>', 'output format').choices(outputFormats).default('table'),
+  .option(
+    '--state <dir>',
+    'state directory (env: COORDINATOR_STATE; default for root: /var/lib/etcd-coordinator)',
   )
+  .addOption(new Option('-o, --output <format>', 'output format').choices(outputFormats).default('table'))
   .addHelpText(
     'after',
     `
@@ -37,7 +36,7 @@ Try a local cluster: coordinator playground up`,
   // Set these first, because any error message may include a suggested command.
   .hook('preAction', () => {
     setStateFlag(program.opts<{ state?: string }>().state);
-    setTypedWords(process.argv.slice(2));
+    setCommandArgs(process.argv.slice(2));
   });
 
 /**
@@ -59,10 +58,7 @@ function withTypedDefault(option: Option): Option {
 }
 
 export function command(parent: Command, nameAndArgs: string, description: string): Command {
-  return parent
-    .command(nameAndArgs)
-    .description(description)
-    .showHelpAfterError('(add --help for usage)');
+  return parent.command(nameAndArgs).description(description).showHelpAfterError('(add --help for usage)');
 }
 
 export function commandGroup(name: string, description: string): Command {

@@ -45,7 +45,7 @@ export function restoreCommands(): void {
         const {
           restore: run,
           resumeRestore,
-          noFileNamed: nameAFile,
+          missingSnapshotArgument: nameAFile,
         } = await import('../commands/restore.js');
         if (options.resume === true) return resumeRestore(await context(), options.timeout);
         const named = fileAndNodes(file, options.without);

@@ -2,7 +2,10 @@
 import { command, commandGroup, context, runCommand } from './program.js';
 
 export function stateCommands(): void {
-  const state = commandGroup('state', "export, import or refresh the coordinator's state; exports include the CA keys");
+  const state = commandGroup(
+    'state',
+    "export, import or refresh the coordinator's state; exports include the CA keys",
+  );
   command(state, 'export <file>', 'export the state to an encrypted file')
     .option('--passphrase-file <file>', 'read the passphrase from the first line of this file')
     .action((file: string, options: { passphraseFile?: string }) =>

@@ -13,9 +13,9 @@ import { askAgents } from './ask-agents.js';
  * 3: adds rehearsal and rollback.
  */
 export async function agentLevel(link: NodeLink): Promise<number> {
-  const reported = await unlessUnknown(link.call('agent.level', {}));
+  const reported = await ignoreUnknownMethod(link.call('agent.level', {}));
   if (reported !== undefined) return reported.level;
-  return (await unlessUnknown(link.call('etcd.tryOptions', { options: {} }))) === undefined ? 1 : 2;
+  return (await ignoreUnknownMethod(link.call('etcd.tryOptions', { options: {} }))) === undefined ? 1 : 2;
 }
 
 /** Returns the levels by node name, omitting agents that do not respond. */
@@ -25,7 +25,7 @@ export async function agentLevels(reached: Reached): Promise<ReadonlyMap<string,
 }
 
 /** Undefined if the agent is too old to have the method. */
-export function unlessUnknown<T>(call: Promise<T>): Promise<T | undefined> {
+export function ignoreUnknownMethod<T>(call: Promise<T>): Promise<T | undefined> {
   return call.catch((error: unknown) => {
     if (error instanceof Fault && error.kind === 'unknownMethod') return undefined;
     throw error;

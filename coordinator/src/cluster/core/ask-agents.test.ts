@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ExitName } from '../../base/failure.js';
-import { type Answers, exitOfAnswers } from './ask-agents.js';
+import { type Answers, exitForResponses } from './ask-agents.js';
 
 const silent = (...exits: ExitName[]) =>
   exits.map((exit) => ({ failure: { parts: { exit } } })) as unknown as Answers<unknown>['silent'];
@@ -13,5 +13,5 @@ it.each<[string, number, ExitName[], ExitName]>([
   ['nobody answers, for different reasons', 0, ['refused', 'unreachable'], 'unreachable'],
 ])('a question to all ends, where %s, with %d answers and %j: %s', (_name, answers, exits, exit) => {
   const answered = Array.from({ length: answers }, () => ({}));
-  expect(exitOfAnswers({ answered, silent: silent(...exits) })).toBe(exit);
+  expect(exitForResponses({ answered, silent: silent(...exits) })).toBe(exit);
 });

@@ -11,7 +11,7 @@ interface Answered<T> {
   readonly nodeAddress: NodeAddress;
   readonly value: T;
 }
-export interface Silent {
+export interface FailedAgent {
   readonly nodeAddress: NodeAddress;
   readonly failure: Failure;
 }
@@ -19,7 +19,7 @@ export interface Answers<T> {
   /** In the same order as the links. */
   readonly answered: readonly Answered<T>[];
   /** Nodes that were unreachable or whose request failed. */
-  readonly silent: readonly Silent[];
+  readonly silent: readonly FailedAgent[];
 }
 
 /**
@@ -58,7 +58,10 @@ export async function reachAgents(
 }
 
 /** Ignores connection failures for removed members, whose hosts may have been decommissioned. */
-export function ofWanted({ links, failures }: Reached, record: Pick<ClusterRecord, 'unwanted'>): Reached {
+export function ignoreRemovedNodeFailures(
+  { links, failures }: Reached,
+  record: Pick<ClusterRecord, 'unwanted'>,
+): Reached {
   return {
     links,
     failures: failures.filter(({ nodeAddress }) => !record.unwanted.includes(nodeAddress.name)),
@@ -81,17 +84,17 @@ export async function askAgents<T>(
   );
   return {
     answered: outcomes.flatMap((each) => ('value' in each ? [each as Answered<T>] : [])),
-    silent: [...failures, ...outcomes.flatMap((each) => ('failure' in each ? [each as Silent] : []))],
+    silent: [...failures, ...outcomes.flatMap((each) => ('failure' in each ? [each as FailedAgent] : []))],
   };
 }
 
 /** Returns the exit status for a command that needs a response from every agent. */
-export function exitOfAnswers({
+export function exitForResponses({
   answered,
   silent,
 }: {
   readonly answered: readonly unknown[];
-  readonly silent: readonly Silent[];
+  readonly silent: readonly FailedAgent[];
 }): ExitName {
   if (silent.length === 0) return 'ok';
   if (answered.length > 0) return 'degraded';
@@ -100,7 +103,7 @@ export function exitOfAnswers({
 }
 
 /** Formats one stderr line per failed node, followed by the suggested commands. */
-export function silentNotes(silent: readonly Silent[], consequence = ''): string[] {
+export function failedAgentNotes(silent: readonly FailedAgent[], consequence = ''): string[] {
   const lines = silent.map(
     ({ nodeAddress, failure }) =>
       `${nodeAddress.name}${consequence === '' ? '' : ` ${consequence}`}: ${failure.parts.what}`,
@@ -109,7 +112,7 @@ export function silentNotes(silent: readonly Silent[], consequence = ''): string
   return [...lines, ...nexts.map((next) => `next: ${next}`)];
 }
 
-export function silentDocument(silent: readonly Silent[]) {
+export function failedAgentsDocument(silent: readonly FailedAgent[]) {
   return silent.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what }));
 }
 

@@ -27,7 +27,7 @@ export function newRecord(
 }
 
 /** Replaces the stored record. After a reset or restore, the previous record is kept as a backup. */
-export async function keepRecord(
+export async function saveClusterRecord(
   state: StateDir,
   record: ClusterRecord,
   what: 'new' | 'next',

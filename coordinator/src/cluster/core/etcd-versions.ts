@@ -34,7 +34,7 @@ export async function oldestInstalled(
 }
 
 /** Returns the version to record, based on the versions running on the `wanted` nodes. */
-export async function versionNow(
+export async function currentEtcdVersion(
   { links }: Links,
   wanted: readonly string[],
   { etcdVersion }: Pick<ClusterRecord, 'etcdVersion'>,

@@ -6,9 +6,9 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type Cluster, readClusterRecord } from './open-cluster.js';
 
 /** Throws Failure if the bootstrap has not completed or a restore is in progress. */
-export async function finishedRecord({ state, topology }: Cluster): Promise<ClusterRecord> {
+export async function requireBootstrappedRecord({ state, topology }: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);
-  refuseWhileUnderWay(record);
+  refuseDuringRestore(record);
   if (record?.completedAt !== undefined && record.resetting === undefined) return record;
   throw new Failure({
     exit: 'failed',
@@ -18,7 +18,7 @@ export async function finishedRecord({ state, topology }: Cluster): Promise<Clus
 }
 
 /** An interrupted restore must be resumed or rolled back before any other command changes the cluster. */
-export function refuseWhileUnderWay(record: Pick<ClusterRecord, 'underWay' | 'undoes'> | undefined): void {
+export function refuseDuringRestore(record: Pick<ClusterRecord, 'underWay' | 'undoes'> | undefined): void {
   if (record?.underWay === undefined) return;
   const { id, kind, command, nodes } = record.underWay;
   throw new Failure({

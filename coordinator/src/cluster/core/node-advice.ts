@@ -1,7 +1,7 @@
 /** Derives the advice shown by `explain` and `status` from agent reports. Pure. */
 import type { HealStatus } from '@etcd-agent/protocol';
 import { type Advice, adviceOn, adviceOnWait, type Situation } from '../../base/advice/advice.js';
-import type { About } from '../../base/advice/row.js';
+import type { AdviceContext } from '../../base/advice/row.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 const tlsSymptoms: readonly Situation[] = ['quorumLost', 'quorum', 'certificate'];
@@ -11,7 +11,7 @@ const tlsSymptoms: readonly Situation[] = ['quorumLost', 'quorum', 'certificate'
  * of a TLS failure.
  */
 export function adviceOnNode(
-  about: About,
+  about: AdviceContext,
   status: HealStatus,
   tlsRemedy?: readonly string[],
 ): readonly Advice[] {

@@ -7,7 +7,7 @@ import {
   type MaintenanceClient,
 } from '@etcd-agent/etcd';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { entryOf } from './plan/entry-of.js';
+import { findMemberEntry } from './plan/member-entry.js';
 import type { ClusterState, MemberState } from './plan/member-states.js';
 import { type AdminCredentials, viewCluster } from './probe-members.js';
 import { runningQuota } from './running-quota.js';
@@ -27,7 +27,7 @@ export async function observeMembers(
   const members = await Promise.all(
     view.endpoints.map(async ({ name, endpoint, health, status, tlsError }): Promise<MemberState> => {
       const nodeAddress = nodeAddresses.find((each) => each.name === name)!;
-      const entry = view.members === undefined ? undefined : entryOf(nodeAddress, view.members);
+      const entry = view.members === undefined ? undefined : findMemberEntry(nodeAddress, view.members);
       const common = {
         node: name,
         endpoint,

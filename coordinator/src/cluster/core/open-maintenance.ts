@@ -4,7 +4,7 @@ import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { finishedRecord, wantedNodes } from './finished-record.js';
+import { requireBootstrappedRecord, wantedNodes } from './finished-record.js';
 import { observeMembers } from './observe-members.js';
 import { type Cluster, openCluster } from './open-cluster.js';
 import type { ClusterState, MemberState } from './plan/member-states.js';
@@ -23,7 +23,7 @@ export interface Maintenance {
 /** Throws Failure if the cluster is not bootstrapped yet. */
 export async function openMaintenance(stateDir: string): Promise<Maintenance> {
   const cluster = await openCluster(stateDir);
-  const record = await finishedRecord(cluster);
+  const record = await requireBootstrappedRecord(cluster);
   const nodeAddresses = wantedNodes(cluster.nodeAddresses, record);
   const credentials = await readAdminCredentials(cluster.state);
   return {

@@ -3,14 +3,16 @@
  * only they have peer certificates.
  */
 import type { Reached } from '../link/connect.js';
-import { unlessUnknown } from './agent-level.js';
+import { ignoreUnknownMethod } from './agent-level.js';
 import { askAgents } from './ask-agents.js';
 import type { ClusterView } from './probe-members.js';
 
 /** Adds peer port handshake errors to the view if no member is healthy. */
 export async function withPeerErrors(view: ClusterView, reached: Reached): Promise<ClusterView> {
   if (view.endpoints.some(({ health }) => health.kind === 'healthy')) return view;
-  const { answered } = await askAgents(reached, (link) => unlessUnknown(link.call('pki.peerError', {})));
+  const { answered } = await askAgents(reached, (link) =>
+    ignoreUnknownMethod(link.call('pki.peerError', {})),
+  );
   const endpoints = view.endpoints.map((each) => {
     const error = answered.find(({ nodeAddress }) => nodeAddress.name === each.name)?.value?.error;
     return error && each.tlsError === undefined ? { ...each, tlsError: `peer port: ${error}` } : each;

@@ -57,7 +57,7 @@ export async function viewCluster(
       : [clientOf(name, formerClientURL, Math.min(deadlineMs, formerMsMax))]),
   ]);
   try {
-    const view = await viewThrough(clients);
+    const view = await viewClusterWithClients(clients);
     // Probe writes only after a successful read. Without quorum, the request would remain in an isolated leader's log.
     const views = await Promise.all(
       view.endpoints.map(async (each, at) =>
@@ -110,7 +110,7 @@ function whereItAnswers(name: string, views: readonly EndpointView[]): EndpointV
 }
 
 /** Like `viewCluster`, but uses existing clients and leaves them open. */
-export async function viewThrough(
+export async function viewClusterWithClients(
   clients: readonly { readonly name: string; readonly admin: EtcdReader }[],
 ): Promise<ClusterView> {
   const views = await Promise.all(clients.map(({ name, admin }) => viewEndpoint(name, admin)));

@@ -1,13 +1,13 @@
 /** Tests which specs and generations are published, and that the record is saved first. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { describe, expect, it } from 'vitest';
-import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testing/fake-agents.js';
 import type { NodeLink } from '../link/dial-node.js';
 import { readClusterRecord } from './open-cluster.js';
 import { publish } from './publish-specs.js';
 
 async function setUp(generations: readonly number[] = [3, 3, 3]) {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   const sent: MemberSpec[] = [];
   const onDisk: (number | undefined)[] = [];
   const links = cluster.nodeAddresses.map(
@@ -30,13 +30,13 @@ async function setUp(generations: readonly number[] = [3, 3, 3]) {
 describe('telling the agents', () => {
   it('of nothing new sends nothing and takes no generation', async () => {
     const { cluster, record, sent, links } = await setUp();
-    const published = await publish(cluster, record, reachedOf(links));
+    const published = await publish(cluster, record, fakeConnections(links));
     expect([published.record.generation, sent]).toEqual([3, []]);
   });
 
   it('of a node that is not wanted any more is one generation, on disk before anybody hears of it', async () => {
     const { cluster, record, sent, onDisk, links } = await setUp();
-    const published = await publish(cluster, { ...record, unwanted: ['n2'] }, reachedOf(links));
+    const published = await publish(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(links));
     expect(published.updated).toEqual(['n0', 'n1', 'n2']);
     expect(sent.map(({ generation, unwanted }) => [generation, unwanted])).toEqual(
       Array.from({ length: 3 }, () => [4, ['n2']]),
@@ -49,14 +49,14 @@ describe('telling the agents', () => {
     const first = await publish(
       cluster,
       { ...record, unwanted: ['n2'] },
-      reachedOf(links.slice(0, 2), [cluster.nodeAddresses[2]!]),
+      fakeConnections(links.slice(0, 2), [cluster.nodeAddresses[2]!]),
     );
     expect(first.missed.map(({ nodeAddress }) => nodeAddress.name)).toEqual(['n2']);
     const later = links.map((link, index) => ({
       ...link,
       hello: { ...link.hello, generation: index === 2 ? 3 : 4 },
     }));
-    const second = await publish(cluster, (await readClusterRecord(cluster.state))!, reachedOf(later));
+    const second = await publish(cluster, (await readClusterRecord(cluster.state))!, fakeConnections(later));
     expect([second.record.generation, second.missed]).toEqual([4, []]);
     expect(sent.map(({ node, generation }) => `${node} ${generation}`)).toEqual(['n0 4', 'n1 4', 'n2 4']);
   });
@@ -67,7 +67,7 @@ describe('telling the agents', () => {
     const keep = async () => {
       kept = true;
     };
-    const published = publish(cluster, { ...record, unwanted: ['n2'] }, reachedOf(links), keep);
+    const published = publish(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(links), keep);
     await expect(published).rejects.toMatchObject({
       exitCode: 6,
       parts: { where: ['n1 has generation 5'] },
@@ -77,7 +77,7 @@ describe('telling the agents', () => {
 
   it('leaves a node that was enrolled anew to the bootstrap, which certifies it too', async () => {
     const { cluster, record, sent, links } = await setUp([3, 3, 0]);
-    const { missed } = await publish(cluster, { ...record, unwanted: ['n0'] }, reachedOf(links));
+    const { missed } = await publish(cluster, { ...record, unwanted: ['n0'] }, fakeConnections(links));
     expect(sent.map(({ node }) => node)).toEqual(['n0', 'n1']);
     expect(missed.map(({ failure }) => failure.parts.next)).toEqual(['coordinator bootstrap']);
   });

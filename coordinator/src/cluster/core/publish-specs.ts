@@ -7,9 +7,9 @@ import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Reached } from '../link/connect.js';
 import { enrolledNodes } from '../link/node-records.js';
-import { type Answers, askAgents, type Silent } from './ask-agents.js';
-import { keepRecord } from './cluster-record.js';
-import { versionNow } from './etcd-versions.js';
+import { type Answers, askAgents, type FailedAgent } from './ask-agents.js';
+import { saveClusterRecord } from './cluster-record.js';
+import { currentEtcdVersion } from './etcd-versions.js';
 import { wantedNodes } from './finished-record.js';
 import type { Cluster } from './open-cluster.js';
 import { memberSpecs, specDigests } from './specs.js';
@@ -20,7 +20,7 @@ export interface Published {
   /** The nodes that now have this generation. */
   readonly updated: readonly string[];
   /** The nodes that are still using an earlier spec. */
-  readonly missed: readonly Silent[];
+  readonly missed: readonly FailedAgent[];
 }
 
 /**
@@ -41,7 +41,7 @@ export async function publish(
   const wanted = wantedNodes(nodeAddresses, given).map(({ name }) => name);
   const record =
     given.underWay === undefined
-      ? { ...given, etcdVersion: await versionNow(reached, wanted, given) }
+      ? { ...given, etcdVersion: await currentEtcdVersion(reached, wanted, given) }
       : given;
   const certificates = await enrolledNodes(
     state,
@@ -53,7 +53,7 @@ export async function publish(
   const digests = specDigests(inputs);
   const isNew = digests.specsSha256 !== record.specsSha256;
   const next = isNew ? { ...record, ...digests, generation: record.generation + 1 } : record;
-  if (isNew) await keepRecord(state, next, 'next');
+  if (isNew) await saveClusterRecord(state, next, 'next');
   const specs = memberSpecs(inputs, next.generation);
   const answers: Answers<unknown> = await askAgents(reached, async (link) => {
     const { name } = link.nodeAddress;

@@ -13,11 +13,11 @@ export async function runningQuota(
   endpoint: string,
   credentials: AdminCredentials,
 ): Promise<number | undefined> {
-  return quotaIn(await getText(`${endpoint}/metrics`, credentials, metricsLimits).catch(() => ''));
+  return parseQuotaMetric(await getText(`${endpoint}/metrics`, credentials, metricsLimits).catch(() => ''));
 }
 
 /** The value uses Go's float format, such as `2.147483648e+09`. */
-export function quotaIn(metrics: string): number | undefined {
+export function parseQuotaMetric(metrics: string): number | undefined {
   const found = /^etcd_server_quota_backend_bytes (\S+)$/m.exec(metrics)?.[1];
   const bytes = Number(found ?? Number.NaN);
   return Number.isFinite(bytes) && bytes > 0 ? bytes : undefined;

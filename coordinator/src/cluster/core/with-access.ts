@@ -1,5 +1,5 @@
 /** A client for etcd's authentication API that is safe to use while members run different versions. */
-import { type AccessClient, type AuthSettings, connectAccess, EtcdError } from '@etcd-agent/etcd';
+import { type AuthSettings, connectAuthClient, type EtcdAuthClient, EtcdError } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -20,10 +20,10 @@ export interface Access extends AuthSettings {
 
 export async function withAccess<T>(
   { observe, credentials, record }: Pick<Maintenance, 'observe' | 'credentials' | 'record'>,
-  act: (access: AccessClient) => Promise<T>,
+  act: (access: EtcdAuthClient) => Promise<T>,
 ): Promise<T> {
   const state = await observe();
-  const access = await connectAccess(
+  const access = await connectAuthClient(
     { endpoint: healthyMember(state).endpoint, ...credentials, deadlineMs: callMsMax },
     oldestRunning(state.members, record.etcdVersion),
   );
@@ -41,7 +41,7 @@ export async function withAccess<T>(
   }
 }
 
-export async function readAccess(access: AccessClient): Promise<Access> {
+export async function readAccess(access: EtcdAuthClient): Promise<Access> {
   return {
     enabled: await access.isOn(),
     users: await access.users(),

@@ -7,15 +7,17 @@ const sentences = ['reason', 'why', 'text', 'message'];
 const usersOwn = ['pause', 'evidence'];
 
 /** Returns a copy of the response with `--state` added to the commands in its messages. */
-export function agentWords<T>(answer: T): T {
-  if (Array.isArray(answer)) return answer.map(agentWords) as T;
+export function rewriteAgentCommands<T>(answer: T): T {
+  if (Array.isArray(answer)) return answer.map(rewriteAgentCommands) as T;
   if (typeof answer !== 'object' || answer === null) return answer;
   return Object.fromEntries(
     Object.entries(answer).map(([name, value]) => {
       if (usersOwn.includes(name)) return [name, value];
       return [
         name,
-        sentences.includes(name) && typeof value === 'string' ? withState(value) : agentWords(value),
+        sentences.includes(name) && typeof value === 'string'
+          ? withState(value)
+          : rewriteAgentCommands(value),
       ];
     }),
   ) as T;

@@ -37,7 +37,7 @@ export async function reachAll(
  * Runs `act` on all links in parallel and waits for every call to settle. If any fail, throws a Failure that lists each
  * node's error.
  */
-export async function onEvery<T>(
+export async function runOnAllAgents<T>(
   links: readonly NodeLink[],
   act: (link: NodeLink) => Promise<T>,
 ): Promise<readonly T[]> {
@@ -48,12 +48,12 @@ export async function onEvery<T>(
       ? [{ nodeAddress, failure: nodeFailure(nodeAddress, outcome.reason) }]
       : [];
   });
-  if (failures.length > 0) throw failureOf(failures);
+  if (failures.length > 0) throw combineNodeFailures(failures);
   return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
 }
 
 /** Combines node failures into one Failure, keeping each message and the most severe exit code. */
-export function failureOf(failures: Reached['failures'], next?: string): Failure {
+export function combineNodeFailures(failures: Reached['failures'], next?: string): Failure {
   const [first, ...rest] = failures;
   if (first !== undefined && rest.length === 0) return first.failure;
   const grave = failures.find(({ failure }) => failure.parts.exit === 'identity') ?? first;

@@ -5,7 +5,7 @@ import { withState } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure, type FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { clockParts } from './wrong-clock.js';
+import { clockSkewFailureParts } from './clock-skew.js';
 
 /** A Failure that names the node, its address, the likely cause and what to do. */
 export function nodeFailure(nodeAddress: NodeAddress, error: unknown): Failure {
@@ -59,7 +59,7 @@ function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
       };
     case 'refused':
       return (
-        clockParts(nodeAddress, error.offsetMs) ?? {
+        clockSkewFailureParts(nodeAddress, error.offsetMs) ?? {
           exit: 'identity',
           what: `the agent on ${nodeAddress.name} rejected this coordinator: ${error.message}`,
           ...refusals[refusalOf(error)](about),

@@ -20,7 +20,7 @@ import {
 import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { version } from '../../version.js';
-import { agentWords } from './agent-message.js';
+import { rewriteAgentCommands } from './agent-message.js';
 
 export interface NodeLink extends RpcClient<AgentMethods> {
   readonly nodeAddress: NodeAddress;
@@ -88,7 +88,8 @@ export async function dialNode(
       hello,
       ...shown,
       clock,
-      call: async (method, params, timeoutMs) => agentWords(await caller.call(method, params, timeoutMs)),
+      call: async (method, params, timeoutMs) =>
+        rewriteAgentCommands(await caller.call(method, params, timeoutMs)),
       close: () => channel.close(closeCodes.normal, ''),
     };
   } catch (error) {

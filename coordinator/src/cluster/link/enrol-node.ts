@@ -29,8 +29,8 @@ import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { TokenRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { keepToken } from './join-tokens.js';
-import { keepNode } from './node-records.js';
+import { saveTokenRecord } from './join-tokens.js';
+import { saveNodeRecord } from './node-records.js';
 
 /** Must exceed the agent's delay before it rejects an enrolment. */
 const answerMsMax = limits.enrolmentRefusalDelayMs + 10_000;
@@ -83,7 +83,7 @@ export async function enrolNode(
     }
     const certificate = await certify(state, nodeAddress, cluster, record, answer.request, publicKeySha256);
     await caller.call('enrolment.install', { certificate }, answerMsMax);
-    await keepNode(state, {
+    await saveNodeRecord(state, {
       name: nodeAddress.name,
       certificate,
       certificateSha256: certificateSha256(certificate),
@@ -125,7 +125,7 @@ async function certify(
   const authority = await readAuthority(state, 'agent', now);
   const { publicKey } = await readRequest(request);
   const certificate = await issueIdentity(authority, cluster, nodeAddress, publicKey, now);
-  await keepToken(state, { ...record, bound: { publicKeySha256, certificate } });
+  await saveTokenRecord(state, { ...record, bound: { publicKeySha256, certificate } });
   return certificate;
 }
 

@@ -9,7 +9,7 @@ import { type TokenRecord, tokenRecordSchema } from '../../store/state/records.j
 import type { StateDir } from '../../store/state/state-dir.js';
 
 /** Creates a token and invalidates any earlier token for the same node. `text` is the encoded token. */
-export async function makeToken(
+export async function createJoinToken(
   state: StateDir,
   cluster: string,
   node: string,
@@ -26,7 +26,7 @@ export async function makeToken(
     expiresAt: new Date(now + lifeMs).toISOString(),
   };
   await state.makeDirectory('tokens');
-  await keepToken(state, { token, madeAt: new Date(now).toISOString() });
+  await saveTokenRecord(state, { token, madeAt: new Date(now).toISOString() });
   return { text: encodeToken(token), token };
 }
 
@@ -35,10 +35,10 @@ export function readToken(state: StateDir, node: string): Promise<TokenRecord | 
   return state.json(tokenRecordSchema, 'tokens', `${node}.json`);
 }
 
-export function keepToken(state: StateDir, record: TokenRecord): Promise<void> {
+export function saveTokenRecord(state: StateDir, record: TokenRecord): Promise<void> {
   return state.writeJson(record, 'tokens', `${record.token.node}.json`);
 }
 
-export function burnToken(state: StateDir, node: string): Promise<void> {
+export function deleteJoinToken(state: StateDir, node: string): Promise<void> {
   return state.remove('tokens', `${node}.json`);
 }

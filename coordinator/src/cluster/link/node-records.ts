@@ -7,7 +7,7 @@ export function readNode(state: StateDir, name: string): Promise<NodeRecord | un
   return state.json(nodeRecordSchema, 'nodes', `${name}.json`);
 }
 
-export async function keepNode(state: StateDir, record: NodeRecord): Promise<void> {
+export async function saveNodeRecord(state: StateDir, record: NodeRecord): Promise<void> {
   await state.makeDirectory('nodes');
   await state.writeJson(record, 'nodes', `${record.name}.json`);
 }

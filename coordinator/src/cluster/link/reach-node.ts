@@ -9,11 +9,11 @@ import { Failure } from '../../base/failure.js';
 import type { LinkCredentials } from '../../store/ca/authority.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { clockSkewFailureParts } from './clock-skew.js';
 import { dialNode, type NodeLink } from './dial-node.js';
 import { enrolNode } from './enrol-node.js';
-import { burnToken, readToken } from './join-tokens.js';
-import { keepNode, readNode } from './node-records.js';
-import { clockParts } from './wrong-clock.js';
+import { deleteJoinToken, readToken } from './join-tokens.js';
+import { readNode, saveNodeRecord } from './node-records.js';
 
 export interface ReachOptions {
   readonly state: StateDir;
@@ -76,14 +76,14 @@ async function burnt(
 ): Promise<NodeLink> {
   const known = await readNode(state, nodeAddress.name);
   if (known?.certificateSha256 !== link.certificateSha256) {
-    await keepNode(state, {
+    await saveNodeRecord(state, {
       name: nodeAddress.name,
       certificate,
       certificateSha256: link.certificateSha256,
       enrolledAt: new Date().toISOString(),
     });
   }
-  await burnToken(state, nodeAddress.name);
+  await deleteJoinToken(state, nodeAddress.name);
   return link;
 }
 
@@ -111,7 +111,7 @@ function mayStillBeOld(error: unknown): boolean {
 
 function tokenRefused(nodeAddress: NodeAddress, offsetMs: number | undefined): Failure {
   const where = [`${nodeAddress.address} port ${nodeAddress.agentPort}`];
-  const clock = clockParts(nodeAddress, offsetMs);
+  const clock = clockSkewFailureParts(nodeAddress, offsetMs);
   if (clock !== undefined) return new Failure({ where, ...clock });
   return new Failure({
     exit: 'identity',

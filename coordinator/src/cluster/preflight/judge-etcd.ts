@@ -1,9 +1,9 @@
 /** Preflight checks for the etcd binary, version, unit, account and data directory. Pure. */
 import {
+  checkVersionSupport,
   compareVersions,
   featuresOf,
   isOlderMinor,
-  judgeVersion,
   minorOf,
   parseEtcdVersion,
   skipsMinor,
@@ -48,7 +48,7 @@ export function etcdVersion(
       refusals.seeEtcdCheck(),
     );
   const version = parseEtcdVersion(facts.etcd.version)!;
-  const verdict = judgeVersion(version);
+  const verdict = checkVersionSupport(version);
   if (verdict.kind === 'refuse')
     return finding(nodeAddress, check, 'fail', verdict.why, refusals.etcdVersionsDiffer());
   const recorded = expected === undefined ? undefined : parseEtcdVersion(expected.etcdVersion);
@@ -106,7 +106,9 @@ export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): F
  * Warns if the database is too large for the agents' automatic key comparison. Returns at most one finding, because all
  * members have similar sizes. etcd 3.6 and later run their own check on compaction.
  */
-export function comparedKeys(members: readonly { nodeAddress: NodeAddress; etcd: EtcdView }[]): Finding[] {
+export function keyComparisonFindings(
+  members: readonly { nodeAddress: NodeAddress; etcd: EtcdView }[],
+): Finding[] {
   const large = members.flatMap(({ nodeAddress, etcd }) => {
     const version = etcd.kind === 'answering' ? parseEtcdVersion(etcd.version) : undefined;
     const isCompared =

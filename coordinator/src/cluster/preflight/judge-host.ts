@@ -98,7 +98,12 @@ export function snapshots({ nodeAddress, facts: { snapshots: found } }: NodeRepo
   if (found === undefined) return [];
   return [
     found.kind === 'ready'
-      ? finding(nodeAddress, 'snapshots', 'ok', `can be stored in ${found.dir} and verified with a test restore`)
+      ? finding(
+          nodeAddress,
+          'snapshots',
+          'ok',
+          `can be stored in ${found.dir} and verified with a test restore`,
+        )
       : finding(nodeAddress, 'snapshots', 'warn', `the agent cannot take snapshots: ${found.why}`, found),
   ];
 }

@@ -6,7 +6,7 @@ import { parseTopology } from '../../store/topology/read.js';
 import { threeNodes } from '../../testing/topologies.js';
 import type { Finding, NodeReport } from './findings.js';
 import { judge } from './judge.js';
-import { comparedKeys } from './judge-etcd.js';
+import { keyComparisonFindings } from './judge-etcd.js';
 
 const { topology } = parseTopology(threeNodes, 'c.yaml', () => '');
 const nodeAddresses = nodeAddressesOf(topology);
@@ -438,7 +438,7 @@ describe('the preflight', () => {
 it('keys that agents do not compare by themselves are warned of once, with the way to compare them', () => {
   const gibibyte = 1024 ** 3;
   const findings = (version: string, dbSize: number) =>
-    comparedKeys(
+    keyComparisonFindings(
       nodeAddresses.map((nodeAddress) => ({
         nodeAddress,
         etcd: { kind: 'answering', version, dbSize } as EtcdView,

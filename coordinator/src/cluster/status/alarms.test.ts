@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { alarmTable } from '../../cli/output/alarms.js';
 import { healthLine } from '../../cli/output/health-line.js';
 import type { EndpointView } from '../core/probe-members.js';
-import { alarmNotes, alarmRows, alarmsOf, judgedByAlarms } from './alarms.js';
+import { alarmNotes, alarmRows, alarmsOf, withAlarmHealth } from './alarms.js';
 import { countVoters, verdictOf, verdictText } from './verdict.js';
 
 /** etcd prints this ID in decimal, as 10276657743932975437. */
@@ -94,9 +94,9 @@ describe('a cluster of healthy voters', () => {
 });
 
 it('an endpoint that knows of an alarm is unhealthy in the words of etcdctl', () => {
-  expect(healthLine(judgedByAlarms(endpoint([noSpace])))).toBe(
+  expect(healthLine(withAlarmHealth(endpoint([noSpace])))).toBe(
     'https://10.0.0.10:2379 is unhealthy: failed to commit proposal: Active Alarm(s): NOSPACE',
   );
   const quiet = endpoint([]);
-  expect(judgedByAlarms(quiet)).toBe(quiet);
+  expect(withAlarmHealth(quiet)).toBe(quiet);
 });

@@ -62,7 +62,7 @@ export function alarmNotes(alarms: readonly AlarmRow[]): string[] {
 }
 
 /** Marks an endpoint that reports an alarm as unhealthy, with the same message as etcdctl 3.5 and later. */
-export function judgedByAlarms(view: EndpointView): EndpointView {
+export function withAlarmHealth(view: EndpointView): EndpointView {
   const types = [...new Set(alarmsOf(view).map(({ type }) => type))];
   if (view.health.kind === 'unhealthy' || types.length === 0) return view;
   return { ...view, health: { kind: 'unhealthy', why: `Active Alarm(s): ${types.join(' ')}` } };

@@ -1,5 +1,5 @@
 /** Reports when the cluster's certificates expire and how to renew them. Pure. */
-import { type Standing, standingOf } from '@etcd-agent/pki';
+import { classifyExpiry, type ExpiryStatus } from '@etcd-agent/pki';
 import type { CertificateUse } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
@@ -10,7 +10,7 @@ const dayMs = 24 * 3_600_000;
 export interface CertificateView extends CertificateRow {
   readonly ca: string;
   readonly daysLeft: number;
-  readonly standing: Standing | 'untrusted';
+  readonly standing: ExpiryStatus | 'untrusted';
   /** The command that renews the certificate. */
   readonly renewedBy: string;
 }
@@ -47,7 +47,7 @@ export function certificateRows(certificates: readonly CertificateRow[], now: Da
       ...row,
       ca: row.isClient ? 'etcd' : (authorities[row.name] ?? 'itself'),
       daysLeft: Math.floor((notAfter.getTime() - now.getTime()) / dayMs),
-      standing: row.isUntrusted ? 'untrusted' : standingOf({ notBefore, notAfter }, now),
+      standing: row.isUntrusted ? 'untrusted' : classifyExpiry({ notBefore, notAfter }, now),
       renewedBy: renewedBy(row, own),
     };
   });

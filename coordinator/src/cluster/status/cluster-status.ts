@@ -5,7 +5,7 @@ import type { ExitName } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { adviceOnNodes } from '../core/node-advice.js';
-import { entryOf } from '../core/plan/entry-of.js';
+import { findMemberEntry } from '../core/plan/member-entry.js';
 import { contactsOf } from '../core/probe-members.js';
 import { type AlarmRow, alarmRows } from './alarms.js';
 import { type CertificateView, certificateExit, certificateRows } from './certificates.js';
@@ -136,5 +136,5 @@ function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): 
 }
 
 function isVoter(nodeAddress: NodeAddress, members: readonly Member[]): boolean {
-  return entryOf(nodeAddress, members)?.role === 'voter';
+  return findMemberEntry(nodeAddress, members)?.role === 'voter';
 }

@@ -9,7 +9,7 @@ import { wantedNodes } from '../core/finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from '../core/open-cluster.js';
 import { refuseTlsFailure, tlsHidesQuorum } from '../core/plan/tls-failure.js';
 import { contactsOf, viewCluster } from '../core/probe-members.js';
-import { judgedByAlarms } from './alarms.js';
+import { withAlarmHealth } from './alarms.js';
 
 export async function readMemberList(stateDir: string) {
   const { cluster, record } = await openBootstrapped(stateDir);
@@ -30,7 +30,7 @@ export async function readHealth(stateDir: string) {
   );
   const healthy = endpoints.filter(({ health: { kind } }) => kind === 'healthy').length;
   const answering = endpoints.filter((view) => view.status !== undefined).length;
-  const judged = endpoints.map(judgedByAlarms);
+  const judged = endpoints.map(withAlarmHealth);
   if (tlsHidesQuorum(contactsOf(endpoints))) return { judged, exit: 'identity' as const };
   const isAlarmed = judged.some((view, index) => view !== endpoints[index]);
   const exit: ExitName =

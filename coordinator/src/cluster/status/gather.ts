@@ -22,7 +22,7 @@ import { type AuthDrift, authDrift } from '../core/auth-drift.js';
 import { wantedNodes } from '../core/finished-record.js';
 import { type Cluster, credentialsOf, readClusterRecord } from '../core/open-cluster.js';
 import { withPeerErrors } from '../core/peer-tls.js';
-import { entryOf } from '../core/plan/entry-of.js';
+import { findMemberEntry } from '../core/plan/member-entry.js';
 import { type ClusterView, viewCluster } from '../core/probe-members.js';
 import { reachAll } from '../link/connect.js';
 import { OutdatedCa } from '../link/missed-rotation.js';
@@ -128,7 +128,8 @@ async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Pr
   const credentials = await readAdminCredentials(cluster.state);
   const seen = await viewCluster(wanted, credentials, undefined, { probeWrites: true });
   const left = cluster.nodeAddresses.filter(
-    (nodeAddress) => !wanted.includes(nodeAddress) && entryOf(nodeAddress, seen.members ?? []) !== undefined,
+    (nodeAddress) =>
+      !wanted.includes(nodeAddress) && findMemberEntry(nodeAddress, seen.members ?? []) !== undefined,
   );
   if (left.length === 0) return seen;
   const { endpoints } = await viewCluster(left, credentials);

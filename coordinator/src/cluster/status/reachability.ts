@@ -67,8 +67,7 @@ function disagreement(node: string, what: string, opinions: readonly Opinion[]):
   const who = troubled.map(({ by }) => by).join(', ');
   // A single report cannot distinguish a node failure from a network failure.
   if (opinions.length === 1) return [`${what}: ${state} according to ${who} (no other agent is responding)`];
-  if (troubled.length === opinions.length)
-    return [`${what}: ${state} according to all peers; check ${node}`];
+  if (troubled.length === opinions.length) return [`${what}: ${state} according to all peers; check ${node}`];
   const well = opinions.filter(({ trouble }) => trouble === '').map(({ by }) => by);
   return [
     `${what}: ${state} according to ${who}, but ${well.join(', ')} ${well.length === 1 ? 'reports' : 'report'} it as healthy; check the network between ${who} and ${node}`,

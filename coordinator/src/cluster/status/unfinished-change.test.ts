@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { settleInterrupted } from '../../store/audit/audit-log.js';
 import { beginOperation } from '../../store/audit/operation.js';
-import { finishedCluster } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { unfinishedChange } from './unfinished-change.js';
 
 async function killedUpgrade() {
-  const { state } = (await finishedCluster()).cluster;
+  const { state } = (await bootstrappedTestCluster()).cluster;
   await beginOperation(state, { action: 'upgrade', resume: 'coordinator upgrade' });
   return state;
 }
@@ -36,7 +36,7 @@ test.each([
   { moving: [{ node: 'n0', clientURL: 'https://127.0.0.1:2379' }] },
   { rollout: [{ node: 'n0', settings: { heartbeatInterval: 100, electionTimeout: 1_000 } }] },
 ])('a record with %j is an unfinished apply', async (fields) => {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   await cluster.state.writeJson({ ...record, ...fields }, 'bootstrap.json');
   expect((await unfinishedChange(cluster.state))?.next).toContain(
     `apply -f ${'moving' in fields ? 'PREVIOUS_FILE' : cluster.state.file('cluster.yaml')}`,

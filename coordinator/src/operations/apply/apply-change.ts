@@ -1,12 +1,12 @@
 /** Implements `coordinator apply`. `quota set` reuses it with an edited copy of the stored topology. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
-import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
-import { keepTopology } from '../../cluster/core/keep-topology.js';
+import { refuseDuringRestore } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
+import { saveTopology } from '../../cluster/core/save-topology.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
 import type { StateDraft } from '../../store/state/state-dir.js';
@@ -17,7 +17,7 @@ import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { TopologyReading } from '../../store/topology/read.js';
 import type { IssuedNode } from '../certificates/certify-nodes.js';
 import { replaceUnusedAuthorities } from '../certificates/replace-unused.js';
-import { checkEtcdFile, keepEtcdFile } from '../etcd-install/etcd-file.js';
+import { checkEtcdFile, storeEtcdFile } from '../etcd-install/etcd-file.js';
 import { clientNotes, clientsOf } from '../members/clients.js';
 import { rehearse } from '../rehearsal/rehearse.js';
 import { observeRestarts } from '../rolling/observe-restarts.js';
@@ -93,7 +93,7 @@ export function applyChange(
     },
     async execute(plan, { cluster: { state }, reading, reached, etcdFile }, operation) {
       if (etcdFile !== undefined)
-        await operation.step('store the etcd archive', () => keepEtcdFile(state, etcdFile));
+        await operation.step('store the etcd archive', () => storeEtcdFile(state, etcdFile));
       if (plan.kind === 'live')
         return executeApply(context, {
           plan,
@@ -106,7 +106,7 @@ export function applyChange(
         });
       await operation.step('store the topology', async () => {
         await authorities?.commit();
-        await keepTopology(state, reading);
+        await saveTopology(state, reading);
       });
       return undefined;
     },
@@ -125,7 +125,7 @@ async function observeApply(
 ): Promise<ApplyObserved> {
   const { state, topology, nodeAddresses } = cluster;
   const record = await readClusterRecord(state);
-  refuseWhileUnderWay(record);
+  refuseDuringRestore(record);
   const { topology: target } = reading;
   const { install } = target.etcd;
   const etcdFile =

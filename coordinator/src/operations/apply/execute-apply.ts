@@ -3,33 +3,33 @@
  * still detects the changes.
  */
 import type { CommandContext } from '../../base/context.js';
-import type { Silent } from '../../cluster/core/ask-agents.js';
-import { keepRecord } from '../../cluster/core/cluster-record.js';
-import { keepTopology } from '../../cluster/core/keep-topology.js';
+import type { FailedAgent } from '../../cluster/core/ask-agents.js';
+import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import { withNodes, withoutNodes, withPeerURLs } from '../../cluster/core/plan/record-nodes.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
 import { publish } from '../../cluster/core/publish-specs.js';
+import { saveTopology } from '../../cluster/core/save-topology.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
 import { withNodesOf } from '../../store/topology/edit-nodes.js';
 import type { Move } from '../../store/topology/moves.js';
-import { atBothPlaces, movesEtcd } from '../../store/topology/moves.js';
+import { movesEtcd, withOldAndNewAddresses } from '../../store/topology/moves.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { TopologyReading } from '../../store/topology/read.js';
 import type { IssuedNode } from '../certificates/certify-nodes.js';
 import { issue } from '../certificates/certify-nodes.js';
-import { installInTurn } from '../certificates/install-certificates.js';
+import { installSequentially } from '../certificates/install-certificates.js';
 import { requireAccepted } from '../certificates/rehearse-chains.js';
 import { removeMembers } from '../members/remove-change.js';
 import type { Canary } from '../rolling/restart-members.js';
 import { restartMembers } from '../rolling/restart-members.js';
-import { updateEntry } from '../rolling/update-entry.js';
+import { updateMemberPeerURL } from '../rolling/update-peer-url.js';
 import type { LivePlan } from './plan/apply-facts.js';
-import { learnBeforeDropping, revokeDropped } from './revoke-dropped.js';
+import { recordCertificatesBeforeRemoval, revokeDropped } from './revoke-dropped.js';
 
 interface Execution {
   readonly plan: LivePlan;
@@ -49,13 +49,13 @@ export async function executeApply(
   const { restarts, repairs } = plan;
   if (plan.dropped.length > 0)
     await operation.step('record the installed certificates', async () =>
-      learnBeforeDropping(await openCluster(context.stateDir), plan.dropped, reached),
+      recordCertificatesBeforeRemoval(await openCluster(context.stateDir), plan.dropped, reached),
     );
   await removeMembers(context, plan.removeFirst, reached, operation);
   const maintenance = await openMaintenance(context.stateDir);
   if (issued.length > 0)
     await operation.step('install certificates', () =>
-      installInTurn(maintenance.cluster.state, issued, reached.links),
+      installSequentially(maintenance.cluster.state, issued, reached.links),
     );
   await restartMembers(context, {
     maintenance,
@@ -70,7 +70,7 @@ export async function executeApply(
   await removeMembers(context, plan.removeLast, reached, operation);
   for (const node of plan.rebuilt)
     await operation.step(`update the peer URL of ${node.name}`, async () =>
-      updateEntry(await maintenance.observe(), node, maintenance.credentials),
+      updateMemberPeerURL(await maintenance.observe(), node, maintenance.credentials),
     );
   const failures = reached.failures.filter(
     ({ nodeAddress }) => !plan.rebuilt.some(({ name }) => name === nodeAddress.name),
@@ -101,17 +101,17 @@ export async function commitTopology(
     ...withPeerURLs(withNodes(record, targets, joining), targets),
     leaving: leaving.length === 0 ? undefined : [...leaving],
   };
-  await keepRecord(state, both, 'next');
-  await keepTopology(state, { sources });
+  await saveClusterRecord(state, both, 'next');
+  await saveTopology(state, { sources });
   const cluster = await openCluster(stateDir);
   const names = cluster.nodeAddresses.map(({ name }) => name);
   const dropped = both.members.map(({ name }) => name).filter((name) => !names.includes(name));
   const after = { ...withoutNodes(both, dropped), rollout: undefined };
-  await keepRecord(state, after, 'next');
+  await saveClusterRecord(state, after, 'next');
   const stays = ({ nodeAddress }: { readonly nodeAddress: NodeAddress }) => names.includes(nodeAddress.name);
   // The host of a removed node may be permanently offline.
   const mayBeAway = [...after.unwanted, ...after.replaces.map(({ node }) => node)];
-  const isExpected = (silent: Silent) => stays(silent) && !mayBeAway.includes(silent.nodeAddress.name);
+  const isExpected = (silent: FailedAgent) => stays(silent) && !mayBeAway.includes(silent.nodeAddress.name);
   const remaining = { links: reached.links.filter(stays), failures: reached.failures.filter(isExpected) };
   const published = await publish(cluster, after, remaining);
   for (const warning of await revokeDropped(state, dropped, remaining)) terminal.show(warning);
@@ -130,7 +130,7 @@ export function certifyMoves(
 ): Promise<readonly IssuedNode[]> {
   const named = moves.map((move) => ({
     ...links.find(({ nodeAddress }) => nodeAddress.name === move.after.name)!,
-    nodeAddress: movesEtcd(move) ? atBothPlaces(move) : move.after,
+    nodeAddress: movesEtcd(move) ? withOldAndNewAddresses(move) : move.after,
   }));
   return progress.phase('Issue certificates for the new names', async (report) => {
     const issued = await issue(cluster, named, report);

@@ -5,7 +5,7 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { finishedRecord } from '../../cluster/core/finished-record.js';
+import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { healthyMember } from '../../cluster/core/open-maintenance.js';
 import { memberSizes } from '../../cluster/core/plan/member-states.js';
@@ -28,7 +28,7 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
     restartsPending: true,
   };
   const read = async (cluster: Cluster): Promise<TopologyReading> => {
-    await finishedRecord(cluster);
+    await requireBootstrappedRecord(cluster);
     const { text, topology } = withQuota(
       cluster.topology,
       (await cluster.state.text('cluster.yaml'))!,

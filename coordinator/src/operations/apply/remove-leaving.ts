@@ -11,7 +11,7 @@ import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { clientNotes, clientsOf } from '../members/clients.js';
 import { removeMembers } from '../members/remove-change.js';
 import { commitTopology } from './execute-apply.js';
-import { learnBeforeDropping } from './revoke-dropped.js';
+import { recordCertificatesBeforeRemoval } from './revoke-dropped.js';
 
 /** Returns the removed nodes, and notes about the affected clients. */
 export async function removeLeaving(
@@ -36,7 +36,7 @@ export async function removeLeaving(
       reached.links.filter(({ nodeAddress }) => left.includes(nodeAddress.name)),
       nodeAddresses,
     );
-    await learnBeforeDropping(cluster, left, reached);
+    await recordCertificatesBeforeRemoval(cluster, left, reached);
     await removeMembers(context, left, reached, operation);
     await operation.step('update the agents', () =>
       commitTopology(context, { topology, sources }, { joining: [], leaving: [] }, reached),

@@ -1,12 +1,12 @@
 /** Revokes the certificates of nodes that are removed from the topology. */
 import { coordinator } from '../../base/advice/coordinator.js';
-import { silentNotes, withAgents } from '../../cluster/core/ask-agents.js';
+import { failedAgentNotes, withAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
 import { readLedger } from '../../store/ca/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { isRecorded, learnCertificates, revokeDeparted } from '../certificates/node-ledger.js';
+import { isRecorded, recordInstalledCertificates, revokeDeparted } from '../certificates/node-ledger.js';
 import { enforceRevocations, syncRevocations } from '../certificates/revocation.js';
 
 /**
@@ -31,20 +31,20 @@ export async function unreportedWarnings(
  * Records the installed certificates; call it before removing the members. The remaining nodes are queried too, so that
  * a certificate they share is not revoked.
  */
-export async function learnBeforeDropping(
+export async function recordCertificatesBeforeRemoval(
   cluster: Cluster,
   dropped: readonly string[],
   { links, failures }: Reached,
 ): Promise<void> {
   const { state, nodeAddresses } = cluster;
-  await learnCertificates(state, links);
+  await recordInstalledCertificates(state, links);
   // `apply` does not dial a node whose member was removed earlier.
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const ledger = await readLedger(state);
   const others = nodeAddresses.filter(
     ({ name }) => dropped.includes(name) && !dialled.includes(name) && !isRecorded(ledger, name),
   );
-  await withAgents(cluster, others, (reached) => learnCertificates(state, reached.links));
+  await withAgents(cluster, others, (reached) => recordInstalledCertificates(state, reached.links));
 }
 
 /** Call after the topology is stored, with the links to the remaining nodes. Returns warnings. */
@@ -72,6 +72,6 @@ export async function revokeDropped(
       (why) =>
         `warning: ${why}, so the host keeps access to etcd; erase its keys, or run: ${coordinator()} certs rotate-ca`,
     ),
-    ...silentNotes(missed, `still accepts the certificates of ${enrolled.join(', ')}`),
+    ...failedAgentNotes(missed, `still accepts the certificates of ${enrolled.join(', ')}`),
   ];
 }

@@ -38,7 +38,7 @@ function isUp(service: string): boolean {
 }
 
 /** Whether a quorum of all members answers a linearizable read. */
-export async function quorumAnswers(cluster: Cluster): Promise<boolean> {
+export async function hasHealthyQuorum(cluster: Cluster): Promise<boolean> {
   const { endpoints } = await viewCluster(
     cluster.nodeAddresses,
     await readAdminCredentials(cluster.state),

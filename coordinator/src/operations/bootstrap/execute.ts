@@ -4,11 +4,11 @@
  */
 import type { CommandContext } from '../../base/context.js';
 import type { PhaseReport } from '../../base/progress.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
-import { keepRecord, newRecord } from '../../cluster/core/cluster-record.js';
+import { failedAgentNotes } from '../../cluster/core/ask-agents.js';
+import { newRecord, saveClusterRecord } from '../../cluster/core/cluster-record.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
-import { failureOf } from '../../cluster/link/connect.js';
+import { combineNodeFailures } from '../../cluster/link/connect.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -16,7 +16,7 @@ import { type IssuedNode, issue } from '../certificates/certify-nodes.js';
 import { rehearseAndInstall } from '../certificates/install-certificates.js';
 import { revokePreviousHosts } from '../certificates/node-ledger.js';
 import { syncRevocations } from '../certificates/revocation.js';
-import { decideInstalls, installOn, refusalOf } from '../etcd-install/install-on.js';
+import { decideInstalls, installEtcdOnNodes, refusalOf } from '../etcd-install/install-on-nodes.js';
 import type { BootstrapChecks } from './checks.js';
 import type { Observed } from './observe-and-plan.js';
 import type { BootstrapStep } from './plan/plan.js';
@@ -65,19 +65,19 @@ export class BootstrapExecution {
       case 'quarantine':
         return progress.phase('Quarantine the data from the previous bootstrap', async () => {
           this.record = { ...this.record!, resetting: true };
-          await keepRecord(cluster.state, this.record, 'next');
+          await saveClusterRecord(cluster.state, this.record, 'next');
           await links.onNodes(step.nodes, (link) =>
             link.call('etcd.quarantine', { bootstrapId: step.bootstrapId }),
           );
         });
       case 'install':
-        return progress.phase(`Install etcd on ${list(step.nodes)}`, (report) =>
+        return progress.phase(`Install etcd on ${formatNodeList(step.nodes)}`, (report) =>
           this.install(step.nodes, report),
         );
       case 'preflight':
         return this.preflight(step.nodes);
       case 'certify':
-        return progress.phase(`Issue certificates for ${list(step.nodes)}`, async (report) => {
+        return progress.phase(`Issue certificates for ${formatNodeList(step.nodes)}`, async (report) => {
           const certified = links.named(step.nodes);
           await rehearseAndInstall(
             cluster,
@@ -90,16 +90,16 @@ export class BootstrapExecution {
           const failures = missed.filter(({ nodeAddress }) =>
             added.some((link) => link.nodeAddress === nodeAddress),
           );
-          if (failures.length > 0) throw failureOf(failures);
-          for (const note of silentNotes(missed, 'may accept revoked certificates'))
+          if (failures.length > 0) throw combineNodeFailures(failures);
+          for (const note of failedAgentNotes(missed, 'may accept revoked certificates'))
             this.parts.context.terminal.show(note);
         });
       case 'record':
         return this.keepNextRecord(step.what);
       case 'configure':
-        return progress.phase(`Configure ${list(step.nodes)}`, () => this.configure(step.nodes));
+        return progress.phase(`Configure ${formatNodeList(step.nodes)}`, () => this.configure(step.nodes));
       case 'start':
-        return progress.phase(`Start etcd on ${list(step.nodes)}`, () =>
+        return progress.phase(`Start etcd on ${formatNodeList(step.nodes)}`, () =>
           startMembers(links.named(step.nodes), this.record!.bootstrapId),
         );
       case 'verify':
@@ -114,7 +114,7 @@ export class BootstrapExecution {
     const decisions = await decideInstalls(links, source);
     const refusal = refusalOf(decisions);
     if (refusal !== undefined) throw refusal;
-    const outcomes = await installOn(state, links, source, decisions, report);
+    const outcomes = await installEtcdOnNodes(state, links, source, decisions, report);
     const failures = outcomes.flatMap((outcome) =>
       outcome.kind === 'failed'
         ? [
@@ -125,7 +125,7 @@ export class BootstrapExecution {
           ]
         : [],
     );
-    if (failures.length > 0) throw failureOf(failures);
+    if (failures.length > 0) throw combineNodeFailures(failures);
   }
 
   private async preflight(nodes: readonly string[]): Promise<void> {
@@ -143,7 +143,7 @@ export class BootstrapExecution {
     const generation =
       Math.max(this.record?.generation ?? 0, ...links.all.map(({ hello }) => hello.generation)) + 1;
     this.record = { ...base, generation, ...links.digests(base) };
-    await keepRecord(cluster.state, this.record, what);
+    await saveClusterRecord(cluster.state, this.record, what);
   }
 
   private async configure(nodes: readonly string[]): Promise<void> {
@@ -170,7 +170,7 @@ export class BootstrapExecution {
     if (record.replaces.length > 0) await this.endReplacements(record);
     if (record.completedAt === undefined) {
       this.record = { ...record, completedAt: new Date().toISOString() };
-      await keepRecord(cluster.state, this.record, 'next');
+      await saveClusterRecord(cluster.state, this.record, 'next');
     }
   }
 
@@ -183,13 +183,14 @@ export class BootstrapExecution {
     const nodes = record.replaces.map(({ node }) => node);
     await revokePreviousHosts(cluster.state, links.named(nodes));
     const missed = await syncRevocations(cluster.state, links.all, nodes);
-    for (const note of silentNotes(missed, 'may accept revoked certificates')) context.terminal.show(note);
+    for (const note of failedAgentNotes(missed, 'may accept revoked certificates'))
+      context.terminal.show(note);
     this.record = { ...record, replaces: [] };
     await this.keepNextRecord('next');
     await this.configure(this.parts.links.all.map(({ nodeAddress }) => nodeAddress.name));
   }
 }
 
-export function list(nodes: readonly string[]): string {
+export function formatNodeList(nodes: readonly string[]): string {
   return nodes.join(', ');
 }

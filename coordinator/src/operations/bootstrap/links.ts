@@ -4,7 +4,7 @@
  */
 import { type Cluster, credentialsOf } from '../../cluster/core/open-cluster.js';
 import { memberSpecs, type SpecInputs, specDigests } from '../../cluster/core/specs.js';
-import { failureOf, onEvery, reachAll } from '../../cluster/link/connect.js';
+import { combineNodeFailures, reachAll, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readToken } from '../../cluster/link/join-tokens.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
@@ -36,7 +36,7 @@ export class BootstrapLinks {
     const missing = failures.filter(
       ({ nodeAddress }) => record?.unwanted.includes(nodeAddress.name) !== true,
     );
-    if (missing.length > 0) throw failureOf(missing);
+    if (missing.length > 0) throw combineNodeFailures(missing);
     this.certificates = await enrolledNodes(
       state,
       nodeAddresses.map(({ name }) => name),
@@ -48,7 +48,7 @@ export class BootstrapLinks {
   }
 
   async onNodes(nodes: readonly string[], act: (link: NodeLink) => Promise<unknown>): Promise<void> {
-    await onEvery(this.named(nodes), act);
+    await runOnAllAgents(this.named(nodes), act);
   }
 
   specs(record: ClusterRecord) {

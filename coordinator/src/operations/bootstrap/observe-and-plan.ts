@@ -3,9 +3,9 @@ import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { decideInstalls, refusalOf } from '../etcd-install/install-on.js';
-import { isToInstall } from '../etcd-install/plan/plan-install.js';
-import { everStarted, quorumAnswers } from './ever-started.js';
+import { decideInstalls, refusalOf } from '../etcd-install/install-on-nodes.js';
+import { needsEtcdInstall } from '../etcd-install/plan/plan-install.js';
+import { everStarted, hasHealthyQuorum } from './ever-started.js';
 import type { BootstrapLinks } from './links.js';
 import { type BootstrapStep, planBootstrap } from './plan/plan.js';
 import type { NodeSituation, Situation } from './plan/situation.js';
@@ -38,7 +38,7 @@ export async function observeNodes(observed: Connected): Promise<Observed> {
       digests !== undefined &&
       record?.settingsSha256 !== undefined &&
       digests.settingsSha256 !== record.settingsSha256,
-    quorumAnswers: reset && (await quorumAnswers(cluster)),
+    quorumAnswers: reset && (await hasHealthyQuorum(cluster)),
     everStarted: started,
     toInstall: await nodesToInstall(observed),
   };
@@ -85,6 +85,6 @@ async function nodesToInstall({ cluster, links, reset }: Connected): Promise<rea
   const refusal = refusalOf(decisions);
   if (refusal !== undefined) throw refusal;
   return decisions
-    .filter((decision) => isToInstall(decision) || (reset && decision.kind === 'held'))
+    .filter((decision) => needsEtcdInstall(decision) || (reset && decision.kind === 'held'))
     .map(({ node }) => node);
 }

@@ -1,7 +1,7 @@
 /** Implements `coordinator bootstrap`. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
-import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
+import { refuseDuringRestore } from '../../cluster/core/finished-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { viewCluster } from '../../cluster/core/probe-members.js';
@@ -12,7 +12,7 @@ import { removeLeaving } from '../apply/remove-leaving.js';
 import type { Change, Outcome, RunOptions, Scope, Steps } from '../runner/change.js';
 import { runChange } from '../runner/run-change.js';
 import { BootstrapChecks } from './checks.js';
-import { BootstrapExecution, type ExecutionParts, list } from './execute.js';
+import { BootstrapExecution, type ExecutionParts, formatNodeList } from './execute.js';
 import { BootstrapLinks } from './links.js';
 import { type Observed, observeNodes, stepsFor } from './observe-and-plan.js';
 import type { BootstrapStep } from './plan/plan.js';
@@ -66,7 +66,7 @@ async function observe(
 ): Promise<Observed> {
   const cluster = await openCluster(stateDir);
   const record = await readClusterRecord(cluster.state);
-  refuseWhileUnderWay(record);
+  refuseDuringRestore(record);
   const links = new BootstrapLinks(cluster);
   scope.defer(() => links.close());
   await links.connect(record, false);
@@ -106,5 +106,5 @@ async function execute(
 
 /** Formats a step for the audit log, such as `start n0, n1, n2`. */
 function wordsOf(step: BootstrapStep): string {
-  return 'nodes' in step ? `${step.kind} ${list(step.nodes)}` : step.kind;
+  return 'nodes' in step ? `${step.kind} ${formatNodeList(step.nodes)}` : step.kind;
 }

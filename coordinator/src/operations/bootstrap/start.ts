@@ -8,7 +8,7 @@
  */
 import { loadEtcdClient } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
-import { onEvery } from '../../cluster/link/connect.js';
+import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 
 /** Polling interval for the first member's WAL. */
@@ -29,7 +29,7 @@ export async function startMembers(links: readonly NodeLink[], bootstrapId: stri
   const hasLog = begun.then(() => Promise.all([waitForLog(first), loadEtcdClient()])).catch(() => {});
   // The timeout also covers a hung agent.
   const answers = Promise.race([hasLog, systemClock.sleep(logMsMax)]);
-  await onEvery(links, (link) => (link === first ? begun : answers.then(() => start(link))));
+  await runOnAllAgents(links, (link) => (link === first ? begun : answers.then(() => start(link))));
 }
 
 async function waitForLog(link: NodeLink): Promise<void> {

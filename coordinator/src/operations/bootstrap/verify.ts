@@ -9,7 +9,11 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { PhaseReport } from '../../base/progress.js';
-import { type AdminCredentials, type ClusterView, viewThrough } from '../../cluster/core/probe-members.js';
+import {
+  type AdminCredentials,
+  type ClusterView,
+  viewClusterWithClients,
+} from '../../cluster/core/probe-members.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -75,7 +79,7 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
     if (options.anyMembers === true) assertCluster(view, record);
     else assertMembers(view, record);
     for (const flip of await flips) if (flip.status === 'rejected') throw flip.reason;
-    return healthy.length === clients.length ? view : await viewThrough(clients);
+    return healthy.length === clients.length ? view : await viewClusterWithClients(clients);
   } finally {
     for (const { admin } of clients) admin.close();
   }
@@ -95,7 +99,9 @@ async function healthyOf(
     clients.map(async (client) => {
       await waitHealthy(client, record, untilMs, underAlarm === true);
       pending.delete(client.name);
-      report.note(pending.size === 0 ? 'all members are responding' : `waiting for ${[...pending].join(', ')}`);
+      report.note(
+        pending.size === 0 ? 'all members are responding' : `waiting for ${[...pending].join(', ')}`,
+      );
     }),
   );
   const failed = outcomes.flatMap((outcome, index) =>
@@ -162,7 +168,7 @@ async function waitPort({ address, clientPort, name }: NodeAddress, untilMs: num
 // Retry, because the leader may have changed since the test writes.
 async function viewSettled(clients: readonly MemberClient[], untilMs: number): Promise<ClusterView> {
   return observeUntil(
-    () => viewThrough(clients),
+    () => viewClusterWithClients(clients),
     ({ members, endpoints }) =>
       members !== undefined &&
       endpoints.every(({ health, status }) => health.kind === 'healthy' && status !== undefined),

@@ -7,7 +7,7 @@ import { readRotation } from '../../store/ca/rotation-record.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { parseTopology } from '../../store/topology/read.js';
-import { dropOthers, enterStage, nextSubject, reissueOwn } from './enter-stage.js';
+import { dropInactiveAuthorities, enterStage, nextSubject, reissueLocalCertificates } from './enter-stage.js';
 import { observeAuthorities } from './observe-authorities.js';
 import { planRotation } from './plan/plan-rotation.js';
 
@@ -26,7 +26,7 @@ async function drafted(stolen = false) {
   const { record } = planRotation({ ...rotate, stolen }, await observeAuthorities({ state, topology }));
   const draft = { state: state.draft(), topology };
   await enterStage(draft, record, 'issuing');
-  await reissueOwn(draft, stolen);
+  await reissueLocalCertificates(draft, stolen);
   return { state, draft, record };
 }
 
@@ -50,7 +50,7 @@ it.each([0, 1, 2, 5, 9, 13])(
 it('an abort restores the previous CA with its key', async () => {
   const { state, draft, record } = await drafted();
   await enterStage(draft, record, 'aborting');
-  await dropOthers(draft.state, 'etcd', record);
+  await dropInactiveAuthorities(draft.state, 'etcd', record);
   expect(await readAuthority(draft.state, 'etcd', new Date())).toEqual(
     await readAuthority(state, 'etcd', new Date()),
   );

@@ -9,34 +9,34 @@ import { recordAbandoned } from '../../store/ca/abandoned.js';
 import { linkKey } from '../../store/ca/authority.js';
 import { agentCaExpiry } from '../../store/ca/issue.js';
 import { revokeCertificate, revokePreviousOperatorKeys } from '../../store/ca/ledger.js';
-import { haveOneRoot, isOwnCa, readOwnCa } from '../../store/ca/own-ca.js';
+import { haveSameRoot, isOwnCa, readOwnCa } from '../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../store/ca/plan/renewal.js';
 import type { RotationStage } from '../../store/ca/plan/rotation-stages.js';
 import { atStage, authoritiesOf } from '../../store/ca/plan/rotation-stages.js';
-import { keepRotation, keepStandby, readStandby } from '../../store/ca/rotation-record.js';
+import { readStandby, saveRotation, saveStandby } from '../../store/ca/rotation-record.js';
 import type { SigningAuthority } from '../../store/ca/signing-authority.js';
 import {
-  keepAuthority,
-  keepKnown,
   keyId,
   readAuthority,
   rootOf,
+  saveAuthority,
+  saveCaBundle,
   storedForm,
 } from '../../store/ca/signing-authority.js';
 import type { RotationRecord } from '../../store/state/records.js';
 import type { StateDraft } from '../../store/state/state-dir.js';
-import { followAuthorities, replaceLinkKey, replaceOperatorKey } from '../certificates/renew-own.js';
+import { replaceLinkKey, replaceOperatorKey, syncLocalCertificates } from '../certificates/renew-local.js';
 
 type Draft = Pick<Cluster, 'topology'> & { readonly state: StateDraft };
 
-/** Updates the CAs and the rotation record. Call `reissueOwn` afterwards. */
+/** Updates the CAs and the rotation record. Call `reissueLocalCertificates` afterwards. */
 export async function enterStage(draft: Draft, record: RotationRecord, stage: RotationStage): Promise<void> {
   const { state } = draft;
   const standby = await readStandby(state);
   for (const name of authoritiesOf(record)) {
     const current = await readAuthority(state, name, new Date(), true);
     const isPrevious = keyId(current.certificate) === record.former[name];
-    if (stage === 'finishing') await dropOthers(state, name, record);
+    if (stage === 'finishing') await dropInactiveAuthorities(state, name, record);
     else if (stage === 'aborting') {
       if (isPrevious) continue;
       if (name !== 'agent') await recordAbandoned(state, name, current);
@@ -45,7 +45,7 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
       // The agent CA skips this stage, because agents need no restart and accept only a cross-signed CA.
       if (name === 'agent') continue;
       standby[name] ??= await successorOf(draft, name, current);
-      await keepKnown(state, name, current.known + rootOf(standby[name].certificate));
+      await saveCaBundle(state, name, current.known + rootOf(standby[name].certificate));
     } else if (isPrevious) {
       const trusted = standby[name];
       const next = trusted ?? (await successorOf(draft, name, current));
@@ -58,23 +58,23 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
       else standby[name] = storedForm(current);
     }
   }
-  await keepStandby(state, standby);
-  await keepRotation(state, atStage(record, stage));
+  await saveStandby(state, standby);
+  await saveRotation(state, atStage(record, stage));
 }
 
 /**
  * Updates the operator and coordinator certificates. `newKeys` also replaces their keys, which is necessary if they
  * were stored alongside a compromised CA key.
  */
-export async function reissueOwn(draft: Draft, newKeys: boolean): Promise<void> {
-  if (!newKeys) return followAuthorities(draft);
+export async function reissueLocalCertificates(draft: Draft, newKeys: boolean): Promise<void> {
+  if (!newKeys) return syncLocalCertificates(draft);
   await replaceLinkKey(draft);
   await replaceOperatorKey(draft);
   await revokePreviousOperatorKeys(draft.state);
 }
 
 /** Removes all CAs except the signing CA and its issuers. */
-export async function dropOthers(
+export async function dropInactiveAuthorities(
   state: StateDraft,
   name: AuthorityName,
   { stolen, former }: RotationRecord,
@@ -85,10 +85,10 @@ export async function dropOthers(
     stolen &&
     name !== 'agent' &&
     previous !== undefined &&
-    haveOneRoot(previous + current.known, current.known)
+    haveSameRoot(previous + current.known, current.known)
   )
     await revokeCertificate(state, name, previous);
-  await keepAuthority(state, name, storedForm(current), '');
+  await saveAuthority(state, name, storedForm(current), '');
 }
 
 async function promote(
@@ -98,7 +98,7 @@ async function promote(
   current: SigningAuthority,
   cross: string,
 ): Promise<void> {
-  await keepAuthority(state, name, { key: next.key, certificate: next.certificate + current.known }, cross);
+  await saveAuthority(state, name, { key: next.key, certificate: next.certificate + current.known }, cross);
   // Join tokens pin the agent CA, so the existing tokens are no longer valid.
   if (name === 'agent') for (const file of await state.names('tokens')) await state.remove('tokens', file);
 }

@@ -1,7 +1,7 @@
 /** Inspects the stored CAs for the rotation planner. */
 import { pathToRoot, readCertificate } from '@etcd-agent/pki';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
-import { haveOneRoot, isOwnCa } from '../../store/ca/own-ca.js';
+import { haveSameRoot, isOwnCa } from '../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../store/ca/plan/renewal.js';
 import { readRotation, readStandby } from '../../store/ca/rotation-record.js';
 import { keyId, readAuthority } from '../../store/ca/signing-authority.js';
@@ -38,14 +38,15 @@ async function observeOne(
     isOwn: await isOwnCa(state, certificate),
     isRoot: path.length === 1,
     hasKey: signer === undefined,
-    obstacle: signer === undefined ? pathLengthObstacle(path, named) : 'its key is held by an external signer',
+    obstacle:
+      signer === undefined ? pathLengthObstacle(path, named) : 'its key is held by an external signer',
     target: relation(known, named),
   };
 }
 
 function relation(known: string, named: OwnCa | undefined): CurrentAuthority['target'] {
   if (named === undefined) return 'generated';
-  if (!haveOneRoot(named.certificates, known)) return 'otherRoot';
+  if (!haveSameRoot(named.certificates, known)) return 'otherRoot';
   return keyId(named.certificates) === keyId(known) ? 'same' : 'sameRoot';
 }
 

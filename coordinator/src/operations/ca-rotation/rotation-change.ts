@@ -10,9 +10,9 @@ import type { Maintenance } from '../../cluster/core/open-maintenance.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import { requireAgents } from '../../cluster/core/plan/require-agents.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import { failureOf } from '../../cluster/link/connect.js';
+import { combineNodeFailures } from '../../cluster/link/connect.js';
 import type { Issued } from '../../store/ca/issued.js';
-import { needFormer, readIssued, stillValid } from '../../store/ca/issued.js';
+import { clientsOnPreviousCa, readIssued, stillValid } from '../../store/ca/issued.js';
 import { authoritiesOf, stageOf } from '../../store/ca/plan/rotation-stages.js';
 import { rotationAdvice } from '../../store/ca/rotation-record.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
@@ -52,14 +52,14 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     const maintenance = await openMaintenance(this.context.stateDir);
     const { cluster, nodeAddresses } = maintenance;
     const reached = await scope.agents(cluster, nodeAddresses, true);
-    if (reached.failures.length > 0) throw failureOf(reached.failures);
+    if (reached.failures.length > 0) throw combineNodeFailures(reached.failures);
     const clients = await clientsOf(reached.links, nodeAddresses);
     return {
       ...(await observeAuthorities(cluster)),
       maintenance,
       reached,
       restarts: await observeForRotation(maintenance, reached),
-      behind: await needFormer(cluster.state),
+      behind: await clientsOnPreviousCa(cluster.state),
       connected: [...new Set(clients.map(({ address }) => address))],
     };
   }
@@ -122,7 +122,7 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
   ): Promise<readonly Issued[]> {
     for (const stage of stages) {
       const run = async (reached: Reached) => {
-        if (reached.failures.length > 0) throw failureOf(reached.failures);
+        if (reached.failures.length > 0) throw combineNodeFailures(reached.failures);
         const parts = { context: this.context, cluster, reached, record };
         await executeStage(
           parts,

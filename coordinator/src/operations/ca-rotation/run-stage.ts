@@ -4,23 +4,23 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { PhaseReport } from '../../base/progress.js';
-import type { Silent } from '../../cluster/core/ask-agents.js';
-import { silentNotes } from '../../cluster/core/ask-agents.js';
-import { finishedRecord } from '../../cluster/core/finished-record.js';
+import type { FailedAgent } from '../../cluster/core/ask-agents.js';
+import { failedAgentNotes } from '../../cluster/core/ask-agents.js';
+import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import { publishToAll } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import { failureOf } from '../../cluster/link/connect.js';
+import { combineNodeFailures } from '../../cluster/link/connect.js';
 import type { RotationStage } from '../../store/ca/plan/rotation-stages.js';
 import { authoritiesOf } from '../../store/ca/plan/rotation-stages.js';
 import { endRotation, readRotation } from '../../store/ca/rotation-record.js';
 import type { RotationRecord } from '../../store/state/records.js';
 import type { StateDraft } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
-import { allOf, type IssuedNode, issueMissing } from '../certificates/certify-nodes.js';
-import { installInTurn } from '../certificates/install-certificates.js';
+import { awaitAllIssued, type IssuedNode, issueMissing } from '../certificates/certify-nodes.js';
+import { installSequentially } from '../certificates/install-certificates.js';
 import { rehearseOperator, requireAccepted } from '../certificates/rehearse-chains.js';
 import type { Trust } from '../certificates/rehearse-locally.js';
 import { chainRejected, currentTrust, ownCaNotes, probeRejection } from '../certificates/rehearse-locally.js';
@@ -31,7 +31,7 @@ import type { RestartFacts } from '../rolling/plan/check-restarts.js';
 import { checkRestarts } from '../rolling/plan/check-restarts.js';
 import { restartMembers } from '../rolling/restart-members.js';
 import type { Steps } from '../runner/change.js';
-import { dropOthers, enterStage, reissueOwn } from './enter-stage.js';
+import { dropInactiveAuthorities, enterStage, reissueLocalCertificates } from './enter-stage.js';
 import { restartsMembers } from './plan/plan-rotation.js';
 
 export interface StageContext {
@@ -118,8 +118,8 @@ async function draftStage(
   await enterStage(next, record, stage);
   // Issue everything together, so that all CSRs for manual signing are written in one run.
   const members = stage === 'overlapping' ? [] : issueForMembers({ ...parts, cluster: next }, report);
-  await allOf<unknown>([
-    reissueOwn(next, record.stolen === true && stage === 'issuing' && !isResumed),
+  await awaitAllIssued<unknown>([
+    reissueLocalCertificates(next, record.stolen === true && stage === 'issuing' && !isResumed),
     members,
   ]);
   return { draft: next.state, issued: await members, warnings: [] };
@@ -144,26 +144,28 @@ async function distribute(
   issued: readonly IssuedNode[],
   toAgents: boolean,
 ): Promise<void> {
-  const requireAll = (silent: readonly Silent[]) => {
-    if (silent.length > 0) throw failureOf(silent);
+  const requireAll = (silent: readonly FailedAgent[]) => {
+    if (silent.length > 0) throw combineNodeFailures(silent);
   };
   if (toAgents && record.former.agent !== undefined)
     await progress.phase('Install the agent certificates', async () => {
       const nodes = reached.links.map(({ nodeAddress }) => nodeAddress.name);
-      requireAll((await renewAgents(cluster, await finishedRecord(cluster), reached, nodes)).silent);
+      requireAll(
+        (await renewAgents(cluster, await requireBootstrappedRecord(cluster), reached, nodes)).silent,
+      );
     });
   if (issued.length > 0)
     await progress.phase('Install the etcd certificates', () =>
-      installInTurn(cluster.state, issued, reached.links, !record.stolen),
+      installSequentially(cluster.state, issued, reached.links, !record.stolen),
     );
   const missed = await syncRevocations(cluster.state, reached.links);
-  for (const note of silentNotes(missed, 'lacks the current revocation lists')) terminal.show(note);
+  for (const note of failedAgentNotes(missed, 'lacks the current revocation lists')) terminal.show(note);
 }
 
 /** Removes trust in the new CAs. Call only after every node has rolled back to the previous CAs. */
 async function dropAbandoned(parts: StageContext): Promise<void> {
   const draft = parts.cluster.state.draft();
-  for (const name of authoritiesOf(parts.record)) await dropOthers(draft, name, parts.record);
+  for (const name of authoritiesOf(parts.record)) await dropInactiveAuthorities(draft, name, parts.record);
   await draft.commit();
   await distribute(parts, await issueForMembers(parts, { note() {} }), true);
 }

@@ -6,17 +6,17 @@ import { isDeepStrictEqual } from 'node:util';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
 import type { AgentMethods, Params, ResultOf } from '@etcd-agent/protocol';
 import type { PhaseReport } from '../../base/progress.js';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { issueMember, issueOperator, namesOf } from '../../store/ca/issue.js';
+import { issueMember, issueOperator, memberCertificateNames } from '../../store/ca/issue.js';
 import { keptAddresses } from '../../store/ca/kept-addresses.js';
 import { refuseRevoked } from '../../store/ca/ledger.js';
-import { UnsignedRequests } from '../../store/ca/sign-elsewhere.js';
+import { UnsignedRequests } from '../../store/ca/sign-externally.js';
 import { readAuthority, rebundled } from '../../store/ca/signing-authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
-import { renewOwn } from './renew-own.js';
+import { renewLocalCertificates } from './renew-local.js';
 
 /** Generating an RSA 4096 key takes seconds of CPU time, and even a small host needs several keys. */
 const keysMsMax = 180_000;
@@ -53,10 +53,10 @@ export async function issue(
       // An external CA takes the subject and SANs from the CSR.
       const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
       const { etcd, peer, client } = isElsewhere
-        ? await link.call('pki.request', { key, names: namesOf(pkiSettings, node) }, keysMsMax)
+        ? await link.call('pki.request', { key, names: memberCertificateNames(pkiSettings, node) }, keysMsMax)
         : first;
       const now = new Date();
-      const [forEtcd, forPeer, forAgent] = await allOf([
+      const [forEtcd, forPeer, forAgent] = await awaitAllIssued([
         issueMember(etcdCa, pkiSettings, { node, purpose: 'etcd', request: etcd }, now),
         issueMember(peerCa, pkiSettings, { node, purpose: 'peer', request: peer }, now),
         client === undefined
@@ -79,12 +79,12 @@ export async function issue(
     }
   });
   const own = { authorities: [], operator: !isKnown, coordinator: false };
-  await allOf<unknown>([renewOwn({ state, topology }, own, now), ...nodes]);
+  await awaitAllIssued<unknown>([renewLocalCertificates({ state, topology }, own, now), ...nodes]);
   return Promise.all(nodes);
 }
 
 /** Waits for all promises to settle, so that every CSR that needs manual signing is reported in a single error. */
-export async function allOf<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
+export async function awaitAllIssued<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(issuing);
   const failures = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason as unknown] : []));
   const unsigned = failures.filter((error) => error instanceof UnsignedRequests);
@@ -121,7 +121,7 @@ export async function issueMissing(
     readAuthority(cluster.state, 'peer', now),
   ]);
   const perNode = links.map(async (link): Promise<readonly IssuedNode[]> => {
-    const installed = await installedOn(link);
+    const installed = await readInstalledCertificates(link);
     if (installed?.client === undefined) return issue(cluster, [link], report);
     const [etcd, peer, client] = [
       rebundled(installed.etcd, etcdCa),
@@ -135,13 +135,15 @@ export async function issueMissing(
       ? []
       : [{ nodeAddress: link.nodeAddress, certificates }];
   });
-  return (await allOf(perNode)).flat();
+  return (await awaitAllIssued(perNode)).flat();
 }
 
 /** Returns undefined if the node has no certificates or its agent is too old to report them. */
-export async function installedOn(link: NodeLink): Promise<IssuedNode['certificates'] | undefined> {
+export async function readInstalledCertificates(
+  link: NodeLink,
+): Promise<IssuedNode['certificates'] | undefined> {
   try {
-    return (await unlessUnknown(link.call('pki.installed', {})))?.certificates ?? undefined;
+    return (await ignoreUnknownMethod(link.call('pki.installed', {})))?.certificates ?? undefined;
   } catch (error) {
     throw nodeFailure(link.nodeAddress, error);
   }

@@ -1,13 +1,13 @@
 /** Installs rehearsed certificates on the nodes. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { recordCertificates } from '../../store/ca/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { type IssuedNode, installedOn, linkFor } from './certify-nodes.js';
+import { type IssuedNode, linkFor, readInstalledCertificates } from './certify-nodes.js';
 import { requireAccepted } from './rehearse-chains.js';
 
 /** The agent may have to restart an etcd whose CA has expired. */
@@ -20,14 +20,14 @@ export async function rehearseAndInstall(
   links: readonly NodeLink[],
 ): Promise<void> {
   await requireAccepted(cluster, issued, links);
-  await installInTurn(cluster.state, issued, links);
+  await installSequentially(cluster.state, issued, links);
 }
 
 /**
  * Installs on one node at a time, verifying each running member. Throws Failure at the first node that fails. If
  * `rollBack` is set, that node reverts to its previous files.
  */
-export async function installInTurn(
+export async function installSequentially(
   state: StateDir,
   issued: readonly IssuedNode[],
   links: readonly NodeLink[],
@@ -39,7 +39,7 @@ export async function installInTurn(
     await recordCertificates(
       state,
       { node: nodeAddress.name },
-      [await installedOn(link), certificates].flatMap(ledgerEntries),
+      [await readInstalledCertificates(link), certificates].flatMap(ledgerEntries),
     );
     const problem = await replace(link, certificates, rollBack).catch((error: unknown) => {
       throw nodeFailure(nodeAddress, error);
@@ -59,7 +59,9 @@ async function replace(
   certificates: IssuedNode['certificates'],
   rollBack: boolean,
 ): Promise<string | null> {
-  const result = await unlessUnknown(link.call('pki.replace', { certificates, rollBack }, installMsMax));
+  const result = await ignoreUnknownMethod(
+    link.call('pki.replace', { certificates, rollBack }, installMsMax),
+  );
   if (result === undefined) await link.call('pki.install', certificates, installMsMax);
   return result?.problem ?? null;
 }

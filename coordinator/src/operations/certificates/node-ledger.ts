@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -35,7 +35,10 @@ export function isRecorded({ certificates }: LedgerRecord, name: string): boolea
  * Records the installed certificates, which may have been issued by an earlier release or from another copy of the
  * state directory. Skips unreachable agents.
  */
-export async function learnCertificates(state: StateDir, links: readonly NodeLink[]): Promise<void> {
+export async function recordInstalledCertificates(
+  state: StateDir,
+  links: readonly NodeLink[],
+): Promise<void> {
   const { answered } = await askAgents({ links, failures: [] }, async (link) => {
     const verified: Installed = [];
     for (const { list, pem } of (await installedOn(link)) ?? (await visibleOn(state, link))) {
@@ -83,7 +86,7 @@ export async function revokePreviousHosts(state: StateDir, links: readonly NodeL
 
 /** Returns undefined if the agent is too old to report its certificates. */
 async function installedOn(link: NodeLink): Promise<Installed | undefined> {
-  const answer = await unlessUnknown(link.call('pki.installed', {}));
+  const answer = await ignoreUnknownMethod(link.call('pki.installed', {}));
   return answer && byList(answer.certificates ?? {});
 }
 

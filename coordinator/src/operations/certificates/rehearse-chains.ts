@@ -1,8 +1,8 @@
 /** Tests new certificates with real TLS handshakes on the nodes before any are installed. */
 import { requestRejection } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
-import type { Silent } from '../../cluster/core/ask-agents.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
+import type { FailedAgent } from '../../cluster/core/ask-agents.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
@@ -33,7 +33,7 @@ export async function rehearseOnNodes(
   issued: readonly IssuedNode[],
   links: readonly NodeLink[],
   { previous, running = false }: ExtraTrust = {},
-): Promise<{ readonly warnings: string[]; readonly rejected: readonly Silent[] }> {
+): Promise<{ readonly warnings: string[]; readonly rejected: readonly FailedAgent[] }> {
   const trusts = [await currentTrust(state), ...(previous === undefined ? [] : [previous])];
   const nodes = new Map(issued.map((node) => [linkFor(node, links), node]));
   const { answered, silent } = await askAgents({ links: [...nodes.keys()], failures: [] }, async (link) => {
@@ -41,7 +41,7 @@ export async function rehearseOnNodes(
       certificates,
       nodeAddress: { name, address },
     } = nodes.get(link)!;
-    const result = await unlessUnknown(
+    const result = await ignoreUnknownMethod(
       link.call('pki.rehearse', { certificates, trusts, running, address }, answerMsMax),
     );
     if (result?.kind === 'failed')

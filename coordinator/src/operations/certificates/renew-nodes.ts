@@ -11,11 +11,11 @@ import { issueIdentity } from '../../store/ca/issue.js';
 import type { NodeFacts } from '../../store/ca/plan/renewal.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { publicKeyIn } from './renew-own.js';
+import { publicKeyIn } from './renew-local.js';
 
 type Views = NodeObservation['certificates'];
 
-export function factsOf(node: string, certificates: Views): NodeFacts {
+export function nodeCertificateFacts(node: string, certificates: Views): NodeFacts {
   const lifeOf = (name: string) => {
     const found = certificates.find((each) => each.name === name);
     if (found === undefined) return undefined;
@@ -39,7 +39,7 @@ export function factsOf(node: string, certificates: Views): NodeFacts {
 }
 
 /** Whether the agent supports certificate renewal and identifies other agents by public key. */
-export function knowsKeys(certificates: Views): boolean {
+export function supportsKeyPinning(certificates: Views): boolean {
   return certificates.some(({ notBefore }) => notBefore !== undefined);
 }
 
@@ -60,7 +60,7 @@ export async function renewAgents(
   await publishToAll(cluster, { ...record, pinsKeys: true }, reached);
   const now = new Date();
   const authority = await readAuthority(state, 'agent', now);
-  return askAgents(only(reached, nodes), async (link) => {
+  return askAgents(restrictToNodes(reached, nodes), async (link) => {
     const { nodeAddress } = link;
     const key = publicKeyIn((await readNode(state, nodeAddress.name))!.certificate);
     const certificate = await issueIdentity(authority, topology.name, nodeAddress, key, now);
@@ -69,6 +69,6 @@ export async function renewAgents(
   });
 }
 
-export function only({ links }: Reached, nodes: readonly string[]): Reached {
+export function restrictToNodes({ links }: Reached, nodes: readonly string[]): Reached {
   return { links: links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name)), failures: [] };
 }

@@ -2,11 +2,11 @@
  * Implements `coordinator certs renew`. Keys are kept, and etcd reads the new files on its next connection. An
  * unreachable node does not block the others.
  */
-import { isDue, readCertificate, standingOf } from '@etcd-agent/pki';
+import { classifyExpiry, isDueForRenewal, readCertificate } from '@etcd-agent/pki';
 import type { CommandContext } from '../../base/context.js';
-import type { Silent } from '../../cluster/core/ask-agents.js';
-import { askAgents, ofWanted } from '../../cluster/core/ask-agents.js';
-import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
+import type { FailedAgent } from '../../cluster/core/ask-agents.js';
+import { askAgents, ignoreRemovedNodeFailures } from '../../cluster/core/ask-agents.js';
+import { refuseDuringRestore } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeAddressOf, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
@@ -14,7 +14,7 @@ import { enrolledNodes } from '../../cluster/link/node-records.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { CertificateRow } from '../../store/ca/certificate-row.js';
 import { rowOf } from '../../store/ca/certificate-row.js';
-import { followOwnCas } from '../../store/ca/own-ca.js';
+import { syncOwnCas } from '../../store/ca/own-ca.js';
 import type { AuthorityName } from '../../store/ca/plan/renewal.js';
 import { planRenewal } from '../../store/ca/plan/renewal.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -22,13 +22,13 @@ import type { StateDraft } from '../../store/state/state-dir.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { Change, Outline, Scope, Steps } from '../runner/change.js';
 import { type IssuedNode, issue } from './certify-nodes.js';
-import { installInTurn } from './install-certificates.js';
+import { installSequentially } from './install-certificates.js';
 import type { RenewalRequest, RenewFacts, RenewPlan } from './plan/plan-renew.js';
 import { planRenew, renewSteps } from './plan/plan-renew.js';
 import { rehearseOnNodes, rehearseOperator } from './rehearse-chains.js';
 import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
-import { factsOf, knowsKeys, only, renewAgents } from './renew-nodes.js';
-import { ownFacts, renewOwn, storeRenewedOperator } from './renew-own.js';
+import { localCertificateFacts, renewLocalCertificates, storeRenewedOperator } from './renew-local.js';
+import { nodeCertificateFacts, renewAgents, restrictToNodes, supportsKeyPinning } from './renew-nodes.js';
 import { syncRevocations } from './revocation.js';
 
 export interface Renewed {
@@ -36,7 +36,7 @@ export interface Renewed {
   /** Renewed CAs, which members load at their next restart. */
   readonly authorities: readonly AuthorityName[];
   /** Nodes on which some certificates were not renewed. */
-  readonly missed: readonly Silent[];
+  readonly missed: readonly FailedAgent[];
   readonly agentsWait: string | undefined;
 }
 
@@ -46,7 +46,7 @@ interface Observed extends RenewFacts {
   readonly draft: StateDraft;
   readonly record: ClusterRecord | undefined;
   readonly reached: Reached;
-  readonly silent: readonly Silent[];
+  readonly silent: readonly FailedAgent[];
 }
 
 interface Rehearsed {
@@ -54,7 +54,7 @@ interface Rehearsed {
   readonly rows: readonly CertificateRow[];
   readonly issued: readonly IssuedNode[];
   readonly operator: string;
-  readonly missed: readonly Silent[];
+  readonly missed: readonly FailedAgent[];
 }
 
 export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
@@ -73,14 +73,14 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     const { state, topology, nodeAddresses } = cluster;
     for (const node of this.request.nodes) nodeAddressOf(cluster, node, this.action);
     const record = await readClusterRecord(state);
-    refuseWhileUnderWay(record);
+    refuseDuringRestore(record);
     const draft = state.draft();
-    const replaced = await followOwnCas(draft, topology.pkiSettings.own);
-    const own = await ownFacts({ state: draft, topology }, this.now);
+    const replaced = await syncOwnCas(draft, topology.pkiSettings.own);
+    const own = await localCertificateFacts({ state: draft, topology }, this.now);
 
     // The coordinator certificate may have expired, so connect with a temporary one if it is due for renewal.
     const dialing = { ...cluster, state: draft.draft() };
-    await renewOwn(
+    await renewLocalCertificates(
       dialing,
       { ...planRenewal({ ...own, nodes: [] }, false, this.now), operator: false },
       this.now,
@@ -94,11 +94,11 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       nodeAddresses.filter(({ name }) => enrolled.has(name)),
       true,
     );
-    const reached = ofWanted(all, record ?? { unwanted: [] });
+    const reached = ignoreRemovedNodeFailures(all, record ?? { unwanted: [] });
     const { answered, silent } = await askAgents(reached, (link) =>
       link.call('node.observe', { etcd: 'leave' }),
     );
-    const older = answered.filter(({ value }) => !knowsKeys(value.certificates));
+    const older = answered.filter(({ value }) => !supportsKeyPinning(value.certificates));
     return {
       ...own,
       cluster,
@@ -107,7 +107,9 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       reached,
       silent,
       replaced,
-      nodes: answered.map(({ nodeAddress, value }) => factsOf(nodeAddress.name, value.certificates)),
+      nodes: answered.map(({ nodeAddress, value }) =>
+        nodeCertificateFacts(nodeAddress.name, value.certificates),
+      ),
       isBootstrapped: record?.completedAt !== undefined,
       unready: [...silent, ...older].map(({ nodeAddress }) => nodeAddress.name),
     };
@@ -123,12 +125,15 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
 
   async rehearse(plan: RenewPlan, { cluster, draft, reached, replaced }: Observed): Promise<string[]> {
     const next = { ...cluster, state: draft };
-    const rows = await renewOwn(next, { ...plan, operator: false }, new Date());
+    const rows = await renewLocalCertificates(next, { ...plan, operator: false }, new Date());
     const why = replaced.length > 0 ? await probeRejection(next, await currentTrust(draft)) : undefined;
     if (why !== undefined) throw chainRejected([why, ...ownCaNotes(cluster.topology)]);
-    const { issued, missed, warnings } = await this.rehearseMembers(next, only(reached, plan.members));
+    const { issued, missed, warnings } = await this.rehearseMembers(
+      next,
+      restrictToNodes(reached, plan.members),
+    );
     const withOperator = { ...cluster, state: draft.draft() };
-    await renewOwn(
+    await renewLocalCertificates(
       withOperator,
       { authorities: [], coordinator: false, operator: plan.operator },
       new Date(),
@@ -167,8 +172,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     ];
     await step('update the state directory', () => draft.commit());
     if (issued.length > 0)
-      await phase('Install the etcd certificates', () => installInTurn(state, issued, reached.links));
-    const certified = only(
+      await phase('Install the etcd certificates', () => installSequentially(state, issued, reached.links));
+    const certified = restrictToNodes(
       reached,
       observed.nodes.filter(({ etcd }) => etcd !== undefined).map(({ node }) => node),
     );
@@ -186,7 +191,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     // renewal while this certificate is due.
     if (
       plan.operator &&
-      (!due || missed.length === 0 || standingOf(observed.operator, this.now) !== 'good')
+      (!due || missed.length === 0 || classifyExpiry(observed.operator, this.now) !== 'good')
     ) {
       await step("store the operator's certificate", () => storeRenewedOperator(cluster, operator));
       certificates.push(rowOf('coordinator', 'operator', (await readAdminCredentials(state)).cert));
@@ -216,7 +221,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
 /** Checks only the operator certificate, which is the same age as the node certificates. */
 export async function isRenewalDue({ stateDir }: CommandContext): Promise<boolean> {
   const operator = await (await StateDir.open(stateDir)).text('admin', 'etcd-client.pem');
-  return operator !== undefined && isDue(readCertificate(operator), new Date());
+  return operator !== undefined && isDueForRenewal(readCertificate(operator), new Date());
 }
 
 function rowsOf({ nodeAddress, certificates }: IssuedNode): CertificateRow[] {

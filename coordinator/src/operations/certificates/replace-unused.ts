@@ -1,8 +1,8 @@
 /** Replaces CAs before the first bootstrap. No member trusts them yet, so no rotation is needed. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
-import { firstAuthority } from '../../store/ca/authority.js';
-import { keepAuthority, readAuthority, storedForm } from '../../store/ca/signing-authority.js';
+import { initialAuthority } from '../../store/ca/authority.js';
+import { readAuthority, saveAuthority, storedForm } from '../../store/ca/signing-authority.js';
 import type { StateDraft } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
 import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
@@ -21,7 +21,7 @@ export async function replaceUnusedAuthorities(
   for (const name of changed) {
     const previous = storedForm(await readAuthority(draft, name, now, true));
     await draft.writeJson(previous, 'ca', `unused-${name}-${now.getTime()}.json`);
-    await keepAuthority(draft, name, await firstAuthority(draft, name, target.pkiSettings, now), '');
+    await saveAuthority(draft, name, await initialAuthority(draft, name, target.pkiSettings, now), '');
   }
   const why = await probeRejection({ state: draft, topology: target }, await currentTrust(draft));
   if (why !== undefined) throw chainRejected([why, ...ownCaNotes(target)]);

@@ -8,7 +8,7 @@ import { issueOperator } from '../../store/ca/issue.js';
 import { addRevocations, readLedger, recordCertificates, refuseRevoked } from '../../store/ca/ledger.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { fakeLink, finishedCluster } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster, fakeLink } from '../../testing/fake-agents.js';
 import { revokePreviousHosts } from './node-ledger.js';
 import { syncRevocations } from './revocation.js';
 
@@ -18,7 +18,7 @@ let state: StateDir;
 let sent: unknown[];
 
 beforeEach(async () => {
-  ({ cluster } = await finishedCluster());
+  ({ cluster } = await bootstrappedTestCluster());
   ({ state } = cluster);
   const settings = cluster.topology.pkiSettings;
   await createAuthorities(

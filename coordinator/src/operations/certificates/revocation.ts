@@ -5,13 +5,13 @@
 import type { Revocations } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
-import { askAgents, type Silent } from '../../cluster/core/ask-agents.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
+import { askAgents, type FailedAgent } from '../../cluster/core/ask-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { revokeAbandoned } from '../../store/ca/abandoned.js';
 import { addRevocations, readLedger } from '../../store/ca/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { isRecorded, learnCertificates, revokeDeparted } from './node-ledger.js';
+import { isRecorded, recordInstalledCertificates, revokeDeparted } from './node-ledger.js';
 import { sendSignedLists } from './signed-lists.js';
 
 /**
@@ -22,7 +22,7 @@ export async function syncRevocations(
   state: StateDir,
   links: readonly NodeLink[],
   starting: readonly string[] = [],
-): Promise<readonly Silent[]> {
+): Promise<readonly FailedAgent[]> {
   const isStarting = ({ nodeAddress }: NodeLink) => starting.includes(nodeAddress.name);
   // A node without a spec gets its lists from the bootstrap.
   const members = links.filter((link) => link.hello.generation > 0 || isStarting(link));
@@ -35,7 +35,7 @@ export async function syncRevocations(
   const unrecorded = agents.filter(
     ({ link, lists }) => lists !== undefined && !isRecorded(ledger, link.nodeAddress.name),
   );
-  await learnCertificates(
+  await recordInstalledCertificates(
     state,
     unrecorded.map(({ link }) => link),
   );
@@ -53,7 +53,7 @@ export async function syncRevocations(
 async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
   const { answered, silent } = await askAgents({ links, failures: [] }, async (link) => ({
     link,
-    lists: (await unlessUnknown(link.call('pki.revocations', {})))?.lists,
+    lists: (await ignoreUnknownMethod(link.call('pki.revocations', {})))?.lists,
   }));
   const agents = answered.map(({ value }) => value);
   return {
@@ -67,7 +67,7 @@ async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
 export async function enforceRevocations(
   state: StateDir,
   links: readonly NodeLink[],
-): Promise<readonly Silent[]> {
+): Promise<readonly FailedAgent[]> {
   const failures = await syncRevocations(state, links);
   const updated = links.filter(
     (link) => !failures.some(({ nodeAddress }) => nodeAddress === link.nodeAddress),

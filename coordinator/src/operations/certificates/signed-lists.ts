@@ -7,8 +7,8 @@ import { createRevocationList } from '@etcd-agent/pki';
 import type { Revocations } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
-import { askAgents, type Silent } from '../../cluster/core/ask-agents.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
+import { askAgents, type FailedAgent } from '../../cluster/core/ask-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readAuditLog } from '../../store/audit/audit-log.js';
 import { readLedger, updateLedger } from '../../store/ca/ledger.js';
@@ -18,7 +18,7 @@ import type { StateDir } from '../../store/state/state-dir.js';
 export async function sendSignedLists(
   state: StateDir,
   older: readonly NodeLink[],
-): Promise<readonly Silent[]> {
+): Promise<readonly FailedAgent[]> {
   if (older.length === 0) return [];
   const { revoked, delivered } = await readLedger(state);
   const count = revoked.etcd.length + revoked.peer.length;
@@ -28,7 +28,7 @@ export async function sendSignedLists(
     const obstacle = isNew(link) ? undefined : await signedListsObstacle(state);
     if (obstacle !== undefined) throw needsNewerAgents([link.nodeAddress.name], obstacle);
     const lists = await sign(state, revoked);
-    const result = lists && (await unlessUnknown(link.call('pki.revoked', lists)));
+    const result = lists && (await ignoreUnknownMethod(link.call('pki.revoked', lists)));
     if (result === undefined && count > 0)
       throw needsNewerAgents([link.nodeAddress.name], 'the agent cannot install the revocation list');
   });
@@ -39,7 +39,8 @@ export async function sendSignedLists(
 
 /** Returns the reason why this state directory cannot update an older agent's lists, or undefined if it can. */
 export async function signedListsObstacle(state: StateDir): Promise<string | undefined> {
-  if ((await localAuthorities(state)).length === 0) return 'the state directory has no CA key to sign the revocation list';
+  if ((await localAuthorities(state)).length === 0)
+    return 'the state directory has no CA key to sign the revocation list';
   const { records } = await readAuditLog(state);
   return records.some(({ action, outcome }) => /^state (import|refresh)$/.test(action) && outcome === 'ok')
     ? 'this state directory was imported or refreshed, so its list could undo a revocation'

@@ -3,17 +3,17 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { ExitName } from '../../base/failure.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
-import { followEtcd } from '../../cluster/core/follow-etcd-version.js';
 import { adviceOnNode } from '../../cluster/core/node-advice.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { credentialsOf, openCluster } from '../../cluster/core/open-cluster.js';
+import { syncEtcdVersion } from '../../cluster/core/sync-etcd-version.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { reachAll } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { checkAuthentication } from '../../cluster/preflight/check-authentication.js';
 import { type Finding, finding } from '../../cluster/preflight/findings.js';
 import { judge } from '../../cluster/preflight/judge.js';
-import { comparedKeys } from '../../cluster/preflight/judge-etcd.js';
+import { keyComparisonFindings } from '../../cluster/preflight/judge-etcd.js';
 import { runPreflight } from '../../cluster/preflight/run.js';
 import {
   type CertificateView,
@@ -25,12 +25,12 @@ import {
 } from '../../cluster/status/certificates.js';
 import { ownCertificates } from '../../cluster/status/gather.js';
 import { tlsRemedy } from '../../cluster/status/tls-advice.js';
-import { openKeyNotes } from '../../store/ca/authority.js';
-import { decideInstalls } from '../etcd-install/install-on.js';
+import { keyPermissionWarnings } from '../../store/ca/authority.js';
+import { decideInstalls } from '../etcd-install/install-on-nodes.js';
 import {
   describeDecision,
   type InstallDecision,
-  isToInstall,
+  needsEtcdInstall,
   type Source,
 } from '../etcd-install/plan/plan-install.js';
 
@@ -57,7 +57,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
     )
     .finally(() => lock.release());
   try {
-    const record = await followEtcd(cluster, reached);
+    const record = await syncEtcdVersion(cluster, reached);
     const reports =
       reached.links.length === 0
         ? []
@@ -83,7 +83,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
       ...judge(
         reports,
         record,
-        new Map(decisions.filter(isToInstall).map((each) => [each.node, describeDecision(each)])),
+        new Map(decisions.filter(needsEtcdInstall).map((each) => [each.node, describeDecision(each)])),
       ),
       ...waits.flat(),
       ...(await checkAuthentication(
@@ -91,7 +91,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
         record,
         members.map(({ value }) => value.etcd),
       )),
-      ...comparedKeys(members.map(({ nodeAddress, value: { etcd } }) => ({ nodeAddress, etcd }))),
+      ...keyComparisonFindings(members.map(({ nodeAddress, value: { etcd } }) => ({ nodeAddress, etcd }))),
       ...endings
         .flatMap(({ node, rows }) => endingOf(node, rows))
         .filter(({ node, result }) => node !== own || result !== 'ok'),
@@ -112,7 +112,7 @@ export async function checkCluster({ stateDir, progress }: CommandContext): Prom
       exit: exit === 'ok' && isEnding ? 'degraded' : exit,
       isRunning:
         record?.completedAt !== undefined && reached.links.every(({ hello }) => hello.generation > 0),
-      keyNotes: await openKeyNotes(state),
+      keyNotes: await keyPermissionWarnings(state),
     };
   } finally {
     for (const link of reached.links) link.close();

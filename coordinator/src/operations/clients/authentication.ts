@@ -5,7 +5,7 @@ import { askAgents } from '../../cluster/core/ask-agents.js';
 import { confirmAuth, readAuthRecord } from '../../cluster/core/auth-drift.js';
 import { type Maintenance, openMaintenance } from '../../cluster/core/open-maintenance.js';
 import { readAccess, withAccess } from '../../cluster/core/with-access.js';
-import { failureOf } from '../../cluster/link/connect.js';
+import { combineNodeFailures } from '../../cluster/link/connect.js';
 import { readIssued, stillValid } from '../../store/ca/issued.js';
 import { clientsOf } from '../members/clients.js';
 import type { Change, Scope } from '../runner/change.js';
@@ -75,7 +75,7 @@ async function observeAgents(scope: Scope, { cluster, nodeAddresses }: Maintenan
   );
   const clients = await clientsOf(reached.links, nodeAddresses);
   return {
-    failure: silent.length === 0 ? undefined : failureOf(silent),
+    failure: silent.length === 0 ? undefined : combineNodeFailures(silent),
     withoutCertificate: answered
       .filter(({ value }) => !value.certificates.some(({ name }) => name === 'etcd client'))
       .map(({ nodeAddress }) => nodeAddress.name),

@@ -9,7 +9,7 @@ import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.
 import { tryReadAccess } from '../../cluster/core/with-access.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { clientSubject, issueClient } from '../../store/ca/issue.js';
-import { type Issued, keepIssued, readClients, readIssued } from '../../store/ca/issued.js';
+import { type Issued, readClients, readIssued, saveIssued } from '../../store/ca/issued.js';
 import { refuseRevoked } from '../../store/ca/ledger.js';
 import { readRotation, rotationAdvice } from '../../store/ca/rotation-record.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
@@ -114,7 +114,7 @@ async function issue(
   };
   // Record the certificate first, so that every certificate in use can be revoked.
   await operation.step('record the certificate', () =>
-    keepIssued(cluster.state, [...observed.issued, issued]),
+    saveIssued(cluster.state, [...observed.issued, issued]),
   );
   await operation.step('write the certificate', () => writeClientFiles(directory, { certificate }));
   return issued;

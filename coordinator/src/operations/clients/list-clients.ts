@@ -1,11 +1,11 @@
 /** Lists every certificate that was issued to an application. */
-import { readCertificate, standingOf } from '@etcd-agent/pki';
+import { classifyExpiry, readCertificate } from '@etcd-agent/pki';
 import { openCluster } from '../../cluster/core/open-cluster.js';
-import { needFormer, readClients } from '../../store/ca/issued.js';
+import { clientsOnPreviousCa, readClients } from '../../store/ca/issued.js';
 
 export async function listClients(stateDir: string) {
   const { state } = await openCluster(stateDir);
-  const former = await needFormer(state);
+  const former = await clientsOnPreviousCa(state);
   const now = new Date();
   return (await readClients(state, now)).map(
     ({ name, certificate, issuedAt, revokedAt, isReplaced, isTrusted }) => {
@@ -19,7 +19,7 @@ export async function listClients(stateDir: string) {
         notAfter: notAfter.toISOString(),
         revokedAt: revokedAt ?? null,
         ca: retired === undefined && former.includes(name) ? 'former' : 'etcd',
-        standing: retired ?? (isTrusted ? standingOf({ notBefore, notAfter }, now) : 'untrusted'),
+        standing: retired ?? (isTrusted ? classifyExpiry({ notBefore, notAfter }, now) : 'untrusted'),
       };
     },
   );

@@ -4,7 +4,7 @@
  */
 import { EtcdError, type KeyRange, keyAfter } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
-import type { KeyReach } from './key-reach.js';
+import type { FailoverKeyClient } from './failover-key-client.js';
 import { keysMax, type Pace, paceAfter } from './plan/pace.js';
 import { walkKeys } from './walk-keys.js';
 
@@ -13,7 +13,7 @@ const passesMax = 3;
 
 export interface Deletion {
   readonly ranges: readonly KeyRange[];
-  readonly reach: Pick<KeyReach, 'call'>;
+  readonly reach: Pick<FailoverKeyClient, 'call'>;
   readonly clock: Clock;
   readonly onProgress: (deleted: number) => void;
   readonly signal: AbortSignal;
@@ -55,10 +55,11 @@ export async function deleteKeys(deletion: Deletion): Promise<DeletionResult> {
             longestMs: Math.max(end.longestMs, done.tookMs),
           };
           deletion.onProgress(end.deleted);
-          if (signal.aborted) return { ...end, left: await countIn(ranges, reach), interrupted: true };
+          if (signal.aborted)
+            return { ...end, left: await countKeysInRanges(ranges, reach), interrupted: true };
         }
       }
-      const left = await countIn(ranges, reach);
+      const left = await countKeysInRanges(ranges, reach);
       end = { ...end, left };
       if (left === 0) return end;
     }
@@ -69,7 +70,10 @@ export async function deleteKeys(deletion: Deletion): Promise<DeletionResult> {
   }
 }
 
-export async function countIn(ranges: readonly KeyRange[], reach: Pick<KeyReach, 'call'>): Promise<number> {
+export async function countKeysInRanges(
+  ranges: readonly KeyRange[],
+  reach: Pick<FailoverKeyClient, 'call'>,
+): Promise<number> {
   let sum = 0;
   for (const range of ranges) sum += (await reach.call((client) => client.count(range, '0'))).count;
   return sum;

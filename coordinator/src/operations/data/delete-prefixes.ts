@@ -8,19 +8,19 @@ import { Failure } from '../../base/failure.js';
 import { asEtcdFailure, etcdFailure } from '../../cluster/core/etcd-failure.js';
 import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
 import type { Change, Steps } from '../runner/change.js';
-import type { WhatToTake } from '../snapshots/take-snapshot.js';
-import { snapshotTarget, takeSnapshot, verifyTaken } from '../snapshots/take-snapshot.js';
+import type { TakeSnapshotRequest } from '../snapshots/take-snapshot.js';
+import { snapshotTarget, takeSnapshot, verifyTakenSnapshot } from '../snapshots/take-snapshot.js';
 import type { DeletionResult } from './delete-keys.js';
-import { countIn, DeletionError, deleteKeys } from './delete-keys.js';
-import type { KeyReach } from './key-reach.js';
-import { keyOf } from './key-text.js';
-import { openKeys } from './open-keys.js';
-import { rangesOf, refusalOf } from './plan/what-to-delete.js';
+import { countKeysInRanges, DeletionError, deleteKeys } from './delete-keys.js';
+import type { FailoverKeyClient } from './failover-key-client.js';
+import { parseEscapedKey } from './key-text.js';
+import { openKeyClient } from './open-keys.js';
+import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
 import { pageBytesMax } from './walk-keys.js';
 
 export interface DeleteRequest {
   readonly prefixes: readonly string[];
-  readonly snapshot: WhatToTake;
+  readonly snapshot: TakeSnapshotRequest;
 }
 
 export interface PrefixCount {
@@ -36,7 +36,7 @@ export interface UndoSnapshot {
 
 interface Observed {
   readonly cluster: Cluster;
-  readonly reach: KeyReach;
+  readonly reach: FailoverKeyClient;
   readonly counts: readonly PrefixCount[];
 }
 
@@ -54,13 +54,13 @@ export function deleteChange(
   request: DeleteRequest,
 ): Change<Observed, number, Deleted> {
   const { prefixes, snapshot } = request;
-  const why = refusalOf(prefixes.map(keyOf));
+  const why = invalidPrefixReason(prefixes.map(parseEscapedKey));
   if (why !== undefined) throw new Failure({ exit: 'usage', what: why, ...refusals.notToBeDeleted() });
   return {
     action: 'data delete',
     async observe(scope) {
       const cluster = await openCluster(context.stateDir);
-      const reach = await openKeys(context, pageBytesMax);
+      const reach = await openKeyClient(context, pageBytesMax);
       scope.defer(() => reach.close());
       const counts = await countEach(reach, prefixes).catch(
         asEtcdFailure('cannot count the keys', refusals.clusterUnhealthy()),
@@ -116,7 +116,7 @@ async function saveAndDelete(
   const saved = await operation.step('save a snapshot', () =>
     takeSnapshot(cluster, { ...snapshot, signal }, progress),
   );
-  await operation.step('test the restore', () => verifyTaken(cluster, saved, progress));
+  await operation.step('test the restore', () => verifyTakenSnapshot(cluster, saved, progress));
   for (const line of undoNotes(saved)) terminal.show(line);
   if (signal.aborted)
     throw new Failure({
@@ -129,7 +129,7 @@ async function saveAndDelete(
     const deletion = await operation.step('delete', () =>
       progress.phase('Delete the keys', ({ note }) => {
         const onProgress = onceASecond((deleted) => note(`${deleted} of ${total} keys`));
-        const ranges = rangesOf(prefixes.map(keyOf));
+        const ranges = deletionRanges(prefixes.map(parseEscapedKey));
         return deleteKeys({ ranges, reach, clock: systemClock, onProgress, signal });
       }),
     );
@@ -146,10 +146,10 @@ function stoppedEarly({ cause, deleted }: DeletionError, saved: UndoSnapshot, co
 }
 
 /** Counts each prefix separately, so a key that matches two prefixes appears in both counts. */
-async function countEach(reach: KeyReach, prefixes: readonly string[]): Promise<PrefixCount[]> {
+async function countEach(reach: FailoverKeyClient, prefixes: readonly string[]): Promise<PrefixCount[]> {
   const counts: PrefixCount[] = [];
   for (const prefix of prefixes)
-    counts.push({ prefix, keys: await countIn(rangesOf([keyOf(prefix)]), reach) });
+    counts.push({ prefix, keys: await countKeysInRanges(deletionRanges([parseEscapedKey(prefix)]), reach) });
   return counts;
 }
 

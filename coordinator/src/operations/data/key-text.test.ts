@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { keyOf, keyText } from './key-text.js';
+import { keyText, parseEscapedKey } from './key-text.js';
 
 it.each<[string, Uint8Array, string]>([
   ['a path', Buffer.from('/kubernetes.io/pods/ä'), '/kubernetes.io/pods/ä'],
@@ -10,7 +10,7 @@ it.each<[string, Uint8Array, string]>([
   ['what turns the line around', Buffer.from('a\u202eb'), 'a\\xe2\\x80\\xaeb'],
 ])('%s is written so that it can be read and typed', (_name, key, text) => {
   expect(keyText(key)).toBe(text);
-  expect([...keyOf(text)]).toEqual([...key]);
+  expect([...parseEscapedKey(text)]).toEqual([...key]);
 });
 
 it('every key comes back from its text', () => {
@@ -22,11 +22,11 @@ it('every key comes back from its text', () => {
   );
   fc.assert(
     fc.property(keys, (key) => {
-      expect([...keyOf(keyText(key))]).toEqual([...key]);
+      expect([...parseEscapedKey(keyText(key))]).toEqual([...key]);
     }),
   );
 });
 
 it.each(['a\\', '\\q', '\\x4', '\\xzz'])('%s is refused: what it stands for would be a guess', (text) => {
-  expect(() => keyOf(text)).toThrow('backslash');
+  expect(() => parseEscapedKey(text)).toThrow('backslash');
 });

@@ -15,7 +15,7 @@ export function keyText(key: Uint8Array): string {
 }
 
 /** Parses an escaped key. Throws Failure for any escape other than `\xNN` or `\\`. */
-export function keyOf(text: string): Uint8Array {
+export function parseEscapedKey(text: string): Uint8Array {
   const parts = text.match(/\\x[0-9a-fA-F]{2}|\\\\|[^\\]+|\\/g) ?? [];
   return Buffer.concat(
     parts.map((part) => {

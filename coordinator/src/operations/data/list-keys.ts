@@ -1,10 +1,17 @@
 /** Lists and counts keys without reading their values. */
-import { EtcdError, foreignRanges, type KeyFacts, keyAfter, leasedKey, prefixRange } from '@etcd-agent/etcd';
+import {
+  applicationKeyRanges,
+  EtcdError,
+  type KeyMetadata,
+  keyAfter,
+  leasedKey,
+  prefixRange,
+} from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { asEtcdFailure, etcdFailure } from '../../cluster/core/etcd-failure.js';
-import type { KeyReach } from './key-reach.js';
-import { openKeys } from './open-keys.js';
+import type { FailoverKeyClient } from './failover-key-client.js';
+import { openKeyClient } from './open-keys.js';
 import { GroupCounts, segmentsIn } from './plan/group-counts.js';
 import { pageBytesMax, walkKeys } from './walk-keys.js';
 
@@ -26,10 +33,10 @@ export async function countKeys(
   depth: number | undefined,
 ): Promise<KeyListing & { readonly groups: GroupCounts }> {
   const groups = new GroupCounts(depth ?? (prefix.length === 0 ? depthDefault : segmentsIn(prefix) + 1));
-  const count = async (keys: readonly KeyFacts[]) => {
+  const count = async (keys: readonly KeyMetadata[]) => {
     for (const { key } of keys) groups.add(key);
   };
-  const reach = await openKeys(context, pageBytesMax);
+  const reach = await openKeyClient(context, pageBytesMax);
   try {
     return {
       groups,
@@ -43,9 +50,9 @@ export async function countKeys(
 export async function listKeys(
   context: CommandContext,
   { prefix, withLeases }: { readonly prefix: Uint8Array; readonly withLeases: boolean },
-  onPage: (keys: readonly KeyFacts[]) => Promise<void>,
+  onPage: (keys: readonly KeyMetadata[]) => Promise<void>,
 ): Promise<KeyListing> {
-  const reach = await openKeys(context, pageBytesMax);
+  const reach = await openKeyClient(context, pageBytesMax);
   try {
     if (!withLeases) return await walkAll(reach, prefix, onPage);
     const leases = await reach
@@ -61,16 +68,16 @@ export async function listKeys(
 
 /** Reads all keys at a single revision. If that revision is compacted during the scan, continues at the current one. */
 async function walkAll(
-  reach: KeyReach,
+  reach: FailoverKeyClient,
   prefix: Uint8Array,
-  take: (keys: readonly KeyFacts[]) => Promise<void>,
+  take: (keys: readonly KeyMetadata[]) => Promise<void>,
   note?: (text: string) => void,
 ): Promise<KeyListing> {
   let total = 0;
   let noted = performance.now();
   let revision = await now(reach);
   let changed = false;
-  for (let rest = foreignRanges([prefixRange(prefix)]); rest.length > 0; ) {
+  for (let rest = applicationKeyRanges([prefixRange(prefix)]); rest.length > 0; ) {
     const range = rest[0]!;
     let from = range.from;
     try {
@@ -96,7 +103,7 @@ async function walkAll(
   return { total, revision, changed };
 }
 
-async function now(reach: KeyReach): Promise<string> {
+async function now(reach: FailoverKeyClient): Promise<string> {
   try {
     const nothing = { from: Buffer.of(0), end: Buffer.of(0, 0) };
     return (await reach.call((client) => client.count(nothing, '0'))).revision;

@@ -4,16 +4,16 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { etcdFailure } from '../../cluster/core/etcd-failure.js';
-import { keyOf } from './key-text.js';
-import { openKeys } from './open-keys.js';
+import { parseEscapedKey } from './key-text.js';
+import { openKeyClient } from './open-keys.js';
 
 /** Well above etcd's default request size limit of 1.5 MiB, which operators can raise. */
 const valueBytesMax = 64 * 1024 * 1024;
 
 export async function readKey(context: CommandContext, text: string) {
-  const key = keyOf(text);
+  const key = parseEscapedKey(text);
   if (key.length === 0 || isOwn(key)) throw noSuchKey(text);
-  const reach = await openKeys(context, valueBytesMax);
+  const reach = await openKeyClient(context, valueBytesMax);
   try {
     const found = await reach.call((client) => client.read(key));
     if (found === undefined) throw noSuchKey(text);

@@ -5,7 +5,7 @@ import { nextStride, type Stride, windowAt } from './plan/window.js';
 /** Fits a few thousand typical keys. Pages hold fewer keys if the keys are long. */
 export const pageBytesMax = 4 * 1024 * 1024;
 
-export interface Walk {
+export interface WalkKeysOptions {
   readonly range: KeyRange;
   /** Returns the page size. Called before each request. */
   readonly limit: () => number;
@@ -15,7 +15,7 @@ export interface Walk {
 }
 
 /** Yields non-empty pages in key order. */
-export async function* walkKeys({ range, limit, revision, call }: Walk): AsyncGenerator<KeyPage> {
+export async function* walkKeys({ range, limit, revision, call }: WalkKeysOptions): AsyncGenerator<KeyPage> {
   let from = range.from;
   let stride: Stride | undefined;
   let most = Number.POSITIVE_INFINITY;

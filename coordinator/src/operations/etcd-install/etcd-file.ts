@@ -14,7 +14,7 @@ import { type LocalFile, openLocalFile } from '../../cluster/link/local-file.js'
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { InstallSource } from '../../store/topology/schema.js';
 
-export interface NamedFile {
+export interface VerifiedEtcdFile {
   readonly path: string;
   readonly sha256: string;
 }
@@ -23,14 +23,14 @@ export interface NamedFile {
 export async function checkEtcdFile(
   topologyFile: string,
   { file, sha256 }: Extract<InstallSource, { from: 'file' }>,
-): Promise<NamedFile> {
+): Promise<VerifiedEtcdFile> {
   const path = resolve(dirname(topologyFile), file);
   await verify(path, sha256, `etcd.install.file in ${topologyFile}`);
   return { path, sha256 };
 }
 
 /** Copies a verified file into the state directory, unless an intact copy already exists. */
-export async function keepEtcdFile(state: StateDir, { path, sha256 }: NamedFile): Promise<void> {
+export async function storeEtcdFile(state: StateDir, { path, sha256 }: VerifiedEtcdFile): Promise<void> {
   const kept = state.file('etcd', sha256);
   const isWhole = await verify(kept, sha256, kept).then(
     () => true,

@@ -5,13 +5,18 @@ import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { type Cluster, credentialsOf, nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
-import { failureOf, type Reached, reachAll } from '../../cluster/link/connect.js';
+import { combineNodeFailures, type Reached, reachAll } from '../../cluster/link/connect.js';
 import { readToken } from '../../cluster/link/join-tokens.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Change, Scope, Steps } from '../runner/change.js';
-import { checkEtcdFile, keepEtcdFile, type NamedFile, openEtcdFile } from './etcd-file.js';
-import { decideInstalls, type InstallOutcome, installOn } from './install-on.js';
-import { describeDecision, type InstallDecision, isToInstall, type Source } from './plan/plan-install.js';
+import { checkEtcdFile, openEtcdFile, storeEtcdFile, type VerifiedEtcdFile } from './etcd-file.js';
+import { decideInstalls, type InstallOutcome, installEtcdOnNodes } from './install-on-nodes.js';
+import {
+  describeDecision,
+  type InstallDecision,
+  needsEtcdInstall,
+  type Source,
+} from './plan/plan-install.js';
 
 export interface InstallRequest {
   /** An empty list selects all nodes. */
@@ -23,7 +28,7 @@ export interface InstallRequest {
 interface Observed {
   readonly cluster: Cluster;
   readonly source: Source;
-  readonly file: NamedFile | undefined;
+  readonly file: VerifiedEtcdFile | undefined;
   readonly reached: Reached;
   /** Nodes with a join token. They cannot be inspected until they are enrolled. */
   readonly toEnrol: readonly NodeAddress[];
@@ -48,7 +53,7 @@ export function installEtcdChange(
       outcomes: unreached(reached),
     }),
     outline({ decisions }, { source, file }) {
-      const pending = decisions.filter((decision) => isToInstall(decision) || decision.kind === 'enrol');
+      const pending = decisions.filter((decision) => needsEtcdInstall(decision) || decision.kind === 'enrol');
       return {
         nodes: pending.map(({ node }) => node),
         steps: [
@@ -97,15 +102,15 @@ async function observe(
     ...all,
     failures: all.failures.filter(({ nodeAddress }) => !toEnrol.includes(nodeAddress)),
   };
-  if (reached.failures.length === nodeAddresses.length) throw failureOf(reached.failures);
+  if (reached.failures.length === nodeAddresses.length) throw combineNodeFailures(reached.failures);
   const decisions = await decideInstalls(reached.links, source);
   // Check the stored file here, so that a dry run also fails if it is missing.
-  if (source.from === 'file' && file === undefined && decisions.some(isToInstall))
+  if (source.from === 'file' && file === undefined && decisions.some(needsEtcdInstall))
     await (await openEtcdFile(cluster.state, source.sha256)).close();
   return { cluster, source, file, reached, toEnrol, decisions };
 }
 
-function checkFile(source: Source, file: string): Promise<NamedFile> {
+function checkFile(source: Source, file: string): Promise<VerifiedEtcdFile> {
   if (source.from === 'file') return checkEtcdFile('the topology', { ...source, file });
   throw new Failure({
     exit: 'usage',
@@ -122,17 +127,17 @@ async function execute(
   const { cluster, source, file, reached, toEnrol } = observed;
   const { state, topology } = cluster;
   if (file !== undefined)
-    await operation.step('copy the file into the state directory', () => keepEtcdFile(state, file));
+    await operation.step('copy the file into the state directory', () => storeEtcdFile(state, file));
   return operation.step('install etcd', async () => {
     const credentials = await credentialsOf(cluster);
     const enrolled = await reachAll(toEnrol, { state, cluster: topology.name, credentials, mayEnrol: true });
     try {
       const links = [...reached.links, ...enrolled.links];
-      if (links.length === 0) throw failureOf([...reached.failures, ...enrolled.failures]);
+      if (links.length === 0) throw combineNodeFailures([...reached.failures, ...enrolled.failures]);
       const decisions = [...observed.decisions, ...(await decideInstalls(enrolled.links, source))];
       const outcomes = await progress.phase(
         `Install etcd on ${decisions.map(({ node }) => node).join(', ')}`,
-        (report) => installOn(state, links, source, decisions, report),
+        (report) => installEtcdOnNodes(state, links, source, decisions, report),
       );
       return { decisions, outcomes: [...outcomes, ...unreached(reached), ...unreached(enrolled)] };
     } finally {

@@ -3,7 +3,7 @@ import type { AgentMethods, Params } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { type Answers, askAgents, silentDocument } from '../../cluster/core/ask-agents.js';
+import { type Answers, askAgents, failedAgentsDocument } from '../../cluster/core/ask-agents.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { operatorName } from '../../store/audit/operator.js';
@@ -47,7 +47,7 @@ export function resumeHealingChange(context: CommandContext) {
 }
 
 export function notifiedAgents({ answered, silent }: Answers<unknown>) {
-  return { told: answered.map(({ nodeAddress }) => nodeAddress.name), silent: silentDocument(silent) };
+  return { told: answered.map(({ nodeAddress }) => nodeAddress.name), silent: failedAgentsDocument(silent) };
 }
 
 function broadcast<R extends Answers<unknown>>(

@@ -2,14 +2,14 @@
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { keepTopology } from '../../cluster/core/keep-topology.js';
+import { saveTopology } from '../../cluster/core/save-topology.js';
 import { audit } from '../../store/audit/audit.js';
 import { createAuthorities } from '../../store/ca/authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
 import { readTopology } from '../../store/topology/read.js';
 import { chainRejected, currentTrust, ownCaNotes, probeRejection } from '../certificates/rehearse-locally.js';
-import { checkEtcdFile, keepEtcdFile } from '../etcd-install/etcd-file.js';
+import { checkEtcdFile, storeEtcdFile } from '../etcd-install/etcd-file.js';
 
 export async function initState({ stateDir, progress, cancellation }: CommandContext, file: string) {
   const reading = readTopology(file);
@@ -22,10 +22,10 @@ export async function initState({ stateDir, progress, cancellation }: CommandCon
     await progress.phase(`Create the CAs and certificates (${algo} ${size})`, () =>
       createUsableAuthorities(state, topology),
     );
-    if (named !== undefined) await progress.phase(`Store ${named.path}`, () => keepEtcdFile(state, named));
+    if (named !== undefined) await progress.phase(`Store ${named.path}`, () => storeEtcdFile(state, named));
     await audit(state, { action: 'init', outcome: 'ok', detail: { cluster: topology.name } });
     cancellation.beginLastStep();
-    await keepTopology(state, reading);
+    await saveTopology(state, reading);
   } finally {
     await lock.release();
   }

@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { callsOf } from './calls.js';
-import { saidLinesMax } from './install-host.js';
+import { errorOutputLinesMax } from './install-host.js';
 import type { LocalPackage } from './plan/plan.js';
-import { remoteWords, shownWord } from './remote-shell.js';
+import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
 import * as scripts from './scripts.js';
-import { byHand, type SshSettings, shownCall } from './ssh.js';
+import { formatSshCall, manualSshCommand, type SshSettings } from './ssh.js';
 
 const settings: SshSettings = {
   options: ['ProxyJump=bastion'],
@@ -44,7 +44,7 @@ const all = [
 it('what a remote shell gets are plain words only', () => {
   for (const { program, args } of all) {
     const remote = args.slice(args.indexOf('--') + (program === 'scp' ? 3 : 2));
-    expect(() => remoteWords(remote)).not.toThrow();
+    expect(() => checkedRemoteArgs(remote)).not.toThrow();
   }
 });
 
@@ -65,7 +65,7 @@ it.each([
   '\\',
   '',
 ])('a word that a shell would read something into is not sent: %j', (word) => {
-  expect(() => remoteWords(['echo', word])).toThrow('plain word');
+  expect(() => checkedRemoteArgs(['echo', word])).toThrow('plain word');
 });
 
 it('every call asks nobody, and the options of the operator come before ours', () => {
@@ -159,7 +159,7 @@ describe.each([
       ...headed(`${by} without repositories:`, 'missing'),
       ...headed(`${by} with the repositories of this host:`, 'unread'),
     ]);
-    expect(ran.said.length).toBeLessThanOrEqual(saidLinesMax);
+    expect(ran.said.length).toBeLessThanOrEqual(errorOutputLinesMax);
   });
 });
 
@@ -211,11 +211,13 @@ function installed(by: string, text: string, script = scripts.installScript) {
 
 it('what is shown can be pasted: a shell reads the same words', () => {
   for (const word of ['plain', "it's", 'a b', '$(id)', '`x`', 'ümlaut', '']) {
-    expect(execFileSync('sh', ['-c', `printf %s ${shownWord(word)}`], { encoding: 'utf8' })).toBe(word);
+    expect(execFileSync('sh', ['-c', `printf %s ${quoteForDisplay(word)}`], { encoding: 'utf8' })).toBe(word);
   }
-  expect(shownCall(calls.token())).toMatch(/enrol --token-file - {4}# the join token/);
+  expect(formatSshCall(calls.token())).toMatch(/enrol --token-file - {4}# the join token/);
 });
 
 it('a person is told the way that was tried', () => {
-  expect(byHand('h', settings)).toBe(`ssh -F '/home/ann/my config'\\''s' -o ProxyJump=bastion -o User=ann h`);
+  expect(manualSshCommand('h', settings)).toBe(
+    `ssh -F '/home/ann/my config'\\''s' -o ProxyJump=bastion -o User=ann h`,
+  );
 });

@@ -1,6 +1,6 @@
 /** Reads a node's desired state from the state directory for the install planner, and provides its join token. */
 import { encodeToken } from '@etcd-agent/protocol';
-import { makeToken, readToken } from '../../cluster/link/join-tokens.js';
+import { createJoinToken, readToken } from '../../cluster/link/join-tokens.js';
 import { readNode } from '../../cluster/link/node-records.js';
 import { audit } from '../../store/audit/audit.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
@@ -45,7 +45,7 @@ export async function joinTokenFor(
   const out = which === 'out' ? await readToken(state, nodeAddress.name) : undefined;
   if (out !== undefined) return encodeToken(out.token);
   const { certificate } = await readAuthority(state, 'agent', new Date());
-  const { text, token } = await makeToken(state, topology.name, nodeAddress.name, certificate, tokenMs);
+  const { text, token } = await createJoinToken(state, topology.name, nodeAddress.name, certificate, tokenMs);
   await audit(state, {
     action: 'token',
     node: nodeAddress.name,

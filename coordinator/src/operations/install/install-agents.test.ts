@@ -3,7 +3,7 @@ import { silentContext } from '../../base/context.js';
 import { readAuditLog } from '../../store/audit/audit-log.js';
 import * as authority from '../../store/ca/authority.js';
 import * as signing from '../../store/ca/signing-authority.js';
-import { finishedCluster } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { resultOfChange, runChange } from '../runner/run-change.js';
 import { installAgentsChange } from './install-agents.js';
 import * as ssh from './ssh.js';
@@ -21,7 +21,7 @@ beforeEach(() => {
 
 it('probes each host once, continues after a failure and audits each host as a step', async () => {
   vi.mocked(runCall).mockRejectedValue(new Error('ssh is broken'));
-  const { state, nodeAddresses } = (await finishedCluster()).cluster;
+  const { state, nodeAddresses } = (await bootstrappedTestCluster()).cluster;
   const context = silentContext(state.path);
   const change = installAgentsChange(context, {
     targets: targetsOf(nodeAddresses, [], []),

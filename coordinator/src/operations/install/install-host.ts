@@ -5,21 +5,21 @@
 import type { ProgramResult } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { waitForAnswer } from './answer.js';
 import { callsOf, type HostCalls } from './calls.js';
 import type { InstallContext, Target } from './context.js';
 import { desiredStateFor, joinTokenFor } from './desired-state.js';
 import { diagnose } from './diagnosis.js';
 import { type InstallPlan, type InstallStep, planInstall } from './plan/plan.js';
 import { type HostProbe, parseProbe } from './plan/probe.js';
-import { byHand, type Call, runCall } from './ssh.js';
+import { type Call, manualSshCommand, runCall } from './ssh.js';
 import { sshFailure } from './ssh-failure.js';
+import { waitForInstalledAgent } from './wait-for-agent.js';
 
 /**
  * Maximum number of output lines shown for a failed command. Fits two package manager attempts, each with a heading and
  * four lines.
  */
-export const saidLinesMax = 10;
+export const errorOutputLinesMax = 10;
 
 /** The result for one host. `done` lists the completed steps even if a later step failed. */
 export interface HostOutcome {
@@ -211,7 +211,7 @@ class Work {
 
   private async answer(calls: HostCalls): Promise<void> {
     const { target, context } = this;
-    const answer = await waitForAnswer(target.nodeAddress, context.reach, context.signal);
+    const answer = await waitForInstalledAgent(target.nodeAddress, context.reach, context.signal);
     if (answer.kind === 'answered') {
       this.version ??= answer.version;
       return;
@@ -241,7 +241,7 @@ async function call(
 ): Promise<ProgramResult> {
   const result = await runCall(what, joinToken, signal);
   if (signal.aborted) throw interrupted();
-  const reached = { node: nodeAddress.name, host, byHand: byHand(host, settings) };
+  const reached = { node: nodeAddress.name, host, byHand: manualSshCommand(host, settings) };
   const failure = sshFailure(reached, what.program, result);
   if (failure !== undefined) throw failure;
   if (result.kind === 'exited' && result.code === 0) return result;
@@ -257,7 +257,7 @@ function lastLines(text: string): string[] {
   return text
     .split(/\r?\n/)
     .filter((line) => line.trim() !== '')
-    .slice(-saidLinesMax);
+    .slice(-errorOutputLinesMax);
 }
 
 function interrupted(): Failure {

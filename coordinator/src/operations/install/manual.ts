@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { DesiredState, LocalPackage } from './plan/plan.js';
-import { shownWord } from './remote-shell.js';
+import { quoteForDisplay } from './remote-shell.js';
 
 /** Returns three pasteable commands per host, with explanations as shell comments. */
 export function manualText(nodeAddresses: readonly NodeAddress[], source: DesiredState['source']): string {
@@ -27,7 +27,7 @@ function installLines(source: DesiredState['source']): string[] {
 }
 
 function installLine({ kind, path }: LocalPackage): string {
-  const file = shownWord(`./${basename(path)}`);
+  const file = quoteForDisplay(`./${basename(path)}`);
   // Disable the repositories: none is needed, and an unreachable one would make dnf fail.
   return kind === 'deb' ? `apt-get install -y ${file}` : `dnf install -y --disablerepo='*' ${file}`;
 }

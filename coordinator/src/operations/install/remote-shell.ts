@@ -5,15 +5,14 @@
 const plainWord = /^[A-Za-z0-9_./:=@%+,-]+$/;
 
 /** Throws if an argument contains special characters, which indicates a bug rather than an operator error. */
-export function remoteWords(words: readonly string[]): readonly string[] {
+export function checkedRemoteArgs(words: readonly string[]): readonly string[] {
   for (const word of words) {
-    if (!plainWord.test(word))
-      throw new Error(`unsafe argument for a remote shell: ${JSON.stringify(word)}`);
+    if (!plainWord.test(word)) throw new Error(`unsafe argument for a remote shell: ${JSON.stringify(word)}`);
   }
   return words;
 }
 
 /** Quotes an argument for a POSIX shell, for use in commands that the operator may copy. */
-export function shownWord(word: string): string {
+export function quoteForDisplay(word: string): string {
   return plainWord.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

@@ -3,7 +3,7 @@
  * options needed for unattended, parallel use. Passwords are never handled, and host keys are always checked.
  */
 import { type ProgramResult, runProgram } from '@etcd-agent/platform';
-import { remoteWords, shownWord } from './remote-shell.js';
+import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
 
 export interface SshSettings {
   /** Passed to ssh and scp with `-o`. They precede the defaults, because ssh uses the first value given. */
@@ -50,13 +50,13 @@ export function sshCall(
   msMax: number,
 ): Call {
   // ssh joins the arguments with spaces, which is safe because none needs quoting.
-  const args = ['-T', '-x', ...commonArguments(settings), '--', host, ...remoteWords(words)];
+  const args = ['-T', '-x', ...commonArguments(settings), '--', host, ...checkedRemoteArgs(words)];
   return { program: 'ssh', args, input, msMax };
 }
 
 /** `from` must be absolute, or scp would treat any text before a colon as a host name. */
 export function scpCall(host: SshHost, settings: SshSettings, from: string, to: string, msMax: number): Call {
-  const args = [...commonArguments(settings), '--', from, `${bracketed(host)}:${remoteWords([to])[0]}`];
+  const args = [...commonArguments(settings), '--', from, `${bracketed(host)}:${checkedRemoteArgs([to])[0]}`];
   return { program: 'scp', args, input: { kind: 'none' }, msMax };
 }
 
@@ -112,17 +112,17 @@ function ownEnvironment(): Record<string, string> {
 }
 
 /** Returns the equivalent ssh command for connecting manually. */
-export function byHand(host: SshHost, { options, configFile, user }: SshSettings): string {
+export function manualSshCommand(host: SshHost, { options, configFile, user }: SshSettings): string {
   const given = [
     ...(configFile === undefined ? [] : ['-F', configFile]),
     ...[...options, ...(user === undefined ? [] : [`User=${user}`])].flatMap((option) => ['-o', option]),
   ];
-  return ['ssh', ...given, host].map(shownWord).join(' ');
+  return ['ssh', ...given, host].map(quoteForDisplay).join(' ');
 }
 
 /** Formats a call as a pasteable command, with any script as a here-document. */
-export function shownCall({ program, args, input }: Call): string {
-  const line = [program, ...args].map(shownWord).join(' ');
+export function formatSshCall({ program, args, input }: Call): string {
+  const line = [program, ...args].map(quoteForDisplay).join(' ');
   if (input.kind === 'script') return `${line} <<'SCRIPT'\n${input.text}SCRIPT`;
   return input.kind === 'joinToken' ? `${line}    # the join token is passed on standard input` : line;
 }

@@ -123,7 +123,9 @@ async function defragOne(
         ...refusals.noSpaceToDefragment({ node: member.node }),
       });
     return await progress.phase(`Defragment ${member.node}`, async ({ note }) => {
-      note(`${sizeText(member.fileBytes ?? 0)}; the member will be unresponsive for up to ${forMs / 1_000} s`);
+      note(
+        `${sizeText(member.fileBytes ?? 0)}; the member will be unresponsive for up to ${forMs / 1_000} s`,
+      );
       const began = performance.now();
       const after = await withMaintenanceClient(member.endpoint, credentials, async (maintenance) => {
         await maintenance.defragment(forMs);

@@ -2,13 +2,13 @@
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { keepRecord } from '../../cluster/core/cluster-record.js';
-import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
+import { requireBootstrappedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import { type Cluster, nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
-import { entryOf } from '../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../cluster/core/plan/member-entry.js';
 import { refuseTlsFailure } from '../../cluster/core/plan/tls-failure.js';
 import { contactsOf, viewCluster } from '../../cluster/core/probe-members.js';
-import { makeToken } from '../../cluster/link/join-tokens.js';
+import { createJoinToken } from '../../cluster/link/join-tokens.js';
 import { readNode } from '../../cluster/link/node-records.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { readAuthority } from '../../store/ca/signing-authority.js';
@@ -75,9 +75,10 @@ export function tokenChange(
       steps: record === undefined ? [issueStep] : [recordStep, issueStep],
     }),
     async execute(record, { cluster: { state, topology }, agentCa, replaced }, operation) {
-      if (record !== undefined) await operation.step(recordStep, () => keepRecord(state, record, 'next'));
+      if (record !== undefined)
+        await operation.step(recordStep, () => saveClusterRecord(state, record, 'next'));
       const { text, token } = await operation.step(issueStep, () =>
-        makeToken(state, topology.name, node, agentCa, lifeMs),
+        createJoinToken(state, topology.name, node, agentCa, lifeMs),
       );
       return {
         text,
@@ -92,7 +93,7 @@ export function tokenChange(
 
 async function observeReplaced(cluster: Cluster, node: string): Promise<Observed['replaced']> {
   const { state, nodeAddresses } = cluster;
-  const record = await finishedRecord(cluster);
+  const record = await requireBootstrappedRecord(cluster);
   const nodeAddress = nodeAddressOf(cluster, node, 'token');
   const others = wantedNodes(nodeAddresses, record).filter(({ name }) => name !== node);
   const { members, endpoints } = await viewCluster(
@@ -108,7 +109,7 @@ async function observeReplaced(cluster: Cluster, node: string): Promise<Observed
       ...refusals.formerMemberUnknown({ node }),
     });
   }
-  const entry = entryOf(nodeAddress, members);
+  const entry = findMemberEntry(nodeAddress, members);
   // If the member is not listed, it was already removed and the agent only has to add the new one.
   const memberId = entry?.id ?? record.members.find(({ name }) => name === node)!.memberId;
   const answers = endpoints.some(({ name, status }) => name === node && status !== undefined);

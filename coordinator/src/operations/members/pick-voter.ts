@@ -1,5 +1,5 @@
 /** Selects a healthy voter whose agent can change the membership on behalf of another node. Pure. */
-import { entryOf } from '../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../cluster/core/plan/member-entry.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
@@ -11,7 +11,7 @@ export function pickVoter<T extends { readonly nodeAddress: NodeAddress }>(
 ): T | undefined {
   return links.find(({ nodeAddress }) => {
     const health = endpoints.find(({ name }) => name === nodeAddress.name)?.health.kind;
-    const entry = entryOf(nodeAddress, members ?? []);
+    const entry = findMemberEntry(nodeAddress, members ?? []);
     return nodeAddress.name !== except && health === 'healthy' && entry?.role === 'voter' && entry.started;
   });
 }

@@ -5,7 +5,7 @@ import { silentContext } from '../../base/context.js';
 import { removalView } from '../../cli/commands/member-remove.js';
 import { readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
-import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testing/fake-agents.js';
 import { removeChange } from './remove-change.js';
 import { observeRemoval, removeMember } from './remove-member.js';
 
@@ -26,7 +26,7 @@ async function setUp(
   guards: readonly [GuardView, GuardView | Error],
   { looks = ['itself'], unhealthy = ['n2'] }: { looks?: readonly Look[]; unhealthy?: readonly string[] } = {},
 ) {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   const log: string[] = [];
   const links = cluster.nodeAddresses.slice(0, 2).map((nodeAddress) =>
     fakeLink(nodeAddress, {
@@ -69,7 +69,7 @@ async function setUp(
   };
   const run = async () => {
     const removal = { cluster, node: 'n2', record, observe: look };
-    const reached = reachedOf(links, [cluster.nodeAddresses[2]!]);
+    const reached = fakeConnections(links, [cluster.nodeAddresses[2]!]);
     return removeMember(removal, reached, await observeRemoval(removal, reached), {
       step: (_, act) => act(),
     });
@@ -106,7 +106,7 @@ describe('nothing is written or told', () => {
   it('if a guard fails: the plan has no steps', async () => {
     const facts = { node: 'n2', memberId: repairedId, voter: 'n0', guards: [fails] };
     const outline = removeChange(silentContext(''), 'n2').outline(facts, {
-      removal: await finishedCluster(),
+      removal: await bootstrappedTestCluster(),
     } as never);
     expect(outline).toMatchObject({ steps: [], refusal: fails.reason });
   });

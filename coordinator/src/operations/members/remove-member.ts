@@ -8,7 +8,7 @@ import type { GuardView } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type Cluster, nodeAddressOf } from '../../cluster/core/open-cluster.js';
-import { entryOf } from '../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../cluster/core/plan/member-entry.js';
 import { refuseTlsFailure } from '../../cluster/core/plan/tls-failure.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { contactsOf } from '../../cluster/core/probe-members.js';
@@ -147,7 +147,7 @@ async function recheck(removal: Removal, listed: 'stillThere' | 'unknown'): Prom
 }
 
 function entryIn({ cluster, node }: Removal, { members }: ClusterView): Member | undefined {
-  return entryOf(nodeAddressOf(cluster, node, 'member remove'), members ?? []);
+  return findMemberEntry(nodeAddressOf(cluster, node, 'member remove'), members ?? []);
 }
 
 async function readList({ observe, cluster }: Removal): Promise<ClusterView> {

@@ -6,7 +6,7 @@ import * as connect from '../../cluster/link/connect.js';
 import { reachAll } from '../../cluster/link/connect.js';
 import { readAuditLog } from '../../store/audit/audit-log.js';
 import * as authority from '../../store/ca/authority.js';
-import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testing/fake-agents.js';
 import { healStatusOf } from '../../testing/healing.js';
 import { runChange } from '../runner/run-change.js';
 import { replaceChange } from './request-replacement.js';
@@ -32,10 +32,10 @@ const broken = () => Promise.reject(new Error('connection reset'));
 
 /** Runs `member replace n2 --yes` after the operator has removed n2. */
 async function replace(answers: Parameters<typeof fakeLink>[1], unwanted: string[] = []) {
-  const { cluster, record } = await finishedCluster();
-  await publish(cluster, { ...record, unwanted: ['n2'] }, reachedOf([], cluster.nodeAddresses));
+  const { cluster, record } = await bootstrappedTestCluster();
+  await publish(cluster, { ...record, unwanted: ['n2'] }, fakeConnections([], cluster.nodeAddresses));
   vi.mocked(reachAll).mockImplementation(async (nodes) =>
-    reachedOf(
+    fakeConnections(
       nodes.map((node) =>
         fakeLink(node, {
           'spec.apply': () => ({ changed: true }),

@@ -5,7 +5,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { onAgent, withAgents } from '../../cluster/core/ask-agents.js';
-import { finishedRecord } from '../../cluster/core/finished-record.js';
+import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
 import { publish, refuseOlderState } from '../../cluster/core/publish-specs.js';
 import { operatorName } from '../../store/audit/operator.js';
@@ -65,7 +65,7 @@ export function replaceChange(
 async function observeNode(stateDir: string, node: string): Promise<Observed> {
   const cluster = await openCluster(stateDir);
   const nodeAddress = nodeAddressOf(cluster, node, 'member replace');
-  const { unwanted } = await finishedRecord(cluster);
+  const { unwanted } = await requireBootstrappedRecord(cluster);
   refuseIncompatibleEtcd(node, await onAgent(cluster, nodeAddress, (link) => link.call('node.observe', {})));
   const replace = (dryRun: boolean) =>
     onAgent(cluster, nodeAddress, (link) => link.call('member.replace', { dryRun, by: operatorName() }));
@@ -95,7 +95,7 @@ async function markWanted(stateDir: string, node: string, operation: Steps): Pro
   const state = await StateDir.open(stateDir);
   await state.whileLocked('coordinator member replace', async () => {
     const cluster = await openCluster(stateDir);
-    const record = await finishedRecord(cluster);
+    const record = await requireBootstrappedRecord(cluster);
     const unwanted = record.unwanted.filter((name) => name !== node);
     await withAgents(cluster, cluster.nodeAddresses, async (reached) => {
       refuseOlderState(record, reached);

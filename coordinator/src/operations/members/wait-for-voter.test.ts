@@ -1,12 +1,12 @@
 /** Tests how long a command waits for a healthy voter. */
 import { expect, it } from 'vitest';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
-import { finishedCluster } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { waitForVoter } from './wait-for-voter.js';
 
 /** Simulates three nodes. `healthyByLook` lists the healthy nodes for each poll; the last entry repeats. */
 async function seen(healthyByLook: readonly (readonly string[])[], except = 'n2') {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   const members = record.members.map(({ name, memberId, peerURLs }) => ({
     ...{ id: memberId, name, peerURLs, clientURLs: ['https://x:2379'] },
     ...{ role: 'voter', started: true },

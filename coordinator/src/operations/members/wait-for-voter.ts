@@ -12,7 +12,7 @@ import { pickVoter } from './pick-voter.js';
 const seeMsMax = 10_000;
 const againMs = 500;
 
-export interface WaitForVoter {
+export interface WaitForVoterOptions {
   readonly observe: () => Promise<ClusterView>;
   readonly nodeAddresses: readonly NodeAddress[];
   /** The node being changed, which is not a candidate. */
@@ -28,7 +28,7 @@ export async function waitForVoter({
   except,
   note,
   clock,
-}: WaitForVoter): Promise<ClusterView> {
+}: WaitForVoterOptions): Promise<ClusterView> {
   const candidates = nodeAddresses
     .filter(({ name }) => name !== except)
     .map((nodeAddress) => ({ nodeAddress }));

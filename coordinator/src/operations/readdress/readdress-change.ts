@@ -5,11 +5,11 @@
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
 import { installedEtcds } from '../../cluster/core/etcd-versions.js';
-import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { requireBootstrappedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { oldestOf } from '../../cluster/core/plan/versions.js';
 import { differences } from '../../store/topology/differences.js';
-import { atBothPlaces, movesOf } from '../../store/topology/moves.js';
+import { movesOf, withOldAndNewAddresses } from '../../store/topology/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import { changesByName } from '../../store/topology/node-changes.js';
 import type { Topology, TopologyReading } from '../../store/topology/read.js';
@@ -68,7 +68,10 @@ export function readdressChange(
     async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
       // The certificates cover both addresses, so an interruption after this step leaves the old cluster intact.
       const moving = moves.flatMap((move) =>
-        linksOf(reached, [move.after.name]).map((link) => ({ ...link, nodeAddress: atBothPlaces(move) })),
+        linksOf(reached, [move.after.name]).map((link) => ({
+          ...link,
+          nodeAddress: withOldAndNewAddresses(move),
+        })),
       );
       const title = 'Issue certificates for the new addresses';
       await audited.step(title, () =>
@@ -107,7 +110,7 @@ export async function isReaddressingTo(stateDir: string, topology: Topology): Pr
 
 async function observe(scope: Scope, stateDir: string, topology: Topology) {
   const stored = await openCluster(stateDir);
-  const record = await finishedRecord(stored);
+  const record = await requireBootstrappedRecord(stored);
   const cluster = { ...stored, topology, nodeAddresses: nodeAddressesOf(topology) };
   const wanted = wantedNodes(cluster.nodeAddresses, record);
   const reached = await scope.agents(cluster, wanted);

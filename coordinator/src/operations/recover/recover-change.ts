@@ -1,7 +1,7 @@
 /** Rebuilds a cluster from one survivor after a majority of the members have lost their data. */
 import type { CommandContext } from '../../base/context.js';
 import { oldestInstalled } from '../../cluster/core/etcd-versions.js';
-import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { requireBootstrappedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
 import { refuseTlsFailure } from '../../cluster/core/plan/tls-failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -18,7 +18,7 @@ import type { Recovery } from './plan/plan-recover.js';
 import { planRecover } from './plan/plan-recover.js';
 import type { RecoveryReport } from './plan/refuse-recovery.js';
 import { requireReport, requireUnchanged } from './plan/refuse-recovery.js';
-import { stepsOf } from './plan/steps.js';
+import { describeRecoverySteps } from './plan/steps.js';
 import type { RecoveryContext } from './run-recovery.js';
 import { observeDisks, planRecoveryRestore, restoreFrom, saveSurvivors } from './run-recovery.js';
 
@@ -49,7 +49,7 @@ export function recoverChange(
       const cluster = await openCluster(stateDir);
       for (const node of options.giveUp) nodeAddressOf(cluster, node, 'recover --give-up');
       if (options.from !== undefined) nodeAddressOf(cluster, options.from, 'recover --from');
-      const record = await finishedRecord(cluster);
+      const record = await requireBootstrappedRecord(cluster);
       const reached = await scope.agents(cluster, cluster.nodeAddresses);
       const nodes = wantedNodes(cluster.nodeAddresses, record).map(({ name }) => name);
       const etcd = await oldestInstalled(reached, nodes, record);
@@ -73,7 +73,7 @@ export function recoverChange(
       const question = `${facts.canBump ? '' : stopWatchersFirst}This creates a new cluster from the data on ${plan.chosen.survivor.node}.`;
       return {
         nodes: plan.takePart,
-        steps: stepsOf(plan),
+        steps: describeRecoverySteps(plan),
         before: beforeOf(record, plan),
         resume: recoverCommand,
         confirmation: { question, name: cluster.topology.name },

@@ -10,7 +10,7 @@ import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { noteSaved } from '../../store/state/saved-snapshots.js';
+import { tryUpdateSnapshotIndex } from '../../store/state/saved-snapshots.js';
 import { observeForRestore } from '../restore/observe.js';
 import type { RestoreFacts } from '../restore/plan/plan-restore.js';
 import { requireRestorable } from '../restore/plan/plan-restore.js';
@@ -88,7 +88,10 @@ export async function saveSurvivors(
       ),
     );
     saved.push(each);
-    await noteSaved(cluster.state, 'coordinator recover', (notes) => [...notes, { ...each, verified: null }]);
+    await tryUpdateSnapshotIndex(cluster.state, 'coordinator recover', (notes) => [
+      ...notes,
+      { ...each, verified: null },
+    ]);
     if (isChosen) chosen = each;
   }
   return { saved, file: await readRestorable(chosen!.file) };

@@ -49,8 +49,7 @@ export async function startSurvivors(
           report.note(`${name}: ${nodeFailure(link.nodeAddress, error).parts.what}`);
           return;
         }
-        if (!(await settlesInTime(link)))
-          report.note(`${name}: etcd started but is still loading its data`);
+        if (!(await settlesInTime(link))) report.note(`${name}: etcd started but is still loading its data`);
       }),
   );
 }

@@ -1,9 +1,9 @@
 /** Checks new addresses and ports against the real hosts. */
 import { randomBytes } from 'node:crypto';
 import type { ProbeTarget } from '@etcd-agent/protocol';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import { etcdSettingsOf, tuningOf } from '../../cluster/core/plan/tuning.js';
-import { onEvery } from '../../cluster/link/connect.js';
+import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { Topology } from '../../store/topology/read.js';
 
@@ -24,8 +24,8 @@ export async function checkHosts(
 ): Promise<HostFindings> {
   const nonce = randomBytes(16).toString('hex');
   try {
-    const answers = await onEvery(links, async ({ call, nodeAddress }) => {
-      const check = await unlessUnknown(
+    const answers = await runOnAllAgents(links, async ({ call, nodeAddress }) => {
+      const check = await ignoreUnknownMethod(
         call('rehearsal.checkHost', { settings: etcdSettingsOf(tuningOf({ etcd }), nodeAddress), nonce }),
       );
       return check === undefined ? [] : [{ ...nodeAddress, ...check }];
@@ -42,7 +42,7 @@ export async function checkHosts(
       );
     return {
       unbindable: checks.flatMap(({ name, problems }) => problems.map((problem) => `${name}: ${problem}`)),
-      unreachable: (await onEvery(peers, (peer) => probe(peer, nonce, targets))).flat(),
+      unreachable: (await runOnAllAgents(peers, (peer) => probe(peer, nonce, targets))).flat(),
       databases: checks.flatMap(({ name, databaseBytes: bytes }) =>
         bytes === null ? [] : [{ node: name, bytes }],
       ),

@@ -7,10 +7,10 @@ import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { etcdSettingsOf, tuningOf } from '../../cluster/core/plan/tuning.js';
-import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
+import { combineNodeFailures, type Reached, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
@@ -37,7 +37,7 @@ export async function rehearse(
   { reached, topology, nodes, program, replacesData = false }: Rehearsal,
 ): Promise<string[]> {
   const missing = reached.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
-  if (missing.length > 0) throw failureOf(missing);
+  if (missing.length > 0) throw combineNodeFailures(missing);
   // The links may have been opened with the addresses of the current topology.
   const peers = nodeAddressesOf(topology).flatMap((nodeAddress) =>
     reached.links
@@ -55,7 +55,7 @@ export async function rehearse(
     if (!replacesData) refuseOverQuota(databases, topology);
     if (inherited.length > 0)
       return inherited.map((problem) => `warning: the change was not rehearsed because ${problem}`);
-    const results = await onEvery(links, (link) => runThrowaway(link, topology, program));
+    const results = await runOnAllAgents(links, (link) => runThrowaway(link, topology, program));
     const problems = results.flatMap((result, at) =>
       result.problems.map((problem) => `${names[at]}: ${problem}`),
     );
@@ -105,7 +105,7 @@ async function runThrowaway(
   program: string | undefined,
 ): Promise<{ readonly problems: readonly string[]; readonly skipped?: string }> {
   const choice = program === undefined ? {} : { program };
-  const result = await unlessUnknown(
+  const result = await ignoreUnknownMethod(
     call(
       'rehearsal.run',
       { settings: etcdSettingsOf(tuningOf({ etcd }), nodeAddress), ...choice },
@@ -115,7 +115,9 @@ async function runThrowaway(
   if (result?.kind === 'failed') return result;
   if (result?.kind === 'served') return { problems: [] };
   if (result?.kind === 'skipped') return { problems: [], skipped: result.why };
-  const tried = await unlessUnknown(call('etcd.tryOptions', { options: etcd.options ?? {}, ...choice }));
+  const tried = await ignoreUnknownMethod(
+    call('etcd.tryOptions', { options: etcd.options ?? {}, ...choice }),
+  );
   return {
     problems: tried?.problems ?? [],
     skipped: 'the agent is too old to rehearse changes or roll them back automatically',

@@ -14,7 +14,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { type VerifyOptions, verify } from '../bootstrap/verify.js';
-import { disarmFormerAlarms } from './former-alarms.js';
+import { disarmStaleAlarms } from './stale-alarms.js';
 
 /** Retries give a lagging member time to apply the latest revision. */
 const hashTries = 40;
@@ -55,7 +55,7 @@ export async function checkMembers({
   // once the agents are unpaused.
   if (underWay?.kind !== 'restore') return verify({ ...options, record, anyMembers: true });
   const members = expected(record, underWay.nodes);
-  const alarms = await disarmFormerAlarms(
+  const alarms = await disarmStaleAlarms(
     nodeAddresses.map(({ clientURL }) => clientURL),
     credentials,
     members.members.map(({ memberId }) => memberId),

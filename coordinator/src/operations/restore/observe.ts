@@ -17,7 +17,7 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { ClusterRecord } from '../../store/state/records.js';
-import { isOfCluster } from '../snapshots/snapshot-file.js';
+import { isFromCluster } from '../snapshots/snapshot-file.js';
 import type { NodeFacts, RestoreFacts, RestorePlan } from './plan/plan-restore.js';
 import type { UndoNode } from './plan/plan-undo.js';
 import { type Revisions, revisionsNow } from './plan/revisions.js';
@@ -137,7 +137,8 @@ export async function observeOrigin(
       warnings: [],
     };
   // After a compaction or a restore, no member has that revision.
-  if (same === undefined && isOfCluster(backend, cluster.nodeAddresses)) return { losses: [], warnings: [] };
+  if (same === undefined && isFromCluster(backend, cluster.nodeAddresses))
+    return { losses: [], warnings: [] };
   const warning =
     same === undefined
       ? 'no member address in the snapshot matches these nodes: the snapshot is from another cluster, or predates an address change'
@@ -183,7 +184,11 @@ async function hashIfItAnswers(
     ),
   ]);
   if (!version.startsWith(`${etcdMinor}.`))
-    throw new EtcdError('other', admin.endpoint, `hashes from etcd ${version} and ${etcdMinor} are not comparable`);
+    throw new EtcdError(
+      'other',
+      admin.endpoint,
+      `hashes from etcd ${version} and ${etcdMinor} are not comparable`,
+    );
   return hashAt(admin, revision);
 }
 

@@ -1,10 +1,10 @@
 import { Fault, type OperationView } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import { fakeLink, finishedCluster } from '../../testing/fake-agents.js';
-import { shareMostAdvanced } from './quarantine-snapshot.js';
+import { bootstrappedTestCluster, fakeLink } from '../../testing/fake-agents.js';
+import { distributeLatestSnapshot } from './quarantine-snapshot.js';
 
 it('sources are tried by term and index, and never one that could lack an acknowledged write', async () => {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   const logs = [
     { term: '2', index: '50' },
     { term: '3', index: '9' },
@@ -23,7 +23,7 @@ it('sources are tried by term and index, and never one that could lack an acknow
   );
   const readdressing = { topology: '', sources: ['n0', 'n1', 'n2'], quorum: 2 };
   await expect(
-    shareMostAdvanced(cluster.state, { ...record, readdressing }, links, { note() {} }),
+    distributeLatestSnapshot(cluster.state, { ...record, readdressing }, links, { note() {} }),
   ).rejects.toThrow('every acknowledged write');
   expect(tried).toEqual(['n2', 'n2', 'n1']);
 });

@@ -5,7 +5,7 @@ import { Fault } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { PhaseReport } from '../../base/progress.js';
-import { onEvery } from '../../cluster/link/connect.js';
+import { runOnAllAgents } from '../../cluster/link/connect.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { fetchSnapshot } from '../../cluster/link/fetch-file.js';
@@ -45,7 +45,7 @@ export async function withQuarantineSnapshot<T>(
  * Sends every node a snapshot with all acknowledged writes. The most advanced log of any quorum has them, so a source that
  * fails is skipped as long as a quorum remains.
  */
-export async function shareMostAdvanced(
+export async function distributeLatestSnapshot(
   state: StateDir,
   { bootstrapId: operation, readdressing }: Pick<ClusterRecord, 'bootstrapId' | 'readdressing'>,
   agents: readonly NodeLink[],
@@ -54,7 +54,7 @@ export async function shareMostAdvanced(
   const { sources, quorum } = readdressing!;
   const links = agents.map(waitingWhileBusy);
   const voters = links.filter(({ nodeAddress }) => sources.includes(nodeAddress.name));
-  const views = await onEvery(voters, (link) => link.call('operation.look', { operation }));
+  const views = await runOnAllAgents(voters, (link) => link.call('operation.look', { operation }));
   const logs = views
     .flatMap(({ quarantine }, at) =>
       quarantine?.log === undefined ? [] : [{ link: voters[at]!, log: quarantine.log }],

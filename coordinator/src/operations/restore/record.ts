@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
-import { type ClusterOperation, type FormerCluster, formerClustersMax } from '@etcd-agent/protocol';
+import { type ClusterOperation, type PreviousCluster, previousClustersMax } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { recordFileBefore } from '../../cluster/core/cluster-record.js';
@@ -19,7 +19,7 @@ type Undigested = Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSh
  * Describes a new cluster at the same addresses. A fresh token gives it IDs that no earlier cluster had.
  * `operation.nodes` are the initial members; the other nodes join later. The operation ID becomes the bootstrap ID.
  */
-export function recordOfRestore(
+export function buildRestoreRecord(
   before: ClusterRecord,
   nodeAddresses: readonly NodeAddress[],
   clusterName: string,
@@ -51,13 +51,19 @@ export function recordOfRestore(
 }
 
 /** Returns the record from before the restore, with the restored cluster added to `previous`. */
-export function recordOfUndo(
+export function buildUndoRecord(
   before: ClusterRecord,
   former: ClusterRecord,
   operation: Extract<ClusterOperation, { kind: 'undo' }>,
   more: Pick<ClusterRecord, 'etcdVersion' | 'revisions' | 'switchTo'>,
 ): Undigested {
-  const { generation: _, specsSha256: __, settingsSha256: ___, rollout: ____, ...rest } = endedRecord(former);
+  const {
+    generation: _,
+    specsSha256: __,
+    settingsSha256: ___,
+    rollout: ____,
+    ...rest
+  } = withOperationCleared(former);
   const known = [...formerOf(before), ...former.previous].filter(
     ({ clusterId }) => clusterId !== former.clusterId,
   );
@@ -65,7 +71,7 @@ export function recordOfUndo(
     ...rest,
     ...more,
     ...pinsOf(before),
-    previous: unique(known).slice(0, formerClustersMax),
+    previous: unique(known).slice(0, previousClustersMax),
     underWay: operation,
   };
 }
@@ -76,7 +82,7 @@ function pinsOf({ pinsKeys }: ClusterRecord): Pick<ClusterRecord, 'pinsKeys'> {
 }
 
 /** Returns the record with the in-progress operation cleared. */
-export function endedRecord({
+export function withOperationCleared({
   underWay: _,
   switchTo: __,
   readdressing: ___,
@@ -85,11 +91,11 @@ export function endedRecord({
   return record;
 }
 
-function formerOf({ bootstrapId, clusterId, previous }: ClusterRecord): FormerCluster[] {
-  return unique([{ bootstrapId, clusterId }, ...previous]).slice(0, formerClustersMax);
+function formerOf({ bootstrapId, clusterId, previous }: ClusterRecord): PreviousCluster[] {
+  return unique([{ bootstrapId, clusterId }, ...previous]).slice(0, previousClustersMax);
 }
 
-function unique(clusters: readonly FormerCluster[]): FormerCluster[] {
+function unique(clusters: readonly PreviousCluster[]): PreviousCluster[] {
   return clusters.filter(
     (each, at) => clusters.findIndex(({ clusterId }) => clusterId === each.clusterId) === at,
   );

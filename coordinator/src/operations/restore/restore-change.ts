@@ -5,7 +5,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { expectedAuth } from '../../cluster/core/auth-drift.js';
-import { finishedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { requireBootstrappedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { KnownAuth } from '../../cluster/core/plan/authentication.js';
@@ -13,7 +13,7 @@ import type { Reached } from '../../cluster/link/connect.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { rehearse } from '../rehearsal/rehearse.js';
 import type { Change, Outline, Scope, Steps } from '../runner/change.js';
-import { isTooOldFor, readSnapshot, refuseNewer } from '../snapshots/snapshot-file.js';
+import { isTooOldFor, readSnapshot, refuseNewerSnapshot } from '../snapshots/snapshot-file.js';
 import { linksOf, observeForRestore, observeOrigin } from './observe.js';
 import { authWarnings } from './plan/authentication.js';
 import type { RestoreEtcd } from './plan/choose-etcd.js';
@@ -22,7 +22,7 @@ import { requireRestorable } from './plan/plan-restore.js';
 import { revisionsAfter, stopWatchersFirst } from './plan/revisions.js';
 import type { RestorableFile } from './restorable-file.js';
 import { recordAuth, restoreCluster } from './restore-cluster.js';
-import { keepEtcdBefore, observeRestoreEtcd } from './restore-etcd.js';
+import { observeRestoreEtcd, savePreviousEtcd } from './restore-etcd.js';
 import type { OperationResult } from './run-operation.js';
 import { auditOperation, restoreCommand } from './run-operation.js';
 import { resendWhereMissing, sendAndTest } from './send-and-test.js';
@@ -81,9 +81,8 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
     });
     if (this.tested === undefined) {
       requireRestorable(await progress.phase('Inspect the nodes', observeFacts), refused);
-      const content = await progress.phase(
-        `Send the snapshot to ${nodes.join(', ')} and test it`,
-        (report) => sendAndTest(file, links, report, etcd.change?.program),
+      const content = await progress.phase(`Send the snapshot to ${nodes.join(', ')} and test it`, (report) =>
+        sendAndTest(file, links, report, etcd.change?.program),
       );
       this.tested = { content, ...(await observeOrigin(cluster, file, content)) };
     } else await resendWhereMissing(file, links, progress);
@@ -143,7 +142,9 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
     const { id } = audited;
     const { change } = etcd;
     if (change !== undefined)
-      await audited.step('record the installed etcd version', () => keepEtcdBefore(cluster.state, id, change.from));
+      await audited.step('record the installed etcd version', () =>
+        savePreviousEtcd(cluster.state, id, change.from),
+      );
     await recordAuth(cluster, observed.auth.before, audited);
     const snapshot = { sha256: file.sha256, bytes: file.bytes, bumpRevision };
     return restoreCluster(
@@ -165,7 +166,7 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
  */
 export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);
-  return record?.readdressing === undefined ? finishedRecord(cluster) : record;
+  return record?.readdressing === undefined ? requireBootstrappedRecord(cluster) : record;
 }
 
 function refuseSnapshotVersion(file: RestorableFile, { version, change }: RestoreEtcd): void {
@@ -175,5 +176,5 @@ function refuseSnapshotVersion(file: RestorableFile, { version, change }: Restor
       what: `${file.path} was written by a newer etcd than ${version.text}, the version specified in the topology`,
       ...refusals.snapshotAfterUpgrade(),
     });
-  refuseNewer(file, version);
+  refuseNewerSnapshot(file, version);
 }

@@ -7,7 +7,7 @@ import { recordAuthBeforeRestore } from '../../cluster/core/auth-drift.js';
 import type { KnownAuth } from '../../cluster/core/plan/authentication.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Revisions } from './plan/revisions.js';
-import { recordBefore, recordOfRestore, recordOfUndo } from './record.js';
+import { buildRestoreRecord, buildUndoRecord, recordBefore } from './record.js';
 import { beginRecord, type OperationContext, type OperationResult, runOperation } from './run-operation.js';
 
 export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdressing'> {
@@ -30,7 +30,7 @@ export async function restoreCluster(
 ): Promise<OperationResult> {
   const { before, operation, ...more } = order;
   const { topology, nodeAddresses } = context.cluster;
-  const next = recordOfRestore(before, nodeAddresses, topology.name, operation, noted(more));
+  const next = buildRestoreRecord(before, nodeAddresses, topology.name, operation, noted(more));
   const record = await context.audited.step('record the new cluster', () =>
     beginRecord(context.cluster, before, next, context.reached),
   );
@@ -49,7 +49,7 @@ export async function undoRestore(
     beginRecord(
       context.cluster,
       before,
-      recordOfUndo(before, former, operation, noted(more)),
+      buildUndoRecord(before, former, operation, noted(more)),
       context.reached,
     ),
   );

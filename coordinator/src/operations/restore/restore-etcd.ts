@@ -9,7 +9,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { ClusterRecord, EtcdPrograms } from '../../store/state/records.js';
 import { etcdProgramsSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { sendForLater } from '../etcd-install/install-on.js';
+import { stageEtcdOnNodes } from '../etcd-install/install-on-nodes.js';
 import { chooseEtcd, type EtcdBinary, type RestoreEtcd } from './plan/choose-etcd.js';
 
 /**
@@ -41,19 +41,19 @@ export async function observeRestoreEtcd(
   // Level 1 agents cannot stage a file, so their etcd has never been upgraded from one.
   if ([...levels.values()].includes(1)) return choose();
   const version = await progress.phase('Send etcd to the hosts', (report) =>
-    sendForLater(state, links, install.sha256, report),
+    stageEtcdOnNodes(state, links, install.sha256, report),
   );
   const etcd = choose({ program: install.sha256, version: parseEtcdVersion(version)! });
   if (etcd.change !== undefined) requireAgents(levels, 3, `a restore that downgrades to etcd ${version}`);
   return etcd;
 }
 
-export function keepEtcdBefore(state: StateDir, operation: string, programs: EtcdPrograms): Promise<void> {
+export function savePreviousEtcd(state: StateDir, operation: string, programs: EtcdPrograms): Promise<void> {
   return state.writeJson(programs, fileOf(operation));
 }
 
 /** Returns undefined if that restore did not change the etcd version. */
-export function etcdBefore(state: StateDir, operation: string): Promise<EtcdPrograms | undefined> {
+export function readPreviousEtcd(state: StateDir, operation: string): Promise<EtcdPrograms | undefined> {
   return state.json(etcdProgramsSchema, fileOf(operation));
 }
 

@@ -5,7 +5,7 @@ import { openCluster } from '../../cluster/core/open-cluster.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
 import { publish } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import { failureOf } from '../../cluster/link/connect.js';
+import { combineNodeFailures } from '../../cluster/link/connect.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Change } from '../runner/change.js';
 import { linksOf } from './observe.js';
@@ -32,7 +32,8 @@ export function resumeChange(
       const cluster = await openCluster(stateDir);
       const record = await bootstrappedRecord(cluster.state);
       const reached = await scope.agents(cluster, cluster.nodeAddresses);
-      if (record.underWay === undefined && reached.links.length === 0) throw failureOf(reached.failures);
+      if (record.underWay === undefined && reached.links.length === 0)
+        throw combineNodeFailures(reached.failures);
       return { cluster, record, reached };
     },
     plan: ({ record }) => record.underWay,

@@ -7,23 +7,23 @@ import { type ClusterOperation, Fault } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
-import type { Silent } from '../../cluster/core/ask-agents.js';
+import type { FailedAgent } from '../../cluster/core/ask-agents.js';
 import type { AuthDrift } from '../../cluster/core/auth-drift.js';
 import { authDrift } from '../../cluster/core/auth-drift.js';
-import { keepRecord } from '../../cluster/core/cluster-record.js';
+import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { publish, publishToAll } from '../../cluster/core/publish-specs.js';
 import { specDigests } from '../../cluster/core/specs.js';
-import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
+import { combineNodeFailures, type Reached, runOnAllAgents } from '../../cluster/link/connect.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { enrolledNodes } from '../../cluster/link/node-records.js';
 import type { Operation } from '../../store/audit/operation.js';
 import type { ClusterRecord, EtcdPrograms } from '../../store/state/records.js';
 import { checkMembers } from './check-members.js';
-import { shareMostAdvanced } from './quarantine-snapshot.js';
-import { endedRecord } from './record.js';
+import { distributeLatestSnapshot } from './quarantine-snapshot.js';
+import { withOperationCleared } from './record.js';
 
 /** The command that resumes an interrupted operation. It is stored in the record so that error messages can suggest it. */
 export const restoreCommand = 'coordinator restore --resume';
@@ -50,7 +50,7 @@ export interface OperationResult {
   readonly seen: ClusterView;
   readonly authDrift: AuthDrift | undefined;
   /** Nodes that missed the update and still use their previous member spec. */
-  readonly missed: readonly Silent[];
+  readonly missed: readonly FailedAgent[];
 }
 
 /** Writes the record that starts an operation and keeps a copy of the previous record. Does not notify the agents. */
@@ -70,7 +70,7 @@ export async function beginRecord(
   const generation = Math.max(before.generation, ...links.map(({ hello }) => hello.generation)) + 1;
   const record: ClusterRecord = { ...next, ...digests, generation };
   if (before.readdressing !== undefined) await state.write(before.readdressing.topology, 'cluster.yaml');
-  await keepRecord(state, record, 'new');
+  await saveClusterRecord(state, record, 'new');
   return record;
 }
 
@@ -86,7 +86,7 @@ export async function runOperation(
   const phase = <T>(title: string, run: Parameters<typeof progress.phase<T>>[1]) =>
     audited.step(title, () => progress.phase(title, run));
   const all = (title: string, act: (link: NodeLink) => Promise<unknown>, on: readonly NodeLink[] = links) =>
-    phase(title, () => goingOn(onEvery(on, act)));
+    phase(title, () => goingOn(runOnAllAgents(on, act)));
   const id = { operation: operation.id };
   const goingOn = <T>(step: Promise<T>) =>
     step.catch((error: unknown) => {
@@ -115,7 +115,9 @@ export async function runOperation(
       );
       if (readdressing !== undefined)
         await phase('Take a snapshot of the most advanced log', async (report) => {
-          const { sha256, bytes } = await goingOn(shareMostAdvanced(cluster.state, record, links, report));
+          const { sha256, bytes } = await goingOn(
+            distributeLatestSnapshot(cluster.state, record, links, report),
+          );
           const snapshot = { ...operation.snapshot, sha256, bytes };
           await announce({ ...record, readdressing: undefined, underWay: { ...operation, snapshot } });
         });
@@ -140,7 +142,7 @@ export async function runOperation(
     goingOn(checkMembers({ cluster, links: dataNodes, record, timeoutMs, report })),
   );
   return phase('Resume the agents', async () => {
-    const { record: next, missed } = await publish(cluster, endedRecord(record), reached);
+    const { record: next, missed } = await publish(cluster, withOperationCleared(record), reached);
     return {
       operation,
       record: next,
@@ -161,7 +163,7 @@ async function startQuorum(
   members: number,
 ): Promise<void> {
   const refusals: { nodeAddress: NodeLink['nodeAddress']; failure: Failure }[] = [];
-  await onEvery(links, async (link) => {
+  await runOnAllAgents(links, async (link) => {
     try {
       await start(link);
     } catch (error) {
@@ -169,7 +171,8 @@ async function startQuorum(
       refusals.push({ nodeAddress: link.nodeAddress, failure: nodeFailure(link.nodeAddress, error) });
     }
   });
-  if (refusals.length > 0 && links.length - refusals.length < quorum(members)) throw failureOf(refusals);
+  if (refusals.length > 0 && links.length - refusals.length < quorum(members))
+    throw combineNodeFailures(refusals);
 }
 
 /** Returns the links to the participating nodes. Throws Failure if any of them is unreachable. */
@@ -179,12 +182,12 @@ function linksTo(
   record: ClusterRecord,
 ): readonly NodeLink[] {
   const missing = failures.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
-  if (missing.length > 0) throw withCommand(failureOf(missing), record);
+  if (missing.length > 0) throw withCommand(combineNodeFailures(missing), record);
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
 
 /** Only a plain restore can be undone. A recovery starts without quorum, so there is no working cluster to return to. */
-export function canTakeBack(
+export function canUndoOperation(
   { kind, command }: ClusterOperation,
   { undoes }: Pick<ClusterRecord, 'undoes'>,
 ): boolean {
@@ -202,7 +205,7 @@ function withCommand(error: unknown, { underWay, undoes }: ClusterRecord): unkno
   const { next, ...parts } = error.parts;
   const goOn = refusals.restoreStopped({
     command: underWay.command,
-    canTakeBack: canTakeBack(underWay, { undoes }),
+    canTakeBack: canUndoOperation(underWay, { undoes }),
   });
   return new Failure(
     { ...parts, next: [...(next === undefined ? [] : [next]), goOn.next].join('\n') },

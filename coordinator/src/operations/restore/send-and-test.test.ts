@@ -2,11 +2,11 @@ import { writeFileSync } from 'node:fs';
 import type { SnapshotContent, StoredSnapshot } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
 import type { Progress } from '../../base/progress.js';
-import { fakeLink, finishedCluster } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster, fakeLink } from '../../testing/fake-agents.js';
 import { resendWhereMissing } from './send-and-test.js';
 
 it('a snapshot that was removed from a node while a person was asked is sent there again, and nowhere else', async () => {
-  const { cluster } = await finishedCluster();
+  const { cluster } = await bootstrappedTestCluster();
   const file = { path: cluster.state.file('a.db'), sha256: 'a'.repeat(64), bytes: 3 };
   writeFileSync(file.path, 'abc');
   const content = { revision: '7', keys: 1 } as SnapshotContent;

@@ -4,11 +4,11 @@ import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { byPercent, type PhaseReport, type Progress } from '../../base/progress.js';
-import { onEvery } from '../../cluster/link/connect.js';
+import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { openLocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
-import { testRestoreMsMax } from '../snapshots/trial-on-agent.js';
+import { testRestoreMsMax } from '../snapshots/test-restore-on-agent.js';
 import type { RestorableFile } from './restorable-file.js';
 
 /** The progress reporting interval, in percent. */
@@ -24,7 +24,7 @@ export async function sendAndTest(
 ): Promise<SnapshotContent> {
   const file = await openLocalFile(path, { sha256, bytes });
   try {
-    const tried = await onEvery(links, async (link) => {
+    const tried = await runOnAllAgents(links, async (link) => {
       const { name } = link.nodeAddress;
       const tell = byPercent(percentStep, (percent) =>
         report.note(`${name}: ${percent}% of ${sizeText(bytes)}`),
@@ -59,7 +59,7 @@ export async function resendWhereMissing(
   links: readonly NodeLink[],
   progress: Progress,
 ): Promise<void> {
-  const kept = await onEvery(links, (link) => link.call('snapshot.list', {}));
+  const kept = await runOnAllAgents(links, (link) => link.call('snapshot.list', {}));
   const lacking = links.filter((_, at) => !kept[at]!.snapshots.some(({ sha256 }) => sha256 === file.sha256));
   if (lacking.length === 0) return;
   const names = lacking.map(({ nodeAddress }) => nodeAddress.name).join(', ');

@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
-import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testing/fake-agents.js';
 import { undoByRestoring } from './undo-by-restoring.js';
 
 it('snapshots of undoings that were cut short do not fill the disk of the coordinator', async () => {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   const before = await cluster.state.names();
   for (const end of ['', '.part']) await cluster.state.write('x', `undo-${randomUUID()}.snapshot.db${end}`);
   const carried = {
     cluster,
-    reached: reachedOf(cluster.nodeAddresses.map((nodeAddress) => fakeLink(nodeAddress, {}))),
+    reached: fakeConnections(cluster.nodeAddresses.map((nodeAddress) => fakeLink(nodeAddress, {}))),
     progress: { phase: (_title: string, run: (report: never) => never) => run(undefined as never) },
     audited: { step: (_name: string, run: () => never) => run() },
     timeoutMs: 1_000,

@@ -4,7 +4,7 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { expectedAuth } from '../../cluster/core/auth-drift.js';
 import { oldestInstalled } from '../../cluster/core/etcd-versions.js';
-import { refuseWhileUnderWay, wantedNodes } from '../../cluster/core/finished-record.js';
+import { refuseDuringRestore, wantedNodes } from '../../cluster/core/finished-record.js';
 import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
@@ -17,7 +17,7 @@ import { planUndo } from './plan/plan-undo.js';
 import { stopWatchersFirst } from './plan/revisions.js';
 import { bootstrappedRecord, hasMovedSince, recordBefore } from './record.js';
 import { recordAuth, undoRestore } from './restore-cluster.js';
-import { etcdBefore } from './restore-etcd.js';
+import { readPreviousEtcd } from './restore-etcd.js';
 import type { OperationResult } from './run-operation.js';
 import { auditOperation, isUndoing, restoreCommand } from './run-operation.js';
 import { undoByRestoring, undoRefused } from './undo-by-restoring.js';
@@ -82,7 +82,7 @@ async function observe(scope: Scope, stateDir: string, without: readonly string[
   for (const node of without) nodeAddressOf(cluster, node, 'restore undo --without');
   const record = await bootstrappedRecord(state);
   // An interrupted undo is resumed; only a different set of nodes needs a new plan.
-  if (isUndoing(record) && without.length === 0) refuseWhileUnderWay(record);
+  if (isUndoing(record) && without.length === 0) refuseDuringRestore(record);
   const of = await restoreOf(state, record);
   const former = await recordBefore(state, of);
   const reached = await scope.agents(cluster, nodeAddresses);
@@ -92,7 +92,7 @@ async function observe(scope: Scope, stateDir: string, without: readonly string[
     observeForUndo(cluster, of, former, reached),
     observeRevisions(cluster, record, reached),
     oldestInstalled(reached, taking, record),
-    etcdBefore(state, of),
+    readPreviousEtcd(state, of),
   ]);
   const facts: UndoFacts = {
     nodes,

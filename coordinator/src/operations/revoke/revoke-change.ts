@@ -3,8 +3,8 @@ import { serialsOf } from '@etcd-agent/pki';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
-import { askAgents, ofWanted, type Silent } from '../../cluster/core/ask-agents.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
+import { askAgents, type FailedAgent, ignoreRemovedNodeFailures } from '../../cluster/core/ask-agents.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -26,7 +26,7 @@ interface Observed extends RevokeFacts {
 export function revokeChange(
   { stateDir }: CommandContext,
   target: RevokeTarget,
-): Change<Observed, RevokePlan, readonly Silent[]> {
+): Change<Observed, RevokePlan, readonly FailedAgent[]> {
   const which = target.kind === 'operator' ? '--operator' : shellWord(target.which);
   return {
     action: 'certs revoke',
@@ -62,9 +62,11 @@ async function observe(scope: Scope, cluster: Cluster, target: RevokeTarget): Pr
   const { state, nodeAddresses } = cluster;
   const record = (await readClusterRecord(state)) ?? { unwanted: [] as string[] };
   // A node whose member was removed gets the lists too, because `member replace` can bring it back.
-  const reached = ofWanted(await scope.agents(cluster, nodeAddresses), record);
+  const reached = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
   const nodes = nodeAddresses.map(({ name }) => name).filter((name) => !record.unwanted.includes(name));
-  const { answered } = await askAgents(reached, (link) => unlessUnknown(link.call('pki.revocations', {})));
+  const { answered } = await askAgents(reached, (link) =>
+    ignoreUnknownMethod(link.call('pki.revocations', {})),
+  );
   const older = nodes.filter((node) =>
     answered.some(({ nodeAddress, value }) => nodeAddress.name === node && value === undefined),
   );

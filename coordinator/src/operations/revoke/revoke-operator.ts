@@ -14,7 +14,7 @@ import {
   revokePreviousOperatorKeys,
 } from '../../store/ca/ledger.js';
 import { rehearseOnMembers } from '../certificates/rehearse-chains.js';
-import { replaceOperatorKey } from '../certificates/renew-own.js';
+import { replaceOperatorKey } from '../certificates/renew-local.js';
 import type { Steps } from '../runner/change.js';
 
 export async function revokeOperator(cluster: Cluster, operation: Steps): Promise<void> {

@@ -17,7 +17,7 @@ const againMs = 1_000;
 export const quickHashBytesMax = 64 * 1024 ** 2;
 
 /** Throws Failure if the keys differ. Databases above `bytesMax` are not compared. */
-export async function refuseDifferentKeys(
+export async function requireConsistentData(
   { members }: ClusterState,
   credentials: AdminCredentials,
   clock: Clock,

@@ -1,7 +1,7 @@
 import type { Clock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
 import type { MemberState } from '../../cluster/core/plan/member-states.js';
-import { untilBack } from './reboot-host.js';
+import { waitForHostReboot } from './reboot-host.js';
 
 const member = { node: 'n1', endpoint: '', healthy: false, answers: false, why: 'refused' } as MemberState;
 
@@ -20,7 +20,7 @@ async function boot(starts: readonly [number, string | undefined][], healthyAfte
     ...{ listed: [], alarms: [] },
   });
   const agentStart = async () => starts.findLast(([afterS]) => ms / 1_000 >= afterS)?.[1];
-  const failure = await untilBack({ member, observe, clock, agentStart, before: 'first' }).then(
+  const failure = await waitForHostReboot({ member, observe, clock, agentStart, before: 'first' }).then(
     () => undefined,
     (error: Error) => error,
   );

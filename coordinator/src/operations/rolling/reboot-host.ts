@@ -5,7 +5,7 @@ import { Failure } from '../../base/failure.js';
 import { onAgent, withAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
-import { askForRestart, type RestartMember, waitUntilServing } from './restart-member.js';
+import { type RestartMember, requestMemberRestart, waitUntilServing } from './restart-member.js';
 
 /** Physical servers can spend minutes on memory tests before booting. */
 const bootMsMax = 20 * 60_000;
@@ -28,12 +28,12 @@ export async function rebootHost(cluster: Cluster, order: RestartMember): Promis
       .then((seen) => seen?.agent.startedAt)
       .catch(() => undefined);
   const before = await agentStart();
-  await askForRestart(order, true);
-  await untilBack({ member, observe, clock, agentStart, before });
+  await requestMemberRestart(order, true);
+  await waitForHostReboot({ member, observe, clock, agentStart, before });
   return onAgent(cluster, nodeAddress, (reopened) => waitUntilServing({ ...order, link: reopened }));
 }
 
-export interface Boot extends Pick<RestartMember, 'member' | 'observe' | 'clock'> {
+export interface RebootWaitOptions extends Pick<RestartMember, 'member' | 'observe' | 'clock'> {
   /** Returns undefined while the agent is unreachable. */
   readonly agentStart: () => Promise<string | undefined>;
   /** The agent's start time before the reboot. */
@@ -41,7 +41,13 @@ export interface Boot extends Pick<RestartMember, 'member' | 'observe' | 'clock'
 }
 
 /** Throws Failure if the host does not shut down, does not come back, or comes back with an unhealthy member. */
-export async function untilBack({ member, observe, clock, agentStart, before }: Boot): Promise<void> {
+export async function waitForHostReboot({
+  member,
+  observe,
+  clock,
+  agentStart,
+  before,
+}: RebootWaitOptions): Promise<void> {
   const beganMs = clock.monotonicMs();
   const { end, why } = await observeUntil(
     async () => {

@@ -6,7 +6,7 @@ import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
 import { isPending, pendingText } from '../../cluster/core/plan/pending.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
@@ -54,7 +54,7 @@ export class RestartRejected extends Failure {}
  * Asks the agent to restart etcd or reboot the host, subject to the agent's own safety checks. Throws Failure if it
  * refuses.
  */
-export async function askForRestart(
+export async function requestMemberRestart(
   { link, member, generation, clock, stopsService, program, repair }: Omit<RestartMember, 'observe'>,
   wholeHost = false,
 ): Promise<void> {
@@ -92,7 +92,7 @@ export async function askForRestart(
 
 /** Returns the cluster state once the member is serving. */
 export async function restartMember(order: RestartMember): Promise<ClusterState> {
-  await askForRestart(order);
+  await requestMemberRestart(order);
   await order.waitForPort?.();
   return waitUntilServing(order);
 }
@@ -119,7 +119,7 @@ export async function waitUntilServing({
     const { healthy = false, why = 'etcd is not responding' } =
       state.members.find((each) => each.node === node) ?? {};
     const [trial, seen] = await Promise.all([
-      unlessUnknown(link.call('etcd.trial', {})),
+      ignoreUnknownMethod(link.call('etcd.trial', {})),
       link.call('node.observe', { etcd: 'leave' }),
     ]).catch(() => []);
     const nowMs = clock.monotonicMs();

@@ -11,7 +11,7 @@ import { Failure } from '../../base/failure.js';
 import { agentLevel, agentLevels } from '../../cluster/core/agent-level.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
-import { entryOf } from '../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../cluster/core/plan/member-entry.js';
 import type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
 import { isUpgrade } from '../../cluster/core/plan/pending.js';
 import type { Reached } from '../../cluster/link/connect.js';
@@ -19,7 +19,13 @@ import type { Operation } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { syncRevocations } from '../certificates/revocation.js';
-import { quickHashBytesMax, refuseDifferentKeys } from './compare-keys.js';
+import { quickHashBytesMax, requireConsistentData } from './compare-keys.js';
+import {
+  beginMemberUpdate,
+  completeMemberUpdate,
+  readRolloutCheckpoint,
+  rollBackMemberUpdate,
+} from './member-update.js';
 import { observeForQuota } from './observe-restarts.js';
 import { oneMemberAtATime } from './one-member-at-a-time.js';
 import { refuseQuota } from './plan/quota-rules.js';
@@ -27,8 +33,7 @@ import { rebootHost } from './reboot-host.js';
 import { type RestartMember, RestartRejected, restartMember, waitUntilServing } from './restart-member.js';
 import { soak, watchCanary } from './soak.js';
 import { connectWith } from './transfer-leadership.js';
-import { beforeTurn, completeTurn, giveTurn, withdrawTurn } from './turn.js';
-import { updateEntry } from './update-entry.js';
+import { updateMemberPeerURL } from './update-peer-url.js';
 
 export interface Canary {
   readonly node: string;
@@ -126,17 +131,17 @@ class Rollout {
         // the agents' own consistency check.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
         const bytesMax = versions.size > 1 ? comparedBytesMax : quickHashBytesMax;
-        await refuseDifferentKeys(after, this.stored.credentials, systemClock, bytesMax);
+        await requireConsistentData(after, this.stored.credentials, systemClock, bytesMax);
       }),
     );
   }
 
   private async takeTurn(members: readonly MemberState[], state: ClusterState): Promise<ClusterState> {
     const { topology, reached } = this.order;
-    const before = await beforeTurn(this.stored);
+    const before = await readRolloutCheckpoint(this.stored);
     let isRequested = false;
     try {
-      if (topology !== undefined) await giveTurn(before, members, topology, reached);
+      if (topology !== undefined) await beginMemberUpdate(before, members, topology, reached);
       await this.reload();
       await this.updateEntries(members, state);
       await this.updateRevocations(members.map(({ node }) => node));
@@ -145,7 +150,7 @@ class Rollout {
       // Without a quorum, the member list could not be updated beforehand.
       await this.updateEntries(members, after!);
       if (topology !== undefined)
-        await completeTurn(
+        await completeMemberUpdate(
           this.stored,
           members.map(({ node }) => node),
         );
@@ -159,15 +164,15 @@ class Rollout {
       // Do not roll back if the agent is unreachable. It may have the new spec, and its member would then start at an
       // address missing from the state directory.
       if (!(await agentLevels(reached)).has(members[0]!.node)) throw error;
-      await withdrawTurn(before, reached);
+      await rollBackMemberUpdate(before, reached);
       await this.reload();
       // In a resumed run, the stored state still has the rejected peer URL, so take the last working URL from the
       // member list.
       const address = this.stored.nodeAddresses.find(({ name }) => name === members[0]!.node)!;
-      const peerURL = entryOf(address, state.listed)?.peerURLs[0] ?? address.peerURL;
+      const peerURL = findMemberEntry(address, state.listed)?.peerURLs[0] ?? address.peerURL;
       const now = await this.observe();
       if (now.members.some(({ healthy }) => healthy))
-        await updateEntry(now, { ...address, peerURL }, this.stored.credentials);
+        await updateMemberPeerURL(now, { ...address, peerURL }, this.stored.credentials);
       throw error;
     }
   }
@@ -208,7 +213,7 @@ class Rollout {
     if (!state.members.some(({ healthy }) => healthy)) return;
     for (const address of this.stored.nodeAddresses)
       if (members.some(({ node }) => node === address.name))
-        await updateEntry(state, address, this.stored.credentials);
+        await updateMemberPeerURL(state, address, this.stored.credentials);
   }
 
   private refuseNewAlarms({ alarms, members }: ClusterState): void {

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { setTypedWords } from '../../base/advice/coordinator.js';
+import { setCommandArgs } from '../../base/advice/coordinator.js';
 import type { Terminal } from '../../base/context.js';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { readAuditLog, runningCommand } from '../../store/audit/audit-log.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { finishedCluster } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import type { Change, RunOptions } from './change.js';
 import { runChange } from './run-change.js';
 
@@ -17,7 +17,7 @@ let shown: string[];
 let steps: string[];
 
 beforeEach(async () => {
-  ({ state } = (await finishedCluster()).cluster);
+  ({ state } = (await bootstrappedTestCluster()).cluster);
   [phases, shown, steps] = [[], [], ['restart n0']];
 });
 
@@ -178,8 +178,8 @@ describe('confirmation', () => {
   });
 
   it('prints the flags that a script needs', async () => {
-    setTypedWords(['test']);
-    onTestFinished(() => setTypedWords([]));
+    setCommandArgs(['test']);
+    onTestFinished(() => setCommandArgs([]));
     const needs = (flags: string) => ({ parts: { exit: 'usage', next: `coordinator test ${flags}` } });
     await expect(run({})).rejects.toMatchObject(needs('--yes'));
     for (const yes of [true, false])

@@ -4,23 +4,23 @@
  */
 import { FileError } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';
-import { finishedRecord } from '../../cluster/core/finished-record.js';
+import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { runAudited } from '../../store/audit/operation.js';
-import type { WhatToTake } from './take-snapshot.js';
-import { type Taken, takeSnapshot, verifyTaken } from './take-snapshot.js';
+import type { TakeSnapshotRequest } from './take-snapshot.js';
+import { type TakenSnapshot, takeSnapshot, verifyTakenSnapshot } from './take-snapshot.js';
 
 export async function backUp(
   { stateDir, progress, cancellation }: CommandContext,
-  request: WhatToTake & { readonly verify: boolean },
-): Promise<Taken> {
+  request: TakeSnapshotRequest & { readonly verify: boolean },
+): Promise<TakenSnapshot> {
   const cluster = await openCluster(stateDir);
-  await finishedRecord(cluster);
+  await requireBootstrappedRecord(cluster);
   const plan = [
     `save a snapshot ${request.from === undefined ? 'from a healthy member, preferably a follower' : `from ${request.from}`}`,
     ...(request.verify ? ['test the restore on an agent'] : []),
   ];
-  let whole: Taken | undefined;
+  let whole: TakenSnapshot | undefined;
   return runAudited(
     cluster.state,
     { action: 'snapshot save', plan },
@@ -31,7 +31,9 @@ export async function backUp(
           return whole;
         }),
       );
-      return request.verify ? operation.step('verify', () => verifyTaken(cluster, saved, progress)) : saved;
+      return request.verify
+        ? operation.step('verify', () => verifyTakenSnapshot(cluster, saved, progress))
+        : saved;
     },
     ({ file, node, revision, keys, bytes, sha256 }) => ({ file, node, revision, keys, bytes, sha256 }),
   ).catch((error: unknown) => {

@@ -5,8 +5,8 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import { silentContext } from '../../base/context.js';
 import * as connect from '../../cluster/link/connect.js';
 import * as authority from '../../store/ca/authority.js';
-import { noteSaved } from '../../store/state/saved-snapshots.js';
-import { finishedCluster } from '../../testing/fake-agents.js';
+import { tryUpdateSnapshotIndex } from '../../store/state/saved-snapshots.js';
+import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { runChange } from '../runner/run-change.js';
 import { pruneChange } from './prune.js';
 
@@ -20,7 +20,7 @@ beforeEach(() => {
 
 /** Prunes the older of two verified snapshots. `meanwhile` runs while the prompt is open, before the operator confirms. */
 async function prune(meanwhile: (newer: string) => void, underWay?: object) {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   await cluster.state.writeJson({ ...record, underWay }, 'bootstrap.json');
   const [older, newer] = ['older', 'newer'].map((name) => cluster.state.file(`${name}.db`)) as [
     string,
@@ -34,7 +34,7 @@ async function prune(meanwhile: (newer: string) => void, underWay?: object) {
     writeFileSync(file, 'x');
     const at = `2026-01-0${day + 1}T00:00:00.000Z`;
     const note = { file, node: 'n0', at, revision: '7', keys: 1, bytes: 1, sha256: `${day}`.repeat(64) };
-    await noteSaved(cluster.state, 'test', (notes) => [
+    await tryUpdateSnapshotIndex(cluster.state, 'test', (notes) => [
       ...notes,
       { ...note, verified: { at, on: 'n0', content } },
     ]);

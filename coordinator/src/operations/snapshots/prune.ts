@@ -4,15 +4,15 @@ import { type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import type { Answers } from '../../cluster/core/ask-agents.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
-import { refuseWhileUnderWay } from '../../cluster/core/finished-record.js';
+import { refuseDuringRestore } from '../../cluster/core/finished-record.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import {
-  changeSaved,
-  isThere,
-  type SavedSnapshotNote,
+  type SavedSnapshotEntry,
   savedSnapshots,
+  snapshotFileExists,
+  updateSnapshotIndex,
 } from '../../store/state/saved-snapshots.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { Change } from '../runner/change.js';
@@ -24,14 +24,14 @@ export interface PruneRequest {
 
 /** A snapshot to delete, and its location. */
 export type PrunedSnapshot =
-  | ({ readonly where: 'here' } & SavedSnapshotNote)
+  | ({ readonly where: 'here' } & SavedSnapshotEntry)
   | ({ readonly where: string; readonly file: string } & StoredSnapshot);
 
 interface Observed
   extends Answers<{ readonly link: NodeLink; readonly snapshots: readonly StoredSnapshot[] }> {
   readonly state: StateDir;
   /** Only files that still exist. */
-  readonly saved: readonly SavedSnapshotNote[];
+  readonly saved: readonly SavedSnapshotEntry[];
   readonly nowMs: number;
 }
 
@@ -45,13 +45,13 @@ export function pruneChange(
       const cluster = await openCluster(stateDir);
       const { state, nodeAddresses } = cluster;
       // An interrupted restore needs its snapshot in order to resume.
-      refuseWhileUnderWay(await readClusterRecord(state));
+      refuseDuringRestore(await readClusterRecord(state));
       const answers = await askAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
         link,
         ...(await link.call('snapshot.list', {})),
       }));
       const notes = await savedSnapshots(state);
-      const exists = await Promise.all(notes.map(isThere));
+      const exists = await Promise.all(notes.map(snapshotFileExists));
       return { ...answers, state, saved: notes.filter((_, at) => exists[at]), nowMs: Date.now() };
     },
     plan: ({ saved, answered, nowMs }) => [
@@ -65,7 +65,9 @@ export function pruneChange(
     ],
     outline: (snapshots) => ({
       steps: snapshots.map(stepOf),
-      confirmation: { question: `Remove ${snapshots.length} ${snapshots.length === 1 ? 'snapshot' : 'snapshots'}?` },
+      confirmation: {
+        question: `Remove ${snapshots.length} ${snapshots.length === 1 ? 'snapshot' : 'snapshots'}?`,
+      },
     }),
     async execute(snapshots, observed, operation) {
       for (const snapshot of snapshots)
@@ -85,7 +87,7 @@ async function remove(snapshot: PrunedSnapshot, { state, answered }: Observed): 
     return;
   }
   await unlink(snapshot.file);
-  await changeSaved(state, 'coordinator snapshot prune', (notes) =>
+  await updateSnapshotIndex(state, 'coordinator snapshot prune', (notes) =>
     notes.filter(({ file }) => file !== snapshot.file),
   );
 }

@@ -14,7 +14,7 @@ import { backendOf } from './snapshot-file.js';
 const stallMsMax = 30_000;
 const callMsMax = 10_000;
 
-export interface SaveOrder {
+export interface SaveSnapshotRequest {
   readonly endpoint: string;
   readonly node: string;
   readonly credentials: AdminCredentials;
@@ -37,7 +37,7 @@ export interface SavedSnapshot {
 }
 
 /** Also works without quorum, in which case it saves the member's local data. Throws Failure on error. */
-export async function saveSnapshot(order: SaveOrder): Promise<SavedSnapshot> {
+export async function saveSnapshot(order: SaveSnapshotRequest): Promise<SavedSnapshot> {
   const { endpoint, node, credentials, directory } = order;
   const at = new Date().toISOString();
   const client = await connectSnapshots({ endpoint, ...credentials, deadlineMs: callMsMax }, grpcStream);
@@ -70,7 +70,7 @@ export async function saveSnapshot(order: SaveOrder): Promise<SavedSnapshot> {
 async function receive(
   chunks: ReturnType<Awaited<ReturnType<typeof connectSnapshots>>['snapshot']>,
   growing: PartialFile,
-  { directory, onProgress }: SaveOrder,
+  { directory, onProgress }: SaveSnapshotRequest,
 ): Promise<void> {
   let received = 0;
   for await (const { pieces, remainingBytes } of chunks) {
@@ -103,7 +103,7 @@ function cutShort(node: string, bytes: number): Failure {
   });
 }
 
-function asFailure(error: unknown, { node, endpoint, directory, signal }: SaveOrder): unknown {
+function asFailure(error: unknown, { node, endpoint, directory, signal }: SaveSnapshotRequest): unknown {
   if (signal?.aborted === true) return interrupted;
   if (error instanceof FileError && (error.code === 'ENOSPC' || error.code === 'EDQUOT'))
     return new Failure(

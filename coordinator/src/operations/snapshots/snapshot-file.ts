@@ -43,7 +43,10 @@ export async function checkSnapshotFile(
       ...refusals.noSuchSnapshot(),
     });
   if (status.size > snapshotBytesMax)
-    throw new Failure({ exit: 'usage', what: `${path} is too large to be a snapshot (${status.size} bytes)` });
+    throw new Failure({
+      exit: 'usage',
+      what: `${path} is too large to be a snapshot (${status.size} bytes)`,
+    });
   const digest = new SnapshotDigest();
   await readChunks(path, (chunk) => {
     digest.update(chunk);
@@ -51,10 +54,7 @@ export async function checkSnapshotFile(
   });
   const { seal, ...sum } = digest.sum();
   if (seal === 'wrong')
-    throw damaged(
-      path,
-      'its SHA-256 checksum does not match: the file is corrupt or truncated',
-    );
+    throw damaged(path, 'its SHA-256 checksum does not match: the file is corrupt or truncated');
   return { path, ...sum, seal, backend: await backendOf(path) };
 }
 
@@ -84,7 +84,7 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
  * Whether a member in the snapshot shares a peer URL with one of these nodes. IDs cannot be used, because every repair
  * and restore changes them.
  */
-export function isOfCluster({ members }: Backend, nodeAddresses: readonly NodeAddress[]): boolean {
+export function isFromCluster({ members }: Backend, nodeAddresses: readonly NodeAddress[]): boolean {
   const urls = new Set(nodeAddresses.map(({ peerURL }) => peerURL));
   return members.some(({ peerURLs }) => peerURLs.some((url) => urls.has(url)));
 }
@@ -93,7 +93,7 @@ export function isOfCluster({ members }: Backend, nodeAddresses: readonly NodeAd
  * Throws Failure if a newer minor version wrote the snapshot. An older etcd might start with such data without fully
  * understanding it.
  */
-export function refuseNewer(
+export function refuseNewerSnapshot(
   { path, backend }: Pick<SnapshotFile, 'path' | 'backend'>,
   ours: EtcdVersion,
 ): void {

@@ -7,16 +7,16 @@ import { Failure } from '../../base/failure.js';
 import { byPercent, type Progress } from '../../base/progress.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
-import { noteSaved, type SavedSnapshotNote } from '../../store/state/saved-snapshots.js';
+import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../store/state/saved-snapshots.js';
 import { findSource } from './find-source.js';
 import type { Source } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
-import { testRestoreOfFile } from './trial-on-agent.js';
+import { testRestoreFromFile } from './test-restore-on-agent.js';
 
 /** The progress reporting interval, in percent. */
 const percentStep = 10;
 
-export interface WhatToTake {
+export interface TakeSnapshotRequest {
   /** The output path. Defaults to a generated file name in `directory`. */
   readonly file: string | undefined;
   readonly directory: string;
@@ -25,38 +25,44 @@ export interface WhatToTake {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface Taken extends SavedSnapshotNote {
+export interface TakenSnapshot extends SavedSnapshotEntry {
   readonly source: Source;
   /** The reason the snapshot could not be recorded in the state directory. The file itself is still valid. */
   readonly unlisted?: string;
 }
 
 /** On error, removes the partial file and throws Failure. */
-export async function takeSnapshot(cluster: Cluster, what: WhatToTake, progress: Progress): Promise<Taken> {
+export async function takeSnapshot(
+  cluster: Cluster,
+  what: TakeSnapshotRequest,
+  progress: Progress,
+): Promise<TakenSnapshot> {
   const source = await findSource(cluster, what.from);
   const { directory, nameOf } = await snapshotTarget(cluster, what);
-  const saved = await progress.phase(
-    `Save a snapshot from ${source.name} (${source.role})`,
-    async (report) =>
-      saveSnapshot({
-        endpoint: source.endpoint,
-        node: source.name,
-        credentials: await readAdminCredentials(cluster.state),
-        directory,
-        nameOf,
-        onProgress: byPercent(percentStep, (percent, total) =>
-          report.note(`${percent}% of ${sizeText(total)}`),
-        ),
-        signal: what.signal,
-      }),
+  const saved = await progress.phase(`Save a snapshot from ${source.name} (${source.role})`, async (report) =>
+    saveSnapshot({
+      endpoint: source.endpoint,
+      node: source.name,
+      credentials: await readAdminCredentials(cluster.state),
+      directory,
+      nameOf,
+      onProgress: byPercent(percentStep, (percent, total) =>
+        report.note(`${percent}% of ${sizeText(total)}`),
+      ),
+      signal: what.signal,
+    }),
   );
   const noted = { ...saved, verified: null };
   return { ...noted, source, ...(await note(cluster, noted)) };
 }
 
 /** Runs a test restore of a newly saved snapshot. On error, throws Failure but keeps the file. */
-export async function verifyTaken(cluster: Cluster, taken: Taken, progress: Progress): Promise<Taken> {
-  const { on, content } = await testRestoreOfFile(cluster, taken.file, { rather: taken.node }, progress);
+export async function verifyTakenSnapshot(
+  cluster: Cluster,
+  taken: TakenSnapshot,
+  progress: Progress,
+): Promise<TakenSnapshot> {
+  const { on, content } = await testRestoreFromFile(cluster, taken.file, { rather: taken.node }, progress);
   const verified = { at: new Date().toISOString(), on, content };
   const { source, unlisted: _, ...snapshot } = taken;
   return { ...snapshot, source, verified, ...(await note(cluster, { ...snapshot, verified })) };
@@ -66,8 +72,11 @@ export async function verifyTaken(cluster: Cluster, taken: Taken, progress: Prog
  * Records the snapshot, replacing any entry for the same file. The snapshot is kept even if the state directory cannot
  * be written, for example on a full disk.
  */
-async function note(cluster: Cluster, snapshot: SavedSnapshotNote): Promise<Pick<Taken, 'unlisted'>> {
-  const unlisted = await noteSaved(cluster.state, 'coordinator snapshot save', (notes) => [
+async function note(
+  cluster: Cluster,
+  snapshot: SavedSnapshotEntry,
+): Promise<Pick<TakenSnapshot, 'unlisted'>> {
+  const unlisted = await tryUpdateSnapshotIndex(cluster.state, 'coordinator snapshot save', (notes) => [
     ...notes.filter(({ file }) => file !== snapshot.file),
     snapshot,
   ]);
@@ -77,7 +86,7 @@ async function note(cluster: Cluster, snapshot: SavedSnapshotNote): Promise<Pick
 /** Throws Failure if the file already exists or its directory is missing. */
 export async function snapshotTarget(
   { topology }: Cluster,
-  { file, directory }: WhatToTake,
+  { file, directory }: TakeSnapshotRequest,
 ): Promise<{ directory: string; nameOf: (revision: string) => string }> {
   const path = file === undefined ? undefined : resolve(file);
   const [at, nodeAddress] = await Promise.all([

@@ -4,9 +4,9 @@ import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';
 import { onAgent } from '../../cluster/core/ask-agents.js';
 import { type Cluster, nodeAddressOf } from '../../cluster/core/open-cluster.js';
-import { noteSaved } from '../../store/state/saved-snapshots.js';
+import { tryUpdateSnapshotIndex } from '../../store/state/saved-snapshots.js';
 import { findSource } from './find-source.js';
-import { testRestoreOfFile, verifyStored } from './trial-on-agent.js';
+import { testRestoreFromFile, verifyStored } from './test-restore-on-agent.js';
 
 /** `unlisted` is the reason why the result could not be recorded in the state. */
 export async function verifySnapshotFile(
@@ -16,9 +16,9 @@ export async function verifySnapshotFile(
   progress: Progress,
 ) {
   const rather = on ?? (await findSource(cluster, undefined).catch(() => undefined))?.name;
-  const tried = await testRestoreOfFile(cluster, path, { on, rather }, progress);
+  const tried = await testRestoreFromFile(cluster, path, { on, rather }, progress);
   const verified = { at: new Date().toISOString(), on: tried.on, content: tried.content };
-  const unlisted = await noteSaved(cluster.state, 'coordinator snapshot verify', (notes) =>
+  const unlisted = await tryUpdateSnapshotIndex(cluster.state, 'coordinator snapshot verify', (notes) =>
     notes.map((note) => (note.sha256 === tried.sha256 ? { ...note, verified } : note)),
   );
   return { tried, unlisted };

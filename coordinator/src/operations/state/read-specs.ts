@@ -1,8 +1,8 @@
 /** Collects the member specs of all agents, including those that were added, moved or re-enrolled after this state was copied. */
 import { readCertificate } from '@etcd-agent/pki';
 import type { MemberSpec, Revocations } from '@etcd-agent/protocol';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
-import { reachAgents, type Silent } from '../../cluster/core/ask-agents.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
+import { type FailedAgent, reachAgents } from '../../cluster/core/ask-agents.js';
 import { type Cluster, credentialsOf } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import { dialNode, matchesPin, type NodeLink } from '../../cluster/link/dial-node.js';
@@ -21,7 +21,7 @@ export interface AgentSpecs {
   readonly newest: MemberSpec | undefined;
   /** Keyed by node name. */
   readonly answers: ReadonlyMap<string, Answer>;
-  readonly silent: readonly Silent[];
+  readonly silent: readonly FailedAgent[];
 }
 
 /**
@@ -79,7 +79,7 @@ async function answerOf(link: NodeLink): Promise<Answer> {
     const [{ spec }, { dataDir }, revocations] = await Promise.all([
       link.call('spec.get', {}),
       link.call('node.observe', {}),
-      unlessUnknown(link.call('pki.revocations', {})),
+      ignoreUnknownMethod(link.call('pki.revocations', {})),
     ]);
     return {
       spec,

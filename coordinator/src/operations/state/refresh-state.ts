@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
-import type { Silent } from '../../cluster/core/ask-agents.js';
-import { keepRecord } from '../../cluster/core/cluster-record.js';
+import type { FailedAgent } from '../../cluster/core/ask-agents.js';
+import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
 import {
   type Cluster,
   openCluster,
@@ -11,8 +11,8 @@ import {
   readClusterRecord,
 } from '../../cluster/core/open-cluster.js';
 import { memberSpecs, specDigests } from '../../cluster/core/specs.js';
-import { burnToken } from '../../cluster/link/join-tokens.js';
-import { enrolledNodes, keepNode, readNode } from '../../cluster/link/node-records.js';
+import { deleteJoinToken } from '../../cluster/link/join-tokens.js';
+import { enrolledNodes, readNode, saveNodeRecord } from '../../cluster/link/node-records.js';
 import type { ListName } from '../../store/ca/ledger.js';
 import { addRevocations } from '../../store/ca/ledger.js';
 import type { ClusterRecord, NodeRecord } from '../../store/state/records.js';
@@ -36,7 +36,7 @@ export interface Refreshed {
   readonly newer: boolean;
   readonly changes: readonly string[];
   readonly answered: number;
-  readonly silent: readonly Silent[];
+  readonly silent: readonly FailedAgent[];
   readonly notes: readonly string[];
 }
 
@@ -146,13 +146,13 @@ function changesOf(cluster: Cluster, { stored, newest, topology, enrolled, unide
 /** Writes the record last, so that the state is still recognized as stale after an interruption. */
 async function store({ state }: Cluster, update: Update, record: ClusterRecord): Promise<void> {
   for (const node of update.enrolled) {
-    await burnToken(state, node.name);
-    await keepNode(state, node);
+    await deleteJoinToken(state, node.name);
+    await saveNodeRecord(state, node);
   }
   // Publishing a superseded certificate would make the agents trust it again.
   for (const name of update.unidentified) await state.remove('nodes', `${name}.json`);
   await state.write(update.text, 'cluster.yaml');
-  await keepRecord(state, record, update.stored?.bootstrapId === record.bootstrapId ? 'next' : 'new');
+  await saveClusterRecord(state, record, update.stored?.bootstrapId === record.bootstrapId ? 'next' : 'new');
   await storeDigests(await openCluster(state.path), record, update.specs);
 }
 
@@ -171,5 +171,5 @@ async function storeDigests(
     inputs.certificates.size === names.length &&
     isDeepStrictEqual(memberSpecs(inputs, record.generation), specs)
   )
-    await keepRecord(cluster.state, { ...record, ...specDigests(inputs) }, 'next');
+    await saveClusterRecord(cluster.state, { ...record, ...specDigests(inputs) }, 'next');
 }

@@ -17,9 +17,9 @@ import type { MemberState } from '../../cluster/core/plan/member-states.js';
 import { requireAgents } from '../../cluster/core/plan/require-agents.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import { withAccess } from '../../cluster/core/with-access.js';
-import { failureOf, onEvery, type Reached } from '../../cluster/link/connect.js';
+import { combineNodeFailures, type Reached, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { sendForLater } from '../etcd-install/install-on.js';
+import { stageEtcdOnNodes } from '../etcd-install/install-on-nodes.js';
 import type { Scope } from '../runner/change.js';
 import { downgradeTarget } from './downgrade.js';
 import { crosses, type MemberFacts, type Target, type UpgradeFacts } from './plan/facts.js';
@@ -41,7 +41,7 @@ export async function observeUpgrade(
   const maintenance = await openMaintenance(context.stateDir);
   const { cluster, record, nodeAddresses, credentials } = maintenance;
   const reached = await scope.agents(cluster, nodeAddresses);
-  if (reached.failures.length > 0) throw failureOf(reached.failures);
+  if (reached.failures.length > 0) throw combineNodeFailures(reached.failures);
   const levels = await agentLevels(reached);
   // Older agents do not support the requests below.
   requireAgents(levels, 2, 'an upgrade');
@@ -76,7 +76,7 @@ export async function readMembers({
   Pick<UpgradeFacts, 'state' | 'members'>
 > {
   const state = await maintenance.observe();
-  const members = await onEvery(reached.links, (link) => {
+  const members = await runOnAllAgents(reached.links, (link) => {
     const member = state.members.find(({ node }) => node === link.nodeAddress.name)!;
     return readMember(link, member, target.version, maintenance.credentials);
   });
@@ -97,7 +97,7 @@ async function findTarget(
   if (install?.from === 'file') {
     if (known?.sha256 === install.sha256) return known;
     const text = await progress.phase('Send etcd to the hosts', (report) =>
-      sendForLater(cluster.state, reached.links, install.sha256, report),
+      stageEtcdOnNodes(cluster.state, reached.links, install.sha256, report),
     );
     return { version: parseEtcdVersion(text)!, sha256: install.sha256 };
   }

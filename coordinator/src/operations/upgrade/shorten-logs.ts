@@ -11,7 +11,7 @@ import { byPercent } from '../../base/progress.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import { healthyMember, type Maintenance } from '../../cluster/core/open-maintenance.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import { failureOf } from '../../cluster/link/connect.js';
+import { combineNodeFailures } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
 import { inParallel } from '../install/in-parallel.js';
 
@@ -65,7 +65,7 @@ export async function shortenLogs(
 /** Returns the nodes whose raft log contains v2 requests or could not be read. */
 async function longLogs(reached: Reached): Promise<string[]> {
   const { answered, silent } = await askAgents(reached, (link) => link.call('etcd.upgradeFacts', {}));
-  if (silent.length > 0) throw failureOf(silent);
+  if (silent.length > 0) throw combineNodeFailures(silent);
   return answered.flatMap(({ nodeAddress: { name }, value: { v2Requests } }) =>
     v2Requests === 0 ? [] : [name],
   );

@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { unlessUnknown } from '../../cluster/core/agent-level.js';
+import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { saveSnapshot } from '../snapshots/save-snapshot.js';
@@ -16,7 +16,7 @@ export async function storedMembers(
 ): Promise<StoredMembers> {
   try {
     const { members } =
-      (await unlessUnknown(link.call('etcd.storedMembers', {}))) ??
+      (await ignoreUnknownMethod(link.call('etcd.storedMembers', {}))) ??
       (await fromSnapshot(link.nodeAddress.name, endpoint, credentials));
     return { kind: 'read', rows: members };
   } catch (error) {

@@ -10,7 +10,12 @@ import { rehearse } from '../rehearsal/rehearse.js';
 import { outageText } from '../rolling/plan/check-restarts.js';
 import { type Canary, restartMembers } from '../rolling/restart-members.js';
 import type { Change, Steps } from '../runner/change.js';
-import { snapshotTarget, takeSnapshot, verifyTaken, type WhatToTake } from '../snapshots/take-snapshot.js';
+import {
+  snapshotTarget,
+  type TakeSnapshotRequest,
+  takeSnapshot,
+  verifyTakenSnapshot,
+} from '../snapshots/take-snapshot.js';
 import { disableDowngrade, enableDowngrade } from './downgrade.js';
 import { type ObservedUpgrade, observeUpgrade, readMembers } from './observe.js';
 import type { Target } from './plan/facts.js';
@@ -20,7 +25,7 @@ import { shortenLogs } from './shorten-logs.js';
 
 export interface UpgradeRequest {
   readonly canary: Canary | undefined;
-  readonly snapshot: WhatToTake;
+  readonly snapshot: TakeSnapshotRequest;
   /** The command that continues an interrupted run. */
   readonly resume: string;
 }
@@ -97,7 +102,7 @@ async function executeStep(
       return audited(() => disableDowngrade(maintenance));
     case 'snapshot':
       return audited(async () =>
-        verifyTaken(cluster, await takeSnapshot(cluster, snapshot, progress), progress),
+        verifyTakenSnapshot(cluster, await takeSnapshot(cluster, snapshot, progress), progress),
       );
     case 'shortenLogs':
       await shortenLogs(context, { maintenance, reached, operation, resume });

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { silentContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { auditList, auditShow } from '../../cli/commands/audit.js';
-import { finishedCluster } from '../../testing/fake-agents.js';
+import { bootstrappedTestCluster } from '../../testing/fake-agents.js';
 import { audit } from './audit.js';
 import { parseAuditLog, readAuditLog } from './audit-log.js';
 import { beginOperation, runAudited } from './operation.js';
@@ -11,7 +11,7 @@ import { beginOperation, runAudited } from './operation.js';
 const noFlags = { action: undefined, node: undefined, sinceMs: undefined, limit: undefined };
 
 async function setUp() {
-  const { cluster } = await finishedCluster();
+  const { cluster } = await bootstrappedTestCluster();
   const { state } = cluster;
   const context = { ...silentContext(state.path), progress: undefined as never };
   const newest = async () => (await readAuditLog(state)).records.at(-1)!;

@@ -17,7 +17,12 @@ import { threeNodes } from '../../testing/topologies.js';
 import { StateDir } from '../state/state-dir.js';
 import { nodeAddressesOf } from '../topology/node-addresses.js';
 import { parseTopology } from '../topology/read.js';
-import { createAuthorities, openKeyNotes, readAdminCredentials, readLinkCredentials } from './authority.js';
+import {
+  createAuthorities,
+  keyPermissionWarnings,
+  readAdminCredentials,
+  readLinkCredentials,
+} from './authority.js';
 import { issueIdentity, issueMember } from './issue.js';
 import { readAuthority } from './signing-authority.js';
 
@@ -80,10 +85,12 @@ describe('a new state', () => {
   });
 
   it('whose keys others may read says so, with the command', async () => {
-    expect(await openKeyNotes(state)).toEqual([]);
+    expect(await keyPermissionWarnings(state)).toEqual([]);
     const key = state.file('ca', 'peer-ca-key.pem');
     await chmod(key, 0o644);
-    expect(await openKeyNotes(state)).toEqual([expect.stringMatching(`^warning: .*: chmod 600 ${key}$`)]);
+    expect(await keyPermissionWarnings(state)).toEqual([
+      expect.stringMatching(`^warning: .*: chmod 600 ${key}$`),
+    ]);
   });
 
   it("gives the operator a client's certificate, and no server's", async () => {

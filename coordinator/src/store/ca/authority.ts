@@ -16,7 +16,7 @@ import type { PkiSettings } from '../topology/pki-settings.js';
 import { agentCaExpiry, issueCoordinator, issueOperator, operatorSubject } from './issue.js';
 import { readOwnCa } from './own-ca.js';
 import type { AuthorityName } from './plan/renewal.js';
-import { authorityKeyFiles, keepAuthority, readAuthority } from './signing-authority.js';
+import { authorityKeyFiles, readAuthority, saveAuthority } from './signing-authority.js';
 
 /** Link keys are always P-256, regardless of the etcd key type, because no external tool uses them. */
 export const linkKey = { algo: 'ecdsa', size: 256 } as const;
@@ -38,12 +38,12 @@ export async function createAuthorities(
   await state.makeDirectory('link');
   await state.makeDirectory('admin');
   const { leaf } = settings;
-  const creatingEtcd = firstAuthority(state, 'etcd', settings, now);
+  const creatingEtcd = initialAuthority(state, 'etcd', settings, now);
   // User-provided CAs all update the same record, so they must be imported sequentially.
   if (settings.own?.etcd !== undefined) await creatingEtcd;
   const [etcd, peer, agent, adminKey, coordinatorKey] = await Promise.all([
     creatingEtcd,
-    firstAuthority(state, 'peer', settings, now),
+    initialAuthority(state, 'peer', settings, now),
     createAuthority({
       subject: { CN: shortened(`${cluster} agents`), names: [] },
       key: linkKey,
@@ -54,7 +54,7 @@ export async function createAuthorities(
     generateKey(linkKey),
   ]);
   for (const [name, each] of Object.entries({ etcd, peer, agent }) as [AuthorityName, Authority][])
-    await keepAuthority(state, name, each);
+    await saveAuthority(state, name, each);
   const [ofEtcd, ofAgents] = await Promise.all([
     readAuthority(state, 'etcd', now),
     readAuthority(state, 'agent', now),
@@ -71,7 +71,7 @@ export async function createAuthorities(
 }
 
 /** Returns the CA configured in the topology, or generates one. */
-export function firstAuthority(
+export function initialAuthority(
   state: StateDir,
   name: 'etcd' | 'peer',
   { ca, own }: PkiSettings,
@@ -111,7 +111,7 @@ export async function readLinkCredentials(state: StateDir, now: Date): Promise<L
  * Returns a warning if other local users can read any private key in the state directory. File modes are often lost
  * when the directory is copied or restored from a backup.
  */
-export async function openKeyNotes(state: StateDir): Promise<string[]> {
+export async function keyPermissionWarnings(state: StateDir): Promise<string[]> {
   const keys = [
     ...authorityKeyFiles.map((name) => state.file('ca', name)),
     state.file('admin', 'etcd-client-key.pem'),

@@ -4,7 +4,7 @@ import { identityUri } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../topology/node-addresses.js';
 import type { PkiSettings } from '../topology/pki-settings.js';
 import { defaultHostKinds } from '../topology/schema.js';
-import { type Elsewhere, signElsewhere } from './sign-elsewhere.js';
+import { type ExternalSigningRequest, signExternally } from './sign-externally.js';
 import type { SigningAuthority } from './signing-authority.js';
 
 const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth'] as const;
@@ -38,7 +38,7 @@ export function issueCoordinator(
   return issueLink({ authority, publicKey, now, CN, hosts: [], uris, usages: ['signing', 'client auth'] });
 }
 
-interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<Elsewhere, 'omittedHosts'> {
+interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<ExternalSigningRequest, 'omittedHosts'> {
   readonly authority: SigningAuthority;
   /** Identifies the CSR to operators and external signers. The built-in CA uses only the CSR's public key. */
   readonly name: string;
@@ -48,7 +48,7 @@ interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<Elsewhere, 'omittedH
 /** Returns the certificate followed by its chain. */
 async function issueFor({ name, request, ...input }: Issue): Promise<string> {
   const { signer } = input.authority;
-  if (signer !== undefined) return signElsewhere(signer, input.authority, { ...input, name, request });
+  if (signer !== undefined) return signExternally(signer, input.authority, { ...input, name, request });
   const { publicKey } = await readRequest(request);
   return (await issue({ ...input, publicKey })) + input.authority.chain;
 }
@@ -85,7 +85,7 @@ export function operatorSubject({ names }: Pick<PkiSettings['leaf'], 'names'>): 
   return { CN: 'root', names };
 }
 
-export interface ClientOrder {
+export interface ClientIssueRequest {
   readonly name: string;
   /**
    * etcd uses the CN as the user name. With authentication enabled, its JSON gateway rejects certificates that have a
@@ -101,7 +101,7 @@ export interface ClientOrder {
 export function issueClient(
   authority: SigningAuthority,
   { leaf }: PkiSettings,
-  { name, hasCN, request, expiry = leaf.expiry }: ClientOrder,
+  { name, hasCN, request, expiry = leaf.expiry }: ClientIssueRequest,
   now: Date,
 ): Promise<string> {
   return issueFor({
@@ -119,7 +119,7 @@ export function clientSubject(
 }
 
 /** A certificate's subject and subject alternative names. */
-export interface Named {
+export interface CertificateNames {
   readonly subject: Subject;
   readonly hosts: readonly string[];
 }
@@ -129,10 +129,10 @@ export interface Named {
  * `pki.defaultHosts`. The peer certificate covers only its IP addresses, which etcd checks against the connection's
  * source address.
  */
-export function namesOf(
+export function memberCertificateNames(
   { leaf, defaultHosts }: PkiSettings,
   nodeAddress: NodeAddress,
-): Readonly<Record<'etcd' | 'peer', Named>> {
+): Readonly<Record<'etcd' | 'peer', CertificateNames>> {
   const { CN, names } = leaf;
   return {
     etcd: { subject: { CN, names }, hosts: serverHosts(nodeAddress, defaultHosts) },
@@ -149,7 +149,7 @@ export function issueMember(
 ): Promise<string> {
   const { usages, expiry } = settings.leaf;
   const name = `${node.name}-${purpose === 'etcd' ? 'server' : 'peer'}`;
-  const named = namesOf(settings, node)[purpose];
+  const named = memberCertificateNames(settings, node)[purpose];
   return issueFor({
     authority,
     name,

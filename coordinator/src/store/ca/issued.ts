@@ -13,7 +13,7 @@ export async function readIssued(state: StateDir): Promise<readonly Issued[]> {
   return (await state.json(issuedRecordSchema, ...file))?.certificates ?? [];
 }
 
-export function keepIssued(state: StateDir, certificates: readonly Issued[]): Promise<void> {
+export function saveIssued(state: StateDir, certificates: readonly Issued[]): Promise<void> {
   return state.writeJson({ certificates }, ...file);
 }
 
@@ -31,7 +31,7 @@ export function stillValid(all: readonly Issued[], now: Date): Issued[] {
 }
 
 /** Returns the applications whose certificates chain only to a previous CA. */
-export async function needFormer(state: StateDir): Promise<string[]> {
+export async function clientsOnPreviousCa(state: StateDir): Promise<string[]> {
   const now = new Date();
   const { known } = await readAuthority(state, 'etcd', now, true);
   const authority = pathToRoot(known).at(-1)!;

@@ -9,7 +9,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { type LedgerRecord, ledgerRecordSchema } from '../state/records.js';
 import type { StateDir } from '../state/state-dir.js';
-import { keepIssued, readIssued } from './issued.js';
+import { readIssued, saveIssued } from './issued.js';
 import { readAuthority } from './signing-authority.js';
 
 export type ListName = keyof Revocations;
@@ -77,7 +77,7 @@ export async function addRevocations(
   const marked = issued.map((each, at) =>
     revoked.etcd.includes(serials[at]!) ? { ...each, revokedAt: each.revokedAt ?? now } : each,
   );
-  if (!isDeepStrictEqual(issued, marked)) await keepIssued(state, marked);
+  if (!isDeepStrictEqual(issued, marked)) await saveIssued(state, marked);
   return revoked;
 }
 

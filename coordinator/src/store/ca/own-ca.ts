@@ -14,7 +14,7 @@ import type { OwnCa, OwnCas } from '../topology/pki-settings.js';
 import type { AuthorityName } from './plan/renewal.js';
 import { readCaKey } from './read-ca-key.js';
 import { readRotation } from './rotation-record.js';
-import { keepAuthority, keyId, readAuthority } from './signing-authority.js';
+import { keyId, readAuthority, saveAuthority } from './signing-authority.js';
 
 const record = ['ca', 'own.json'] as const;
 
@@ -43,7 +43,7 @@ export async function isOwnCa(state: StateDir, certificate: string): Promise<boo
 }
 
 /** Whether both chains share a root, so that clients trusting one also accept full chains issued by the other. */
-export function haveOneRoot(one: string, other: string): boolean {
+export function haveSameRoot(one: string, other: string): boolean {
   return keyId(pathToRoot(one).at(-1)!) === keyId(pathToRoot(other).at(-1)!);
 }
 
@@ -51,7 +51,7 @@ export function haveOneRoot(one: string, other: string): boolean {
  * Applies topology changes to the certificate, key or signer of a user-provided CA, as long as it keeps the root that
  * members already trust. Certificate changes are deferred during a CA rotation. Returns the CAs that changed.
  */
-export async function followOwnCas(state: StateDraft, all: OwnCas = {}): Promise<AuthorityName[]> {
+export async function syncOwnCas(state: StateDraft, all: OwnCas = {}): Promise<AuthorityName[]> {
   const changed: AuthorityName[] = [];
   for (const name of ['etcd', 'peer'] as const) {
     const own = all[name];
@@ -61,7 +61,7 @@ export async function followOwnCas(state: StateDraft, all: OwnCas = {}): Promise
     const wanted = JSON.stringify('file' in own.key ? undefined : own.key);
     const isSameCa = known.startsWith(own.certificates);
     const isSame = isSameCa && JSON.stringify(signer) === wanted;
-    if (isSame || !haveOneRoot(known, own.certificates)) continue;
+    if (isSame || !haveSameRoot(known, own.certificates)) continue;
     // The new CA lacks the cross-certificate that applications may still need, so defer the change unless the current
     // CA has expired.
     const isWaiting = !isSameCa && readCertificate(present).notAfter > now;
@@ -70,7 +70,7 @@ export async function followOwnCas(state: StateDraft, all: OwnCas = {}): Promise
     const former = new Set([...pathToRoot(known), ...splitCertificates(certificate)]);
     const others = splitCertificates(known).filter((each) => !former.has(each));
     const next = [certificate, ...others].join('');
-    await keepAuthority(state, name, { key, certificate: next }, isSameCa ? undefined : '');
+    await saveAuthority(state, name, { key, certificate: next }, isSameCa ? undefined : '');
     changed.push(name);
   }
   return changed;

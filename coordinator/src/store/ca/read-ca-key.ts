@@ -25,9 +25,6 @@ export async function readCaKey(file: string, chainPem: string): Promise<string>
     });
   } catch (error) {
     if (!(error instanceof PkiError)) throw error;
-    throw new Failure(
-      { exit: 'usage', what: `cannot use the CA key: ${error.message}` },
-      { cause: error },
-    );
+    throw new Failure({ exit: 'usage', what: `cannot use the CA key: ${error.message}` }, { cause: error });
   }
 }

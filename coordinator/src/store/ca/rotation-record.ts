@@ -12,7 +12,7 @@ export function readRotation(state: StateDir): Promise<RotationRecord | undefine
   return state.json(rotationRecordSchema, ...file);
 }
 
-export function keepRotation(state: StateDir, record: RotationRecord): Promise<void> {
+export function saveRotation(state: StateDir, record: RotationRecord): Promise<void> {
   return state.writeJson(record, ...file);
 }
 
@@ -39,6 +39,6 @@ export async function readStandby(state: StateDir): Promise<Standby> {
   return (await state.json(standbySchema, ...standbyFile)) ?? {};
 }
 
-export function keepStandby(state: StateDir, standby: Standby): Promise<void> {
+export function saveStandby(state: StateDir, standby: Standby): Promise<void> {
   return state.writeJson(standby, ...standbyFile);
 }

@@ -20,13 +20,13 @@ const livesMsMin = 3 * 24 * 3_600_000;
 export type ExternalCa = Pick<SigningAuthority, 'known' | 'chain'>;
 export type Requested = Pick<IssueInput, 'subject' | 'hosts' | 'usages' | 'now'>;
 
-export interface Objection {
+export interface CertificateRejection {
   readonly kind: 'otherKey' | 'otherCa' | 'unknownCa' | 'invalid';
   readonly why: string;
 }
 
 /** Finds the certificate for this public key anywhere in the signer's response. */
-export function leafIn(answer: Uint8Array, publicKeySha256: string): string | Objection {
+export function findLeafForKey(answer: Uint8Array, publicKeySha256: string): string | CertificateRejection {
   try {
     const leaf = decodeCertificateFile(answer, "the signer's response").find(
       (pem) => readCertificate(pem).publicKeySha256 === publicKeySha256,
@@ -39,11 +39,11 @@ export function leafIn(answer: Uint8Array, publicKeySha256: string): string | Ob
 }
 
 /** Undefined if the current signing CA issued `leaf` with the requested names and usages. */
-export function objectionTo(
+export function checkSignedCertificate(
   leaf: string,
   { known, chain }: ExternalCa,
   asked: Requested,
-): Objection | undefined {
+): CertificateRejection | undefined {
   const path = pathToRoot(known);
   if (!isIssuedBy(leaf, path[0]!)) return issuerObjection(leaf, known);
   const chainFaults = (['server auth', 'client auth'] as const)
@@ -54,7 +54,7 @@ export function objectionTo(
   return why === undefined ? undefined : { kind: 'invalid', why };
 }
 
-function issuerObjection(leaf: string, known: string): Objection {
+function issuerObjection(leaf: string, known: string): CertificateRejection {
   const [issuer, current] = [certificateName(leaf, 'issuer'), certificateName(known)];
   const why = `it was issued by ${issuer === current ? 'another CA named ' : ''}${issuer}, not by the current signing CA ${current}`;
   return isIssuedBy(leaf, known)

@@ -93,7 +93,10 @@ export async function readAuthority(
     const key = keys.find((each) => isKeyOf(certificate, each));
     const signer = key === undefined ? keys.reverse().flatMap(signerIn)[0] : undefined;
     if (key === undefined && signer === undefined)
-      throw broken('the key does not match the certificate', 'the files come from different state directories');
+      throw broken(
+        'the key does not match the certificate',
+        'the files come from different state directories',
+      );
     if (!read.isCA) throw broken(`${certificateFile} is not a CA certificate`, 'files were mixed up');
     if (!certificates.every((each) => certificates.some((other) => isSignedBy(each, other))))
       throw broken(`${certificateFile} is not signed by its own key`, 'the file is damaged or was altered');
@@ -149,7 +152,7 @@ function signerIn(text: string): Signer[] {
 }
 
 /** Replaces the CA's certificate bundle without changing its key. */
-export function keepKnown(state: StateDir, name: AuthorityName, known: string): Promise<void> {
+export function saveCaBundle(state: StateDir, name: AuthorityName, known: string): Promise<void> {
   return state.write([...new Set(splitCertificates(known))].join(''), 'ca', files[name].certificate);
 }
 
@@ -158,7 +161,7 @@ export function keepKnown(state: StateDir, name: AuthorityName, known: string): 
  * @param authority its certificate is followed by its issuers, then by any other CAs that remain trusted
  * @param cross the cross-certificate and its issuers; undefined keeps the stored ones
  */
-export async function keepAuthority(
+export async function saveAuthority(
   state: StateDir,
   name: AuthorityName,
   authority: Authority,
@@ -166,13 +169,13 @@ export async function keepAuthority(
 ): Promise<void> {
   const { key, chain, nextKey } = files[name];
   await state.write(authority.key, 'ca', key);
-  await keepKnown(state, name, authority.certificate);
+  await saveCaBundle(state, name, authority.certificate);
   await state.remove('ca', nextKey);
   if (cross === '') await state.remove('ca', chain);
   else if (cross !== undefined) await state.write(cross, 'ca', chain);
 }
 
-/** Returns only the CA and its issuers, in the format that `keepAuthority` expects. */
+/** Returns only the CA and its issuers, in the format that `saveAuthority` expects. */
 export function storedForm({ known, key, signer }: SigningAuthority): Authority {
   return {
     certificate: pathToRoot(known).join(''),

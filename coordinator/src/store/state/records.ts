@@ -4,14 +4,14 @@
  */
 import {
   etcdSettingsSchema,
-  formerClusterSchema,
-  formerClustersMax,
   hexIdSchema,
   instantSchema,
   joinTokenSchema,
   nameSchema,
   operationSchema,
   pemSchema,
+  previousClusterSchema,
+  previousClustersMax,
   revocationsSchema,
   serialSchema,
   sha256Schema,
@@ -90,7 +90,7 @@ export const clusterRecordSchema = z.strictObject({
   /** Agents also pin each other's public keys. Set the first time an agent certificate is renewed. */
   pinsKeys: z.literal(true).optional(),
   /** The cluster's identities before each restore, newest first. */
-  previous: z.array(formerClusterSchema).max(formerClustersMax).default([]),
+  previous: z.array(previousClusterSchema).max(previousClustersMax).default([]),
   /** An unfinished restore or restore rollback. It blocks all other changes. */
   underWay: operationSchema.optional(),
   /** The etcd binaries that the `underWay` operation switches the nodes to. */

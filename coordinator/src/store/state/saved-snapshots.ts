@@ -30,18 +30,18 @@ const savedSnapshotSchema = z.strictObject({
   /** Null until a test restore succeeds. */
   verified: z.strictObject({ at: instantSchema, on: nameSchema, content: snapshotContentSchema }).nullable(),
 });
-export type SavedSnapshotNote = z.infer<typeof savedSnapshotSchema>;
+export type SavedSnapshotEntry = z.infer<typeof savedSnapshotSchema>;
 
 /** Sorted oldest first. */
-export async function savedSnapshots(state: StateDir): Promise<readonly SavedSnapshotNote[]> {
+export async function savedSnapshots(state: StateDir): Promise<readonly SavedSnapshotEntry[]> {
   return (await state.json(z.array(savedSnapshotSchema), fileName)) ?? [];
 }
 
 /** Updates the list under the state lock, which the running command may already hold. */
-export async function changeSaved(
+export async function updateSnapshotIndex(
   state: StateDir,
   purpose: string,
-  change: (notes: readonly SavedSnapshotNote[]) => readonly SavedSnapshotNote[],
+  change: (notes: readonly SavedSnapshotEntry[]) => readonly SavedSnapshotEntry[],
 ): Promise<void> {
   const write = async () => {
     const notes = change(await savedSnapshots(state));
@@ -52,12 +52,14 @@ export async function changeSaved(
 }
 
 /**
- * Best-effort version of `changeSaved`. Returns undefined on success, or the reason for the failure, such as a full
+ * Best-effort version of `updateSnapshotIndex`. Returns undefined on success, or the reason for the failure, such as a full
  * disk or a held lock.
  */
-export async function noteSaved(...parts: Parameters<typeof changeSaved>): Promise<string | undefined> {
+export async function tryUpdateSnapshotIndex(
+  ...parts: Parameters<typeof updateSnapshotIndex>
+): Promise<string | undefined> {
   try {
-    await changeSaved(...parts);
+    await updateSnapshotIndex(...parts);
     return undefined;
   } catch (error) {
     if (error instanceof FileError) return error.message;
@@ -67,7 +69,7 @@ export async function noteSaved(...parts: Parameters<typeof changeSaved>): Promi
 }
 
 /** Whether the file still exists with the recorded size. Does not check its contents. */
-export async function isThere({ file, bytes }: SavedSnapshotNote): Promise<boolean> {
+export async function snapshotFileExists({ file, bytes }: SavedSnapshotEntry): Promise<boolean> {
   const status = await stat(file).catch(() => undefined);
   return status?.isFile() === true && status.size === bytes;
 }

@@ -73,7 +73,10 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
     const holder = dataDirs.get(dataDir);
     if (holder !== undefined && clashes === 0) {
       findings.push(
-        error(['nodes', index], `uses the same data directory as ${holder} on the same host: set a different dataDir`),
+        error(
+          ['nodes', index],
+          `uses the same data directory as ${holder} on the same host: set a different dataDir`,
+        ),
       );
     }
     dataDirs.set(dataDir, node.name);
@@ -133,7 +136,8 @@ function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): Finding[] {
 
 function voterCount({ nodes }: TopologyFile): Finding[] {
   const n = nodes.length;
-  if (n === 1) return [warning(['nodes'], 'has only one node: the cluster is unavailable whenever that host is down')];
+  if (n === 1)
+    return [warning(['nodes'], 'has only one node: the cluster is unavailable whenever that host is down')];
   if (n % 2 === 1) return [];
   const tolerated = n - (Math.floor(n / 2) + 1);
   const message = `${n} voters tolerate ${tolerated} failure${tolerated === 1 ? '' : 's'}, the same as ${n - 1}: use an odd number`;

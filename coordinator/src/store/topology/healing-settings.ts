@@ -13,13 +13,19 @@ const durations = {
   watch: ['watchMs', 'How long an agent observes the cluster after startup before it may begin a repair.'],
   evidence: ['evidenceMs', 'How long a fault must persist before a repair begins.'],
   hang: ['hangMs', 'How long etcd may be unresponsive before it is restarted.'],
-  hangUptime: ['hangUptimeMs', 'Grace period for etcd to catch up after startup before it can be considered hung.'],
+  hangUptime: [
+    'hangUptimeMs',
+    'Grace period for etcd to catch up after startup before it can be considered hung.',
+  ],
   stopped: ['stoppedMs', 'How long to wait before restarting etcd after a manual stop.'],
   removed: ['removedMs', 'How long to wait before re-adding a manually removed member.'],
   orphan: ['orphanMs', 'How long to wait before removing an unstarted member whose node is unreachable.'],
   replace: ['replaceMs', 'How long a member must be inactive before a reinstalled host can replace it.'],
   hold: ['holdMs', 'A failure within this time after a repair counts as a repeated failure.'],
-  joinStall: ['joinStallMs', 'How long a joining member may make no progress before it is removed and re-added.'],
+  joinStall: [
+    'joinStallMs',
+    'How long a joining member may make no progress before it is removed and re-added.',
+  ],
   quarantine: [
     'quarantineMs',
     'How long to keep quarantined data. The newest copy and the data from before the last repair are always kept.',
@@ -47,7 +53,9 @@ function durationOf(key: DurationKey) {
 
 export const healingSchema = z
   .strictObject({
-    mode: policy.mode.describe('Set to heal to repair automatically, or watch to report decisions without acting on them.'),
+    mode: policy.mode.describe(
+      'Set to heal to repair automatically, or watch to report decisions without acting on them.',
+    ),
     watch: durationOf('watch'),
     evidence: durationOf('evidence'),
     hang: durationOf('hang'),
@@ -62,7 +70,9 @@ export const healingSchema = z
     ),
     joinStall: durationOf('joinStall'),
     quarantine: durationOf('quarantine'),
-    quarantineBytesMax: policy.quarantineBytesMax.describe('Maximum bytes of quarantined data per node, excluding the copies that are always kept.'),
+    quarantineBytesMax: policy.quarantineBytesMax.describe(
+      'Maximum bytes of quarantined data per node, excluding the copies that are always kept.',
+    ),
   })
   .prefault({});
 export type HealingSettings = z.infer<typeof healingSchema>;

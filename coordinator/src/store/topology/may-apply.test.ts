@@ -1,6 +1,6 @@
 /** Tests which topology changes are allowed before and after bootstrap. */
 import { expect, it } from 'vitest';
-import { changesMembers, isPlace, needsRestart, notApplicable } from './may-apply.js';
+import { changesMembers, isAddressChange, needsRestart, notApplicable } from './may-apply.js';
 
 const change = (path: string) => ({ path, before: 'a', after: 'b' });
 const paths = (changes: readonly { path: string }[]) => changes.map(({ path }) => path);
@@ -28,7 +28,7 @@ it('of a running cluster settings and places may change, with restarts, and poli
   const all = [...members, ...places, ...settings, ...authorities, ...lives, ...policies].map(change);
   expect(paths(notApplicable(all, 'running'))).toEqual([...members, ...authorities]);
   expect(paths(all.filter(needsRestart))).toEqual(settings);
-  expect(paths(all.filter(isPlace))).toEqual(places);
+  expect(paths(all.filter(isAddressChange))).toEqual(places);
   expect(changesMembers(policies.map(change))).toBe(false);
   expect(changesMembers([change('nodes[0].address')])).toBe(true);
 });

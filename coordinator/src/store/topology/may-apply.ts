@@ -21,7 +21,10 @@ export function notApplicable(changes: readonly Difference[], stage: Stage): Dif
   if (stage === 'made') return changes.filter(({ path }) => /^(name$|pki\b(?!\.defaultHosts))/.test(path));
   return changes.filter(
     (change) =>
-      !isPolicy(change) && !needsRestart(change) && !isPlace(change) && !change.path.startsWith('nodes.'),
+      !isPolicy(change) &&
+      !needsRestart(change) &&
+      !isAddressChange(change) &&
+      !change.path.startsWith('nodes.'),
   );
 }
 
@@ -36,7 +39,7 @@ export function isOwnCaChange({ path }: Difference): boolean {
 }
 
 /** Address changes are applied one node at a time. */
-export function isPlace({ path }: Pick<Difference, 'path'>): boolean {
+export function isAddressChange({ path }: Pick<Difference, 'path'>): boolean {
   return places.test(path);
 }
 

@@ -1,6 +1,13 @@
 /** Tests detecting address changes between two topologies and applying a single change to the YAML. */
 import { expect, it } from 'vitest';
-import { atBothPlaces, changesCertificates, movesEtcd, movesOf, placesTaken, withPlace } from './moves.js';
+import {
+  changesCertificates,
+  moveAddressConflicts,
+  movesEtcd,
+  movesOf,
+  withNodeAddress,
+  withOldAndNewAddresses,
+} from './moves.js';
 import { nodeAddressesOf } from './node-addresses.js';
 import { parseTopology } from './read.js';
 
@@ -31,16 +38,16 @@ it('another address moves etcd, another name only takes a certificate, another a
 
 it('two nodes do not swap their places, and a free one is nobody’s', () => {
   const swapped = before.replace('10.0.0.1', 'x').replace('10.0.0.2', '10.0.0.1').replace('x', '10.0.0.2');
-  expect(placesTaken(addresses(before), moved(swapped))).toEqual([
+  expect(moveAddressConflicts(addresses(before), moved(swapped))).toEqual([
     'a would get a place that b has now',
     'b would get a place that a has now',
   ]);
-  expect(placesTaken(addresses(before), moved(before.replace('10.0.0.1', '10.0.0.9')))).toEqual([]);
+  expect(moveAddressConflicts(addresses(before), moved(before.replace('10.0.0.1', '10.0.0.9')))).toEqual([]);
 });
 
 it('a certificate is good for both places while a node moves', () => {
   const [move] = moved(before.replace('10.0.0.2, dns: [b.example.org]', '10.0.0.8, dns: [db.example.org]'));
-  expect(atBothPlaces(move!)).toMatchObject({
+  expect(withOldAndNewAddresses(move!)).toMatchObject({
     address: '10.0.0.8',
     ips: ['10.0.0.2'],
     dns: ['db.example.org', 'b.example.org'],
@@ -55,7 +62,7 @@ it.each([
   const names = ['a', 'b'];
   let text = before;
   for (const [at, name] of names.entries()) {
-    text = withPlace(text, read(before), read(after), name);
+    text = withNodeAddress(text, read(before), read(after), name);
     const done = names.slice(0, at + 1);
     expect(addresses(text)).toEqual(
       addresses(before).map((node, index) => (done.includes(node.name) ? addresses(after)[index] : node)),

@@ -37,7 +37,7 @@ export function changesCertificates({ before, after }: Move): boolean {
 }
 
 /** Returns a message for each node whose new address and port are still in use by another node. */
-export function placesTaken(before: readonly NodeAddress[], moves: readonly Move[]): string[] {
+export function moveAddressConflicts(before: readonly NodeAddress[], moves: readonly Move[]): string[] {
   const places = ({ address, agentPort, clientURL, peerURL }: NodeAddress) => [
     `${address} ${agentPort}`,
     clientURL,
@@ -47,12 +47,14 @@ export function placesTaken(before: readonly NodeAddress[], moves: readonly Move
     const owner = before.find(
       (node) => node.name !== after.name && places(node).some((place) => places(after).includes(place)),
     );
-    return owner === undefined ? [] : [`${after.name} would move to an address and port that ${owner.name} currently uses`];
+    return owner === undefined
+      ? []
+      : [`${after.name} would move to an address and port that ${owner.name} currently uses`];
   });
 }
 
 /** Merges the old and new names, because the certificate must cover both during the move. */
-export function atBothPlaces({ before, after }: Move): NodeAddress {
+export function withOldAndNewAddresses({ before, after }: Move): NodeAddress {
   const ips = [...after.ips, before.address, ...before.ips].filter((each) => each !== after.address);
   return { ...after, dns: [...new Set([...after.dns, ...before.dns])], ips: [...new Set(ips)] };
 }
@@ -61,7 +63,7 @@ export function atBothPlaces({ before, after }: Move): NodeAddress {
 const placeKeys = ['address', 'dns', 'ips', 'listenClient', 'agentPort', 'clientPort', 'peerPort'] as const;
 
 /** Updates one node's addresses in the YAML to match `after`, preserving comments and all other content. */
-export function withPlace(text: string, before: Topology, after: Topology, name: string): string {
+export function withNodeAddress(text: string, before: Topology, after: Topology, name: string): string {
   const document = parseDocument(text);
   const at = before.nodes.findIndex((node) => node.name === name);
   const node = after.nodes.find((each) => each.name === name)!;

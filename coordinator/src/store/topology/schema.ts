@@ -61,7 +61,9 @@ const ownCaSchema = z
     cert: z
       .string()
       .min(1)
-      .describe('Path to the certificate chain, ordered from the signing CA to the root. Relative to this file.'),
+      .describe(
+        'Path to the certificate chain, ordered from the signing CA to the root. Relative to this file.',
+      ),
     key: pathSchema.optional().describe('Path to the CA private key on the coordinator host.'),
     signer: z
       .array(z.string().min(1).max(4_096))
@@ -86,11 +88,7 @@ const nodeSchema = z.strictObject({
   address: address.describe(
     'IP address that clients, other members and the coordinator use to reach the node.',
   ),
-  dns: z
-    .array(dnsName)
-    .max(16)
-    .optional()
-    .describe("DNS names to include in the node's server certificate."),
+  dns: z.array(dnsName).max(16).optional().describe("DNS names to include in the node's server certificate."),
   ips: z
     .array(address)
     .max(16)
@@ -109,7 +107,9 @@ const installSchema = z
   .discriminatedUnion(
     'from',
     [
-      z.strictObject({ from: z.literal('package').describe("Install etcd with each host's package manager.") }),
+      z.strictObject({
+        from: z.literal('package').describe("Install etcd with each host's package manager."),
+      }),
       z.strictObject({
         from: z.literal('file').describe('Upload a local file to each host.'),
         file: z
@@ -141,8 +141,13 @@ const optionsSchema = z.record(
 
 export const topologySchema = z.strictObject({
   name: nameSchema.describe('Cluster name. It is part of every node identity and cannot be changed later.'),
-  nodes: z.array(nodeSchema).min(1, 'must list at least one node').max(nodesMax, `must list at most ${nodesMax} nodes`),
-  agent: z.strictObject({ port: portSchema.default(2400).describe('Port that the agents listen on.') }).prefault({}),
+  nodes: z
+    .array(nodeSchema)
+    .min(1, 'must list at least one node')
+    .max(nodesMax, `must list at most ${nodesMax} nodes`),
+  agent: z
+    .strictObject({ port: portSchema.default(2400).describe('Port that the agents listen on.') })
+    .prefault({}),
   etcd: z
     .strictObject({
       dataDir: pathSchema.default('/var/lib/etcd/default.etcd').describe('etcd data directory on each node.'),
@@ -156,7 +161,9 @@ export const topologySchema = z.strictObject({
         .min(10)
         .max(10_000)
         .default(500)
-        .describe('Heartbeat interval in milliseconds. Should be at least the round-trip time between hosts.'),
+        .describe(
+          'Heartbeat interval in milliseconds. Should be at least the round-trip time between hosts.',
+        ),
       electionTimeout: z
         .int()
         .min(50)
@@ -172,7 +179,9 @@ export const topologySchema = z.strictObject({
       autoCompactionMode: z
         .enum(['periodic', 'revision'])
         .optional()
-        .describe('Whether autoCompactionRetention is a duration (periodic) or a number of revisions (revision).'),
+        .describe(
+          'Whether autoCompactionRetention is a duration (periodic) or a number of revisions (revision).',
+        ),
       // etcd accepts a bare value such as 8, which YAML parses as a number.
       autoCompactionRetention: z
         .union([z.int().min(0).transform(String), z.string().regex(/^\d+(h|m|s)?$/)], {
@@ -182,11 +191,7 @@ export const topologySchema = z.strictObject({
         .describe(
           'How much history etcd keeps, such as 8h or 1000. Defaults to all history. Kubernetes runs its own compaction.',
         ),
-      snapshotCount: z
-        .int()
-        .min(1)
-        .optional()
-        .describe('Number of transactions between raft snapshots.'),
+      snapshotCount: z.int().min(1).optional().describe('Number of transactions between raft snapshots.'),
       maxRequestBytes: z.int().min(1).optional().describe('Maximum client request size in bytes.'),
       options: optionsSchema
         .optional()
@@ -214,7 +219,9 @@ export const topologySchema = z.strictObject({
         .describe(
           'Names added to every server certificate: any of nodeName, localhost and 127.0.0.1, or [] for none. Defaults to all three.',
         ),
-      etcdCa: ownCaSchema.describe('Existing CA for client and server certificates. If omitted, a CA is generated.'),
+      etcdCa: ownCaSchema.describe(
+        'Existing CA for client and server certificates. If omitted, a CA is generated.',
+      ),
       peerCa: ownCaSchema.describe(
         'Existing CA for peer certificates. Anyone with a certificate from this CA can act as a member. If omitted, a CA is generated.',
       ),
@@ -225,7 +232,9 @@ export const topologySchema = z.strictObject({
         .string()
         .min(1)
         .optional()
-        .describe('Signing profile to use from config. If omitted, the default profile or the only suitable profile is used.'),
+        .describe(
+          'Signing profile to use from config. If omitted, the default profile or the only suitable profile is used.',
+        ),
     })
     .prefault({}),
 });

@@ -19,9 +19,7 @@ const usagesNeeded = ['server auth', 'client auth'] as const;
 
 export function chooseProfile(config: ConfigJson | undefined, name: string | undefined): ProfileChoice {
   if (config === undefined)
-    return name === undefined
-      ? { kind: 'none' }
-      : problem('profile', 'requires pki.config to be set');
+    return name === undefined ? { kind: 'none' } : problem('profile', 'requires pki.config to be set');
   const all = new Map([['default', config.default], ...config.profiles]);
   if (name !== undefined) {
     const profile = all.get(name);
@@ -52,10 +50,7 @@ export function chooseProfile(config: ConfigJson | undefined, name: string | und
   if (others.length === 0)
     return { kind: 'profile', profile, note: `certificates are issued with profile ${fitting}` };
   const names = fit.map(([each]) => each).join(' or ');
-  return problem(
-    'config',
-    `has ${config.profiles.size} profiles: set pki.profile to ${names}`,
-  );
+  return problem('config', `has ${config.profiles.size} profiles: set pki.profile to ${names}`);
 }
 
 /** Returns the reason the profile is unsuitable for etcd, if any. */

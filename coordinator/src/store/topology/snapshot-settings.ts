@@ -28,8 +28,14 @@ export const snapshotsSchema = z
     keep: policy.keep.describe('Number of verified snapshots to keep on each node.'),
     maxAge: durationWithin(policy.maxAgeMs.unwrap())
       .default(durationText(policy.maxAgeMs.parse(undefined)))
-      .describe('Snapshots older than this are deleted, except for the newest verified snapshot on each node.'),
-    dir: pathSchema.optional().describe("Snapshot directory on each node. By default, snapshots are stored in the agent's state directory."),
+      .describe(
+        'Snapshots older than this are deleted, except for the newest verified snapshot on each node.',
+      ),
+    dir: pathSchema
+      .optional()
+      .describe(
+        "Snapshot directory on each node. By default, snapshots are stored in the agent's state directory.",
+      ),
     minFreeBytes: policy.minFreeBytes.describe(
       'Disk space in bytes that must remain free after allowing for a snapshot and its test restore.',
     ),

@@ -60,7 +60,7 @@ export async function startCluster(
   for (const settings of newMembers(await freePorts(2 * count), dir, certificates)) {
     members.push(await RealMember.start(version, settings, certificates));
   }
-  await Promise.all(members.map(({ admin }) => untilHealthy(admin)));
+  await Promise.all(members.map(({ admin }) => waitForHealthyMember(admin)));
   return members;
 }
 
@@ -108,7 +108,7 @@ export function envOf(settings: EtcdConfSettings, version: string): Record<strin
 }
 
 /** Waits until a linearizable read succeeds, up to {@link startTimeoutMs}. */
-export async function untilHealthy(admin: EtcdAdmin): Promise<void> {
+export async function waitForHealthyMember(admin: EtcdAdmin): Promise<void> {
   for (const end = performance.now() + startTimeoutMs; ; ) {
     try {
       await admin.linearizableRead();

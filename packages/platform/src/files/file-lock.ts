@@ -91,7 +91,12 @@ export async function lockHolder(path: string): Promise<LockHolder | undefined> 
       }
       return look === 'free' ? undefined : { pid: look.holderPid, since: look.since, purpose: look.purpose };
     }
-    throw new FileError('inspect', path, 'EAGAIN', `the lock holder was still changing after ${roundsMax} attempts`);
+    throw new FileError(
+      'inspect',
+      path,
+      'EAGAIN',
+      `the lock holder was still changing after ${roundsMax} attempts`,
+    );
   });
 }
 

@@ -54,7 +54,12 @@ async function placeOf(path: string): Promise<string | undefined> {
   const place = parent === undefined ? named : join(parent, basename(named));
   for (const each of [named, place]) {
     if (!path.startsWith('/') || each.split('/').filter(Boolean).length < 2) {
-      throw new FileError('remove', path, 'EINVAL', 'the path must be absolute and at least two levels below the root');
+      throw new FileError(
+        'remove',
+        path,
+        'EINVAL',
+        'the path must be absolute and at least two levels below the root',
+      );
     }
   }
   return parent === undefined ? undefined : place;

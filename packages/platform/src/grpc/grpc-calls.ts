@@ -5,7 +5,14 @@
 import { type ClientHttp2Stream, connect } from 'node:http2';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { assertOk, endOf, failureOf, headBytes, requestOn, unavailable } from './grpc-wire.js';
+import {
+  assertOk,
+  messagePrefixBytes,
+  readTrailers,
+  sendGrpcRequest,
+  unavailable,
+  watchSessionFailure,
+} from './grpc-wire.js';
 
 export interface GrpcServer {
   /** `https://host:port`. */
@@ -37,7 +44,7 @@ export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
   const pem = [ca, cert, key].join('\0');
   if (cached?.pem !== pem) cached = { pem, secureContext: createSecureContext({ ca, cert, key }) };
   const session = connect(endpoint, { secureContext: cached.secureContext, settings: { enablePush: false } });
-  const lost = failureOf(session);
+  const lost = watchSessionFailure(session);
   let last: unknown = unavailable('the connection was closed');
   return {
     async call(path, request, deadlineMs) {
@@ -46,7 +53,7 @@ export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
         await Promise.race([lost, nextTurn()]);
         throw last;
       }
-      const stream = requestOn(session, path, request, { 'grpc-timeout': `${Math.ceil(deadlineMs)}m` });
+      const stream = sendGrpcRequest(session, path, request, { 'grpc-timeout': `${Math.ceil(deadlineMs)}m` });
       let timer: NodeJS.Timeout | undefined;
       const late = new Promise<never>((_, reject) => {
         timer = setTimeout(() => reject(tooLate(deadlineMs, session.connecting)), deadlineMs);
@@ -75,11 +82,15 @@ async function answerOn(stream: ClientHttp2Stream): Promise<Uint8Array> {
     if (length <= answerBytesMax) chunks.push(chunk);
     else stream.destroy(new Error(`the response is larger than ${answerBytesMax} bytes`));
   });
-  assertOk(await endOf(stream));
+  assertOk(await readTrailers(stream));
   const bytes = Buffer.concat(chunks);
-  if (bytes.length < headBytes || bytes[0] !== 0 || bytes.readUInt32BE(1) !== bytes.length - headBytes)
+  if (
+    bytes.length < messagePrefixBytes ||
+    bytes[0] !== 0 ||
+    bytes.readUInt32BE(1) !== bytes.length - messagePrefixBytes
+  )
     throw unavailable('the response is not a single gRPC message');
-  return bytes.subarray(headBytes);
+  return bytes.subarray(messagePrefixBytes);
 }
 
 /** gRPC uses different messages for a connection timeout and a response timeout. */

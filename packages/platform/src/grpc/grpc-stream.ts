@@ -3,7 +3,14 @@
  * library would dominate. Message encoding is left to the caller.
  */
 import { type ClientHttp2Stream, connect } from 'node:http2';
-import { assertOk, endOf, failureOf, headBytes, requestOn, unavailable } from './grpc-wire.js';
+import {
+  assertOk,
+  messagePrefixBytes,
+  readTrailers,
+  sendGrpcRequest,
+  unavailable,
+  watchSessionFailure,
+} from './grpc-wire.js';
 
 export interface GrpcCall {
   /** `https://host:port`. */
@@ -36,14 +43,14 @@ export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGe
     key: call.key,
     settings: { initialWindowSize: windowBytes, enablePush: false },
   });
-  const lost = failureOf(session);
+  const lost = watchSessionFailure(session);
   const abort = () => session.destroy();
   signal?.addEventListener('abort', abort);
   try {
     if (signal?.aborted === true) throw unavailable('aborted');
     session.once('remoteSettings', () => session.setLocalWindowSize(windowBytes));
-    const stream = requestOn(session, call.path, call.request);
-    const end = endOf(stream);
+    const stream = sendGrpcRequest(session, call.path, call.request);
+    const end = readTrailers(stream);
     yield* messagesIn(stream, lost);
     const headers = await Promise.race([end, lost]);
     assertOk(headers);
@@ -61,10 +68,10 @@ async function* messagesIn(stream: ClientHttp2Stream, lost: Promise<never>): Asy
     const bytes = Buffer.concat([rest, ...chunks]);
     const messages: Uint8Array[] = [];
     let at = 0;
-    while (bytes.length - at >= headBytes) {
-      const end = at + headBytes + lengthIn(bytes.subarray(at, at + headBytes));
+    while (bytes.length - at >= messagePrefixBytes) {
+      const end = at + messagePrefixBytes + lengthIn(bytes.subarray(at, at + messagePrefixBytes));
       if (end > bytes.length) break;
-      messages.push(bytes.subarray(at + headBytes, end));
+      messages.push(bytes.subarray(at + messagePrefixBytes, end));
       at = end;
     }
     rest = bytes.subarray(at);

@@ -7,10 +7,10 @@ import type {
 } from 'node:http2';
 
 /** Message prefix: a one-byte compression flag and a four-byte length. */
-export const headBytes = 5;
+export const messagePrefixBytes = 5;
 
 /** Sends one framed gRPC request. `headers` are added to the standard headers. */
-export function requestOn(
+export function sendGrpcRequest(
   session: ClientHttp2Session,
   path: string,
   request: Uint8Array,
@@ -28,7 +28,7 @@ export function requestOn(
 }
 
 /** Rejects when the connection fails or closes. Never causes an unhandled rejection. */
-export function failureOf(session: ClientHttp2Session): Promise<never> {
+export function watchSessionFailure(session: ClientHttp2Session): Promise<never> {
   const lost = new Promise<never>((_, reject) => {
     session.once('error', ({ message }) =>
       reject(unavailable(session.connecting ? `No connection established. Last error: ${message}` : message)),
@@ -40,7 +40,7 @@ export function failureOf(session: ClientHttp2Session): Promise<never> {
 }
 
 /** Resolves with the trailers, or with the headers if the response has no trailers. */
-export function endOf(stream: ClientHttp2Stream): Promise<IncomingHttpHeaders> {
+export function readTrailers(stream: ClientHttp2Stream): Promise<IncomingHttpHeaders> {
   let status: IncomingHttpHeaders = {};
   stream.once('response', (headers) => {
     status = headers;
@@ -55,7 +55,7 @@ export function endOf(stream: ClientHttp2Stream): Promise<IncomingHttpHeaders> {
 }
 
 function framed(request: Uint8Array): Buffer {
-  const head = Buffer.alloc(headBytes);
+  const head = Buffer.alloc(messagePrefixBytes);
   head.writeUInt32BE(request.length, 1);
   return Buffer.concat([head, request]);
 }

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { connectionsTo, remotesIn } from './connections.js';
+import { connectionsTo, parseRemoteAddresses } from './connections.js';
 
 it('addresses of both kinds are read, and only established connections to the port count', () => {
   const text = `  sl  local_address rem_address   st
@@ -12,7 +12,7 @@ it('addresses of both kinds are read, and only established connections to the po
    3: 0100007F:094C 0600000A:D6F2 01 0
    4: 00000000000000000000000001000000:094B 0000000000000000FFFF00000700000A:D6F3 01 0
    5: 00000000000000000000000001000000:094B B80D0120000000000000000001000000:D6F3 01 0`;
-  expect(remotesIn(text, 2379)).toEqual(['10.0.0.5', '10.0.0.7', '2001:db8::1']);
+  expect(parseRemoteAddresses(text, 2379)).toEqual(['10.0.0.5', '10.0.0.7', '2001:db8::1']);
 });
 
 it.runIf(process.platform === 'linux')('a client of this process is seen', async () => {

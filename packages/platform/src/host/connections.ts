@@ -7,7 +7,7 @@ export async function connectionsTo(port: number): Promise<ReadonlyMap<string, n
     ['/proc/net/tcp', '/proc/net/tcp6'].map((path) => readFile(path, 'utf8').catch(() => '')),
   );
   const counts = new Map<string, number>();
-  for (const address of texts.flatMap((text) => remotesIn(text, port)))
+  for (const address of texts.flatMap((text) => parseRemoteAddresses(text, port)))
     counts.set(address, (counts.get(address) ?? 0) + 1);
   return counts;
 }
@@ -15,7 +15,7 @@ export async function connectionsTo(port: number): Promise<ReadonlyMap<string, n
 const established = '01';
 
 /** Extracts remote addresses from `/proc/net/tcp` or `tcp6` lines such as `  0: 0100007F:094B 0200007F:D6F2 01 ...`. */
-export function remotesIn(text: string, port: number): string[] {
+export function parseRemoteAddresses(text: string, port: number): string[] {
   return text
     .split('\n')
     .slice(1)

@@ -1,7 +1,7 @@
 /** Polling for conditions that have no change notification. */
 import type { Clock } from './clock.js';
 
-export interface Repetition {
+export interface PollSchedule {
   readonly clock: Clock;
   readonly everyMs: number;
   /** Deadline on the monotonic clock. */
@@ -12,7 +12,7 @@ export interface Repetition {
 export async function observeUntil<T>(
   observe: () => Promise<T>,
   suffices: (observed: T) => boolean,
-  { clock, everyMs, untilMs }: Repetition,
+  { clock, everyMs, untilMs }: PollSchedule,
 ): Promise<T> {
   for (;;) {
     const observed = await observe();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { restrictionIn, sandboxRestrictionOn } from './sandbox-restriction.js';
+import { findSandboxRestriction, sandboxRestrictionOn } from './sandbox-restriction.js';
 
 // The mounts inside a unit with ProtectSystem=yes, ProtectHome=yes and PrivateTmp=yes.
 const mounts = `
@@ -26,7 +26,7 @@ test.each([
   // The file system itself is read-only, so relaxing the sandbox would not help.
   ['/boot/rescue/etcd', undefined],
 ])('%s: %j', (path, closed) => {
-  expect(restrictionIn(mounts, path)).toEqual(closed);
+  expect(findSandboxRestriction(mounts, path)).toEqual(closed);
 });
 
 test('outside a sandbox nothing is closed', async () => {

@@ -15,11 +15,11 @@ export interface SandboxRestriction {
 /** Returns undefined unless the systemd sandbox restricts the path. */
 export async function sandboxRestrictionOn(path: string): Promise<SandboxRestriction | undefined> {
   const place = await realpath(await nearestExisting(path));
-  return restrictionIn(await readFile('/proc/self/mountinfo', 'utf8'), place);
+  return findSandboxRestriction(await readFile('/proc/self/mountinfo', 'utf8'), place);
 }
 
 /** Pure version of `sandboxRestrictionOn` that takes mountinfo text (proc_pid_mountinfo(5)) and a resolved path. */
-export function restrictionIn(mountInfo: string, path: string): SandboxRestriction | undefined {
+export function findSandboxRestriction(mountInfo: string, path: string): SandboxRestriction | undefined {
   const mount = mountInfo
     .split('\n')
     .map((line) => {

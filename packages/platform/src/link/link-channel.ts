@@ -32,7 +32,7 @@ const abnormal = 1006;
 const overloaded = 4429;
 
 /** Wraps an open WebSocket over `socket`. */
-export function channelOver(ws: WebSocket, socket: TLSSocket, limits: LinkLimits): LinkChannel {
+export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: LinkLimits): LinkChannel {
   const early: string[] = [];
   let frame = (text: string): void => void early.push(text);
   let ended: { code: number; reason: string } | undefined;

@@ -4,7 +4,7 @@
  */
 import type { TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
-import { channelOver, type LinkChannel, type LinkLimits, leafCertificate } from './link-channel.js';
+import { createLinkChannel, type LinkChannel, type LinkLimits, leafCertificate } from './link-channel.js';
 
 export interface DialOptions {
   readonly host: string;
@@ -116,7 +116,7 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
         if (objection !== undefined) return fail(new DialError('identity', objection));
       }
       clearTimeout(timer);
-      resolve(Object.assign(channelOver(ws, socket, limits), { offsetMs }));
+      resolve(Object.assign(createLinkChannel(ws, socket, limits), { offsetMs }));
     });
   });
 }

@@ -7,7 +7,7 @@ import { createServer } from 'node:https';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { WebSocketServer } from 'ws';
-import { channelOver, type LinkChannel, type LinkLimits, leafCertificate } from './link-channel.js';
+import { createLinkChannel, type LinkChannel, type LinkLimits, leafCertificate } from './link-channel.js';
 
 /** The listener's certificate, key and trusted CA, in PEM format. They are always replaced together. */
 export interface ServerIdentity {
@@ -89,11 +89,17 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
       return;
     }
     if (!offers(request, admission.subprotocol)) {
-      refuse(socket, 401, `this agent speaks ${admission.subprotocol}; check that both sides run the same version`);
+      refuse(
+        socket,
+        401,
+        `this agent speaks ${admission.subprotocol}; check that both sides run the same version`,
+      );
       return;
     }
     admitted.set(request, admission.subprotocol);
-    sockets.handleUpgrade(request, socket, head, (ws) => admission.serve(channelOver(ws, socket, limits)));
+    sockets.handleUpgrade(request, socket, head, (ws) =>
+      admission.serve(createLinkChannel(ws, socket, limits)),
+    );
   });
 
   await new Promise<void>((resolve, reject) => {

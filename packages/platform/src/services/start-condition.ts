@@ -8,7 +8,13 @@ import type { Files } from '../files/files.js';
 import { currentBootId } from '../host/processes.js';
 import type { EtcdUnit } from './service-manager.js';
 import { walDirectory } from './wal-directory.js';
-import { isMarked, isUndamaged, parseWalMark, type WalMark, walMarkLine } from './wal-mark.js';
+import {
+  dataDirMatchesMark,
+  parseWalMark,
+  type WalMark,
+  walChecksumMatches,
+  walMarkLine,
+} from './wal-mark.js';
 
 /** The file has four short lines: the boot ID, the WAL mark, the checksum up to the mark and the PID of the WAL writer. */
 const diskVerifiedBytesMax = 1_000;
@@ -55,7 +61,10 @@ export async function startCondition(
     unit.diskVerifiedFile === undefined ? undefined : await readDiskVerified(files, unit.diskVerifiedFile);
   // Compare the boot ID, because without systemd the file may be on a persistent disk.
   if (unit.diskVerifiedFile !== undefined && verified?.bootId !== (await bootId())) {
-    return { kind: 'unmet', why: `the disk has not been verified for this boot (${unit.diskVerifiedFile} is missing or stale)` };
+    return {
+      kind: 'unmet',
+      why: `the disk has not been verified for this boot (${unit.diskVerifiedFile} is missing or stale)`,
+    };
   }
   const walDir = walDirectory(unit);
   const wal = await hasWal(files, walDir);
@@ -77,7 +86,7 @@ export async function startCondition(
 }
 
 async function isSameLog(files: Files, unit: EtcdUnit, mark: WalMark): Promise<boolean> {
-  return (await isMarked(files, unit, mark)) && (await isUndamaged(files, unit, mark));
+  return (await dataDirMatchesMark(files, unit, mark)) && (await walChecksumMatches(files, unit, mark));
 }
 
 /** If the directory is unreadable, returns the error message in parentheses instead of a boolean. */

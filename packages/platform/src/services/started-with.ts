@@ -1,6 +1,6 @@
 /**
  * Records the binary, trusted CAs and settings that etcd was started with. etcd reads them only at startup, so a later
- * change requires a restart. The service manager writes the record; systemd uses `recordOfStart` in start-scripts.ts.
+ * change requires a restart. The service manager writes the record; systemd uses `recordStartScript` in start-scripts.ts.
  *
  * The file contains the binary's `<device>:<inode>`, a `sha256sum` line for the CA files, and a copy of the environment
  * file. The inode cannot be reused while etcd is running, so a replaced binary always has a different one.

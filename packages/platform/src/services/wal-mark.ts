@@ -93,7 +93,7 @@ export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark
  * True if the marked segment is unchanged up to the mark. etcd 3.6 and earlier can mistake corruption in the newest
  * segment for the end of the log. etcd detects corruption in older segments itself, so they are not checked.
  */
-export async function isUndamaged(
+export async function walChecksumMatches(
   files: Files,
   place: WalLocation,
   mark: WalMark,
@@ -106,7 +106,7 @@ export async function isUndamaged(
 }
 
 /** True if the data directory has the device and inode recorded in the mark, and its WAL contains the mark. */
-export async function isMarked(files: Files, place: WalLocation, mark: WalMark): Promise<boolean> {
+export async function dataDirMatchesMark(files: Files, place: WalLocation, mark: WalMark): Promise<boolean> {
   return (
     (await identityOf(files, place.dataDir)) === mark.directory && (await hasWalMark(files, place, mark))
   );

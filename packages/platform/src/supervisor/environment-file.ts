@@ -3,7 +3,7 @@
  * supervisor. This module does not write such files.
  */
 
-export type EnvironmentReading =
+export type EnvironmentParseResult =
   | { readonly kind: 'values'; readonly values: Readonly<Record<string, string>> }
   /** An unterminated quote would swallow the following lines. `line` is 1-based. */
   | { readonly kind: 'unterminated'; readonly line: number };
@@ -12,7 +12,7 @@ export type EnvironmentReading =
  * Accepts `KEY=value`, `KEY="value"` and `KEY='value'`. Like systemd, ignores comments (`#` or `;`) and other lines
  * without an assignment. The last assignment to a key wins.
  */
-export function readEnvironment(text: string): EnvironmentReading {
+export function readEnvironment(text: string): EnvironmentParseResult {
   const values: Record<string, string> = {};
   for (const [index, raw] of text.split('\n').entries()) {
     const assignment = /^\s*([A-Za-z_][A-Za-z0-9_]*)\s*=(.*)$/.exec(raw);

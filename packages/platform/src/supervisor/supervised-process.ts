@@ -154,11 +154,7 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
   const reading = readEnvironment(text);
   if (reading.kind === 'unterminated') {
     const where = `${unit.environmentFile} line ${reading.line}`;
-    throw new ServiceError(
-      'start',
-      `${where} has an unterminated quote or a line continuation`,
-      false,
-    );
+    throw new ServiceError('start', `${where} has an unterminated quote or a line continuation`, false);
   }
   return reading.values;
 }

@@ -8,7 +8,7 @@ import { stateProperties } from './systemctl-show.js';
 import { renderBaseUnit, renderDropIn, unitFileHead } from './unit-file.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
-export interface UnitPlace {
+export interface UnitInstallTarget {
   /** The unit name, including its suffix. */
   readonly name: string;
   readonly unitDirectory: string;
@@ -19,7 +19,7 @@ export interface UnitPlace {
 /** Throws a ServiceError on failure. If the unit is masked, the error includes the command to unmask it. */
 export async function installUnit(
   unit: EtcdUnit,
-  { name, unitDirectory, files, systemctl }: UnitPlace,
+  { name, unitDirectory, files, systemctl }: UnitInstallTarget,
 ): Promise<{ changed: boolean }> {
   const shown = await systemctl.show(stateProperties);
   if (typeof shown === 'string') {

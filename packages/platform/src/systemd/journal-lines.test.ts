@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { byRun, readJournal } from './journal-lines.js';
+import { orderByRun, readJournal } from './journal-lines.js';
 
 const linesByRun = (text: string) =>
-  byRun(readJournal(text))
+  orderByRun(readJournal(text))
     .map((entry) => `${entry.text}\n`)
     .join('');
 

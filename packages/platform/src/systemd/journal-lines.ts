@@ -26,7 +26,7 @@ export function readJournal(journal: string): readonly JournalEntry[] {
  * Groups entries by run. Each run lists systemd's start message, direct journal messages, process output, and then
  * systemd's remaining messages.
  */
-export function byRun(entries: readonly JournalEntry[]): readonly JournalEntry[] {
+export function orderByRun(entries: readonly JournalEntry[]): readonly JournalEntry[] {
   if (entries.some(({ run }) => run === undefined)) return entries;
   const runs = new Map<string | undefined, JournalEntry[]>();
   for (const entry of entries) {

@@ -166,7 +166,11 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
       killed.kind === 'exited' && killed.code === 0
         ? ''
         : `; ${describeResult(`systemctl ${args.join(' ')}`, killed)}`;
-    throw new ServiceError('stop', `the process did not exit within ${killGraceMs} ms of SIGKILL${complaint}`, true);
+    throw new ServiceError(
+      'stop',
+      `the process did not exit within ${killGraceMs} ms of SIGKILL${complaint}`,
+      true,
+    );
   }
 
   async function endsWithin(process: ProcessIdentity, limitMs: number): Promise<boolean> {

@@ -7,7 +7,7 @@
  */
 
 /** The script succeeds if a write-ahead log or a first-start permit exists. */
-export function dataOrFirstStartPermit({
+export function walOrPermitScript({
   walDir,
   firstStartPermitFile,
 }: {
@@ -28,7 +28,7 @@ interface RecordedStart {
  * The script writes the record that started-with.ts reads. On failure, it removes the previous record, which would be
  * stale.
  */
-export function recordOfStart({
+export function recordStartScript({
   startedWithFile,
   binary,
   environmentFile,
@@ -54,7 +54,7 @@ interface VerifiedDisk {
  * The script succeeds if the disk verification file exists and the data matches its optional WAL mark (line 2; see
  * wal-mark.ts) and checksum (line 3). Hashing a full segment takes about 0.1 s, and etcd is about to read it anyway.
  */
-export function isDiskVerified({ diskVerifiedFile, dataDir, walDir }: VerifiedDisk): string {
+export function diskVerifiedScript({ diskVerifiedFile, dataDir, walDir }: VerifiedDisk): string {
   return [
     `test -e "${diskVerifiedFile}" || exit 1`,
     `{ read -r boot; read -r member dir segment at bytes; read -r sum; } <"${diskVerifiedFile}"`,

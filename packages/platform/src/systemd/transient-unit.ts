@@ -57,7 +57,12 @@ export function transientUnits({
     const before = await look(service);
     // The state is unknown and the unit may still be running, so do not stop it.
     if (before === undefined)
-      return { kind: 'failed', why: `cannot determine whether ${service} is running`, tail: '', mayRun: true };
+      return {
+        kind: 'failed',
+        why: `cannot determine whether ${service} is running`,
+        tail: '',
+        mayRun: true,
+      };
     if (!isUnderWay(before)) {
       await forget(service);
       await rm(unit.outputFile, { force: true });

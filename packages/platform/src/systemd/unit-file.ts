@@ -5,7 +5,7 @@
 import { conflictingVariables, proxyVariables } from '../services/excluded-variables.js';
 import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
 import { walDirectory } from '../services/wal-directory.js';
-import { dataOrFirstStartPermit, isDiskVerified, recordOfStart } from './start-scripts.js';
+import { diskVerifiedScript, recordStartScript, walOrPermitScript } from './start-scripts.js';
 
 /** The first line of our generated unit files. A unit file without it must not be overwritten. */
 export const unitFileHead =
@@ -98,19 +98,19 @@ function startChecks(unit: EtcdUnit): string[] {
   const firstStartPermitFile = plainPath('permitFile', unit.firstStartPermitFile);
   return [
     '# The same, for a systemd that does not ask the conditions of a unit again when it restarts it.',
-    `ExecCondition=+${run(dataOrFirstStartPermit({ walDir, firstStartPermitFile }))}`,
+    `ExecCondition=+${run(walOrPermitScript({ walDir, firstStartPermitFile }))}`,
     ...(unit.diskVerifiedFile === undefined
       ? []
       : [
           '# And the log must be the one that the agent has seen, with all that it had then.',
-          `ExecCondition=+${run(isDiskVerified(verifiedDiskOf(unit, unit.diskVerifiedFile)))}`,
+          `ExecCondition=+${run(diskVerifiedScript(verifiedDiskOf(unit, unit.diskVerifiedFile)))}`,
         ]),
   ];
 }
 
 function startRecord(unit: EtcdUnit): string[] {
   if (unit.startedWithFile === undefined) return [];
-  const script = recordOfStart({
+  const script = recordStartScript({
     startedWithFile: plainPath('startedWithFile', unit.startedWithFile),
     binary: plainPath('binary', unit.binary),
     environmentFile: plainPath('environmentFile', unit.environmentFile),
@@ -156,7 +156,7 @@ function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
 function endVerificationAtStop(unit: EtcdUnit): string[] {
   if (unit.diskVerifiedFile === undefined) return [];
   const place = verifiedDiskOf(unit, unit.diskVerifiedFile);
-  const stays = `case "$SERVICE_RESULT" in ${failures}) (${isDiskVerified(place)}) ;; *) false ;; esac`;
+  const stays = `case "$SERVICE_RESULT" in ${failures}) (${diskVerifiedScript(place)}) ;; *) false ;; esac`;
   return [
     '# Whoever stops etcd may put another disk in its place: the next start waits until the agent has looked.',
     `ExecStopPost=-+${run(`${stays} || ${removeProgram} -f "${place.diskVerifiedFile}"`)}`,

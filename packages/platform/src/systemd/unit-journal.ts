@@ -6,7 +6,7 @@
 import { describeResult, type ProgramResult } from '../host/run-program.js';
 import { withoutGoStacks } from '../log/go-stacks.js';
 import { textTail } from '../log/text-tail.js';
-import { byRun, type JournalEntry, readJournal } from './journal-lines.js';
+import { type JournalEntry, orderByRun, readJournal } from './journal-lines.js';
 
 /** Runs journalctl with these arguments. */
 export type Journalctl = (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
@@ -58,7 +58,7 @@ export class UnitJournal {
 }
 
 function textOf(entries: readonly JournalEntry[], bytesMax: number): string {
-  const text = byRun(entries)
+  const text = orderByRun(entries)
     .map((entry) => `${entry.text}\n`)
     .join('');
   return textTail(Buffer.from(text), bytesMax);

@@ -28,7 +28,8 @@ const scheme = 'etcd-agent://';
 /** Returns `etcd-agent://<cluster>/<role>/<name>`. Throws a RangeError if a name is invalid. */
 export function identityUri({ cluster, role, name }: Identity): string {
   for (const part of [cluster, name]) {
-    if (!nameSchema.safeParse(part).success) throw new RangeError(`${JSON.stringify(part)} is not a valid name`);
+    if (!nameSchema.safeParse(part).success)
+      throw new RangeError(`${JSON.stringify(part)} is not a valid name`);
   }
   return `${scheme}${cluster}/${role}/${name}`;
 }

@@ -28,7 +28,7 @@ export function encodeToken(token: JoinToken): string {
   return `${prefix}${body}.${checkOf(body)}`;
 }
 
-export type TokenReading =
+export type TokenParseResult =
   | { readonly kind: 'ok'; readonly token: JoinToken }
   | { readonly kind: 'malformed'; readonly why: string };
 
@@ -36,7 +36,7 @@ export type TokenReading =
  * Parses the output of `encodeToken`, ignoring surrounding whitespace. Errors never quote the input, which may be
  * secret.
  */
-export function decodeToken(text: string): TokenReading {
+export function decodeToken(text: string): TokenParseResult {
   const line = text.trim();
   if (line === '') return { kind: 'malformed', why: 'the file is empty' };
   if (!line.startsWith(prefix)) return { kind: 'malformed', why: `it does not begin with ${prefix}` };
@@ -47,7 +47,8 @@ export function decodeToken(text: string): TokenReading {
     return { kind: 'malformed', why: 'it is truncated or altered' };
   }
   const parsed = joinTokenSchema.safeParse(jsonIn(body));
-  if (!parsed.success) return { kind: 'malformed', why: 'a field is missing, or the token is from a different version' };
+  if (!parsed.success)
+    return { kind: 'malformed', why: 'a field is missing, or the token is from a different version' };
   return { kind: 'ok', token: parsed.data };
 }
 

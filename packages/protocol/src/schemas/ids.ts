@@ -2,7 +2,9 @@
 import * as z from 'zod';
 
 export const hexIdSchema = z.string().regex(/^[0-9a-f]{16}$/, 'must be an ID of 16 lower-case hex digits');
-export const sha256Schema = z.string().regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 hash of 64 lower-case hex digits');
+export const sha256Schema = z
+  .string()
+  .regex(/^[0-9a-f]{64}$/, 'must be a SHA-256 hash of 64 lower-case hex digits');
 export const portSchema = z.int().min(1).max(65535);
 export const instantSchema = z.iso.datetime();
 /** A 64-bit integer as a decimal string, because JSON numbers lose precision. */

@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
 import { healingPolicySchema } from './healing.js';
 import { hexIdSchema, portSchema, sha256Schema } from './ids.js';
-import { formerClusterSchema, formerClustersMax, operationSchema } from './operation.js';
+import { operationSchema, previousClusterSchema, previousClustersMax } from './operation.js';
 import { pathSchema } from './path.js';
 import { snapshotPolicySchema } from './snapshot-policy.js';
 
@@ -72,7 +72,7 @@ export const memberSpecSchema = z.strictObject({
     /** The cluster ID, derived from the token and the peer URLs. */
     clusterId: hexIdSchema,
     /** This cluster's identities before each restore, newest first. Only data from these clusters may be quarantined. */
-    previous: z.array(formerClusterSchema).min(1).max(formerClustersMax).optional(),
+    previous: z.array(previousClusterSchema).min(1).max(previousClustersMax).optional(),
   }),
   /** This node's member ID, also derived from the token and the peer URLs. */
   memberId: hexIdSchema,

@@ -9,10 +9,10 @@ import { hexIdSchema, sha256Schema } from './ids.js';
 import { dataDirSchema } from './node-observation.js';
 
 /** A previous incarnation of this cluster. An operation may quarantine only data from such a cluster. */
-export const formerClusterSchema = z.strictObject({ bootstrapId: z.uuid(), clusterId: hexIdSchema });
-export type FormerCluster = z.infer<typeof formerClusterSchema>;
+export const previousClusterSchema = z.strictObject({ bootstrapId: z.uuid(), clusterId: hexIdSchema });
+export type PreviousCluster = z.infer<typeof previousClusterSchema>;
 /** If a node misses more restores than this, its data is treated as foreign. */
-export const formerClustersMax = 8;
+export const previousClustersMax = 8;
 
 /** Well above etcd's recommended maximum database size of 8 GiB. */
 const snapshotBytesMax = 64 * 1024 ** 3;

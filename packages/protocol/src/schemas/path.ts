@@ -9,4 +9,7 @@ export const pathSchema = z
     error: 'is not a valid path: it must be absolute and contain only letters, digits and . _ / @ + -',
     abort: true,
   })
-  .refine((path) => !/\/(\.{0,2})(\/|$)/.test(path), 'is not a valid path: it must not contain // or the components . and ..');
+  .refine(
+    (path) => !/\/(\.{0,2})(\/|$)/.test(path),
+    'is not a valid path: it must not contain // or the components . and ..',
+  );

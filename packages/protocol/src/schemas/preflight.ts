@@ -8,7 +8,7 @@ import { pathSchema } from './path.js';
 const endpointSchema = z.strictObject({ host: z.string().min(1).max(255), port: portSchema });
 export type EndpointAddress = z.infer<typeof endpointSchema>;
 
-/** The state of a listen port. `ownEtcd` means that our own etcd is using it, as when resuming a bootstrap. */
+/** The state of a listen port. `playgroundEtcdProcess` means that our own etcd is using it, as when resuming a bootstrap. */
 const portStateSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('listening') }),
   z.strictObject({ kind: z.literal('ownEtcd') }),

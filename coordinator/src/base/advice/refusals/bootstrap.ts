@@ -1,6 +1,6 @@
 /** Advice for a bootstrap that was refused because it could start a second cluster, lose writes or modify foreign data. */
 import { coordinator } from '../coordinator.js';
-import type { About } from '../row.js';
+import type { AdviceContext } from '../row.js';
 
 export const bootstrapRefusals = {
   unfinishedDiffers: () => ({
@@ -9,14 +9,14 @@ export const bootstrapRefusals = {
   runningDiffers: () => ({
     next: 'revert the topology: bootstrap cannot change the members or etcd settings of a running cluster',
   }),
-  hostReinstalled: ({ node }: About) => ({
+  hostReinstalled: ({ node }: AdviceContext) => ({
     next: `if the host was reinstalled: ${coordinator()} token ${node} --replace, enrol it with that token, then ${coordinator()} bootstrap`,
   }),
-  formerMemberUnknown: ({ node }: About) => ({
+  formerMemberUnknown: ({ node }: AdviceContext) => ({
     cause: 'etcd is not responding, and a member cannot be replaced without a quorum',
     next: `${coordinator()} status; if quorum is permanently lost: ${coordinator()} recover --give-up ${node}, then rerun this command`,
   }),
-  repairsItself: ({ node }: About) => ({
+  repairsItself: ({ node }: AdviceContext) => ({
     next: `the agent repairs the member without a bootstrap; to check its progress: ${coordinator()} explain ${node}`,
   }),
   foreignData: ({ node, dataDir }: { node: string; dataDir: string }) => ({

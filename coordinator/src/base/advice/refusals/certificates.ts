@@ -1,6 +1,7 @@
 /** Advice for certificate and CA errors. */
-import { runAgainToResume } from '../again.js';
+
 import { coordinator, sameCommand } from '../coordinator.js';
+import { runAgainToResume } from '../retry.js';
 
 export const certificateRefusals = {
   advanceRotation: ({ action }: { readonly action: 'rotate' | 'finish' | 'abort' }) => ({
@@ -13,7 +14,9 @@ export const certificateRefusals = {
   unusableCa: () => ({
     next: `configure a usable CA under pki in the topology, or restore the previous file, then: ${coordinator()} apply -f FILE`,
   }),
-  unusableFirstCa: () => ({ next: `configure a usable CA under pki in the topology, then: ${sameCommand()}` }),
+  unusableFirstCa: () => ({
+    next: `configure a usable CA under pki in the topology, then: ${sameCommand()}`,
+  }),
   needsRequest: () => ({
     next: `${coordinator()} certs client NAME --csr FILE   # or --out DIR, for a new key`,
   }),

@@ -1,6 +1,6 @@
 /** Advice for host and network problems found by `check` and the bootstrap preflight. */
 import { coordinator } from '../coordinator.js';
-import type { About } from '../row.js';
+import type { AdviceContext } from '../row.js';
 import { shellWord } from '../shell-word.js';
 
 const applied = (change: string) => `${change}, then ${coordinator()} apply -f FILE`;
@@ -8,16 +8,16 @@ type OfDir = { readonly dataDir: string };
 
 export const checkRefusals = {
   seeEtcdCheck: () => ({ next: 'see the result of the "etcd" check' }),
-  otherEtcdRuns: ({ node }: About) => ({
+  otherEtcdRuns: ({ node }: AdviceContext) => ({
     next: `if that etcd is no longer needed, on ${node}: systemctl disable --now etcd`,
   }),
-  unitUnusable: ({ node }: About) => ({
+  unitUnusable: ({ node }: AdviceContext) => ({
     next: `on ${node}: systemctl status etcd; systemctl unmask etcd`,
   }),
   settingsIgnored: () => ({
     next: applied('before bootstrapping, copy any settings you need into the topology'),
   }),
-  noAccount: ({ node }: About) => ({
+  noAccount: ({ node }: AdviceContext) => ({
     next: `on ${node}: useradd --system --user-group etcd; or set etcdUser in agent.yaml`,
   }),
   directoryClosed: ({ node, path }: { node: string; path: string }) => ({

@@ -3,14 +3,14 @@ import { coordinator, sameCommand } from '../coordinator.js';
 import { shellWord } from '../shell-word.js';
 
 /** An application that cannot work while authentication is enabled. */
-export interface Locked {
+export interface LockedOutApplication {
   readonly user: string;
   readonly program?: string | undefined;
   readonly lacks: 'user' | 'role' | 'certificate';
   readonly needsPassword: boolean;
 }
 
-type LockedFacts = { readonly locked: readonly Locked[] };
+type LockedFacts = { readonly locked: readonly LockedOutApplication[] };
 
 export const clientRefusals = {
   lockedOut: ({ locked }: LockedFacts) => ({ next: grantAccess(locked) }),
@@ -32,11 +32,11 @@ export const clientRefusals = {
   }),
 };
 
-function grantAccess(locked: readonly Locked[]): string {
+function grantAccess(locked: readonly LockedOutApplication[]): string {
   return [`eval "$(${coordinator()} env)"`, ...locked.flatMap(commandsFor)].join('\n');
 }
 
-function commandsFor({ user, program, lacks, needsPassword }: Locked): string[] {
+function commandsFor({ user, program, lacks, needsPassword }: LockedOutApplication): string[] {
   const name = shellWord(user);
   if (lacks === 'certificate')
     return [

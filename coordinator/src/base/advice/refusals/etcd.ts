@@ -1,6 +1,6 @@
 /** Advice for problems with the etcd installation, version or installation source. */
 import { coordinator, sameCommand } from '../coordinator.js';
-import type { About } from '../row.js';
+import type { AdviceContext } from '../row.js';
 
 const inTopology = (install: string) =>
   `add etcd: { install: ${install} } to your topology file (see coordinator template), then ${coordinator()} apply -f FILE`;
@@ -10,7 +10,7 @@ export const etcdRefusals = {
   etcdSourceUnnamed: () => ({ next: inTopology('...') }),
   etcdNotByPackage: () => ({ next: inTopology('{ from: file, file: F, sha256: HEX }') }),
   etcdBroken: ({ node, path }: { node: string; path: string }) => ({ next: `on ${node}: ${path} --version` }),
-  etcdNamedByAgent: ({ node }: About) => ({
+  etcdNamedByAgent: ({ node }: AdviceContext) => ({
     next: `remove etcdBinary from agent.yaml on ${node} and restart etcd-agent`,
   }),
   etcdFileLost: () => ({

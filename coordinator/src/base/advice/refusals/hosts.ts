@@ -1,7 +1,8 @@
 /** Advice for problems found by `install`: unsupported systems, package errors and unreachable agents. */
-import { runAgain } from '../again.js';
+
 import { coordinator } from '../coordinator.js';
-import type { About } from '../row.js';
+import { runAgain } from '../retry.js';
+import type { AdviceContext } from '../row.js';
 
 /** Commands that open ports, by firewall. */
 const openPorts: Readonly<Record<string, (ports: readonly number[]) => string>> = {
@@ -28,17 +29,17 @@ export const hostRefusals = {
   packageOlder: () => ({
     next: "use the newer package: an older agent may be unable to read a newer agent's state",
   }),
-  packageNotThere: ({ node }: About) => ({
+  packageNotThere: ({ node }: AdviceContext) => ({
     next: `on ${node}: check the apt or dnf log, and run: etcd-agent --version`,
   }),
   agentConfigWrong: () => ({ next: 'fix the reported error (probably in /etc/etcd-agent/agent.yaml)' }),
   otherNodeThere: () => ({
     next: 'check that this is the right host; to reassign it permanently, stop etcd and etcd-agent on it and move /var/lib/etcd-agent aside',
   }),
-  identityLost: ({ node }: About) => ({
+  identityLost: ({ node }: AdviceContext) => ({
     next: `${coordinator()} token ${node} --replace > /dev/null, then rerun this command to deliver the token`,
   }),
-  agentFails: ({ node }: About) => ({
+  agentFails: ({ node }: AdviceContext) => ({
     next: `on ${node}: journalctl -u etcd-agent -n 50; then ${runAgain}`,
   }),
   agentListensElsewhere: ({ node, port }: { node: string; port: number }) => ({

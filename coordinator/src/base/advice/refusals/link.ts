@@ -1,10 +1,11 @@
 /** Advice for agent connection errors involving the host, certificates, join tokens, clocks or file transfers. */
-import { runAgain, runAgainToResume } from '../again.js';
+
 import { coordinator } from '../coordinator.js';
-import type { About } from '../row.js';
+import { runAgain, runAgainToResume } from '../retry.js';
+import type { AdviceContext } from '../row.js';
 import { stateRefusals } from './state.js';
 
-const newIdentity = ({ node }: About) =>
+const newIdentity = ({ node }: AdviceContext) =>
   `${coordinator()} token ${node} > F, copy F to that host, then run there: etcd-agent enrol --token-file F`;
 const enrolAgain = (node: string, option = '') =>
   [
@@ -12,43 +13,44 @@ const enrolAgain = (node: string, option = '') =>
     `copy ${node}.token to ${node}, then run there: etcd-agent enrol --token-file ${node}.token`,
     `${coordinator()} bootstrap   # once every affected host has its token`,
   ].join('\n');
-const agentOf = ({ node }: About) => `on ${node}: systemctl status etcd-agent; then ${runAgain}`;
+const agentOf = ({ node }: AdviceContext) => `on ${node}: systemctl status etcd-agent; then ${runAgain}`;
 
 export const linkRefusals = {
   linkBroken: () => ({
     cause: 'the agent, its host or the network went down',
     next: runAgainToResume,
   }),
-  agentPortClosed: (about: About) => ({
+  agentPortClosed: (about: AdviceContext) => ({
     cause: 'etcd-agent is not running on the host, or is listening on a different port',
     next: agentOf(about),
   }),
-  agentNotReached: (about: About) => ({
+  agentNotReached: (about: AdviceContext) => ({
     cause: 'the host is down, the address is wrong, or a firewall is blocking the port',
     next: agentOf(about),
   }),
-  agentOlder: ({ node }: About) => ({
+  agentOlder: ({ node }: AdviceContext) => ({
     cause: 'its agent may be older than this coordinator',
     next: `to upgrade it: ${coordinator()} install ${node} --package FILE`,
   }),
-  notEnrolled: (about: About) => ({ next: newIdentity(about) }),
+  notEnrolled: (about: AdviceContext) => ({ next: newIdentity(about) }),
   tokenNotUsed: () => ({ next: `${coordinator()} bootstrap   # enrols the node` }),
-  tokenRefused: (about: About) => ({
+  tokenRefused: (about: AdviceContext) => ({
     cause:
       "the agent's join token is missing, superseded, expired, or for another node or cluster; see the agent log",
     next: newIdentity(about),
   }),
-  proofRefused: (about: About) => ({
-    cause: 'the token is for another node or cluster, it was already used, or the connection is being intercepted',
-    next: newIdentity(about),
-  }),
-  otherIdentity: (about: About) => ({
-    cause: "the agent's identity was replaced, another node has its address, or the connection is being intercepted",
-    next: newIdentity(about),
-  }),
-  otherAgentCa: (about: About) => ({
+  proofRefused: (about: AdviceContext) => ({
     cause:
-      'the agent is not enrolled, it belongs to another cluster, or the connection is being intercepted',
+      'the token is for another node or cluster, it was already used, or the connection is being intercepted',
+    next: newIdentity(about),
+  }),
+  otherIdentity: (about: AdviceContext) => ({
+    cause:
+      "the agent's identity was replaced, another node has its address, or the connection is being intercepted",
+    next: newIdentity(about),
+  }),
+  otherAgentCa: (about: AdviceContext) => ({
+    cause: 'the agent is not enrolled, it belongs to another cluster, or the connection is being intercepted',
     next: newIdentity(about),
   }),
   enrolledByOtherState: () => ({
@@ -59,7 +61,7 @@ export const linkRefusals = {
     cause: 'its agent trusts only a CA that is no longer in use, so it must be enrolled again',
     next: enrolAgain(node, unwanted.includes(node) ? ' --replace' : ''),
   }),
-  agentCaExpired: ({ node }: About) => ({
+  agentCaExpired: ({ node }: AdviceContext) => ({
     cause: 'its copy of the agent CA has expired, so it must be enrolled again',
     next: enrolAgain(node),
   }),
@@ -67,11 +69,11 @@ export const linkRefusals = {
     cause: 'the certificate was not renewed in time, or the local clock is wrong',
     next: `${coordinator()} certs renew   # if date -u shows the correct time`,
   }),
-  certificateNotOfNow: (about: About) => ({
+  certificateNotOfNow: (about: AdviceContext) => ({
     cause: 'the local clock is wrong, or was wrong when the certificate was issued',
     next: `compare date -u here and on ${about.node}; for a new certificate: ${newIdentity(about)}`,
   }),
-  clockOff: ({ node }: About) => ({
+  clockOff: ({ node }: AdviceContext) => ({
     cause: "according to the node's clock, certificates and tokens are expired or not yet valid",
     next: `on ${node}: chronyc makestep, or timedatectl set-ntp true; if the local clock is wrong, run that here instead`,
   }),

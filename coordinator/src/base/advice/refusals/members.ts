@@ -1,7 +1,8 @@
 /** Advice for members that are unhealthy or cannot safely be changed. */
-import { runAgainToResume } from '../again.js';
+
 import { coordinator, sameCommand } from '../coordinator.js';
-import type { About } from '../row.js';
+import { runAgainToResume } from '../retry.js';
+import type { AdviceContext } from '../row.js';
 
 export const memberRefusals = {
   clusterUnhealthy: () => ({ next: `${coordinator()} status` }),
@@ -20,7 +21,7 @@ export const memberRefusals = {
   ownCaExpired: () => ({
     next: `configure a renewed CA certificate under pki in the topology, then: ${coordinator()} apply -f FILE`,
   }),
-  memberUnhealthy: ({ node }: About) => ({ next: `${coordinator()} explain ${node}` }),
+  memberUnhealthy: ({ node }: AdviceContext) => ({ next: `${coordinator()} explain ${node}` }),
   ownHost: ({ others }: { readonly others: readonly string[] }) => ({
     next: [
       ...(others.length === 0 ? [] : [`${coordinator()} restart ${others.join(' ')} --reboot`]),
@@ -37,24 +38,23 @@ export const memberRefusals = {
     next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,
   }),
   accessDenied: () => ({
-    cause:
-      "etcd authentication is enabled, and the user in the operator's certificate lacks permission",
+    cause: "etcd authentication is enabled, and the user in the operator's certificate lacks permission",
     next: `as the etcd root user: eval "$(${coordinator()} env)"; etcdctl user grant-role USER root`,
   }),
   agentNotUpdated: () => ({ next: runAgainToResume }),
-  repairNotEnded: ({ node }: About) => ({
+  repairNotEnded: ({ node }: AdviceContext) => ({
     next: `${coordinator()} explain ${node}; ${coordinator()} events --node ${node}`,
   }),
-  removalRefused: ({ node }: About) => ({
+  removalRefused: ({ node }: AdviceContext) => ({
     next: `${coordinator()} status; ${coordinator()} explain ${node}`,
   }),
-  replacedMeanwhile: ({ node }: About) => ({
+  replacedMeanwhile: ({ node }: AdviceContext) => ({
     next: `${coordinator()} status; to remove ${node} anyway: ${coordinator()} member remove ${node}`,
   }),
-  notRemoved: ({ node }: About) => ({
+  notRemoved: ({ node }: AdviceContext) => ({
     next: `to retry: ${coordinator()} member remove ${node}; to cancel the removal: ${coordinator()} member replace ${node}`,
   }),
-  removalUnknown: ({ node }: About) => ({
+  removalUnknown: ({ node }: AdviceContext) => ({
     next: `${coordinator()} member list; if the member is still listed: ${coordinator()} member remove ${node}`,
   }),
 };

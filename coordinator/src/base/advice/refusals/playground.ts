@@ -1,5 +1,5 @@
 /** Advice for playground errors. Playground commands take `--dir` instead of `--state`. */
-import type { About } from '../row.js';
+import type { AdviceContext } from '../row.js';
 import { shellWord } from '../shell-word.js';
 import { ownCommand } from '../user-shell.js';
 import { watchCommand } from '../waits.js';
@@ -24,7 +24,10 @@ export const playgroundRefusals = {
   playgroundHalfUp: (at: OfDir) => ({
     next: `to resume: ${playground('up', at)}\nto remove it: ${playground('down', at)}`,
   }),
-  agentNotStarted: ({ path }: { path: string }) => ({ cause: 'see the agent log for details', next: `tail ${path}` }),
+  agentNotStarted: ({ path }: { path: string }) => ({
+    cause: 'see the agent log for details',
+    next: `tail ${path}`,
+  }),
   oneFault: ({ faults }: { faults: readonly string[] }) => ({
     next: `specify exactly one of ${faults.map((each) => `--${each}`).join(', ')}`,
   }),
@@ -33,5 +36,5 @@ export const playgroundRefusals = {
     cause: 'the member is already broken, or etcd has just exited',
     next: playground('status', at),
   }),
-  leftAlone: ({ node }: About) => ({ next: watchCommand(node) }),
+  leftAlone: ({ node }: AdviceContext) => ({ next: watchCommand(node) }),
 };

@@ -1,6 +1,6 @@
 /** Advice for cases in which `coordinator recover` is unsafe or not yet needed. */
 import { coordinator, sameCommand } from '../coordinator.js';
-import type { About } from '../row.js';
+import type { AdviceContext } from '../row.js';
 
 const restoreCopyOf = (dataDir: string, node: string) =>
   `copy ${dataDir}/member/snap/db from ${node} to this host, then ${coordinator()} restore FILE --skip-hash-check`;
@@ -60,8 +60,8 @@ export const recoveryRefusals = {
     ].join('\n'),
   }),
   healingPaused: () => ({ next: `${coordinator()} heal resume` }),
-  etcdMasked: ({ node }: About) => ({
+  etcdMasked: ({ node }: AdviceContext) => ({
     next: `on ${node}: systemctl unmask etcd && systemctl enable --now etcd`,
   }),
-  etcdStopped: ({ node }: About) => ({ next: `on ${node}: systemctl enable --now etcd` }),
+  etcdStopped: ({ node }: AdviceContext) => ({ next: `on ${node}: systemctl enable --now etcd` }),
 };

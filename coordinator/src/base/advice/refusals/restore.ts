@@ -1,15 +1,15 @@
 /** Advice for errors in `restore` and `restore undo`. */
 import { adviceOn } from '../advice.js';
 import { coordinator, storedCommand } from '../coordinator.js';
-import type { About } from '../row.js';
+import type { AdviceContext } from '../row.js';
 import { bootstrapRefusals } from './bootstrap.js';
 import { stateRefusals } from './state.js';
 
 /** The option that excludes a node: `--without` for `restore`, `--give-up` for `recover`, and none for `apply`. */
-export type LeaveOut = '--without' | '--give-up' | undefined;
+export type ExcludeNodeOption = '--without' | '--give-up' | undefined;
 
 /** A node that blocks the restore. */
-type InTheWay = { readonly node: string; readonly leaveOut: LeaveOut };
+type InTheWay = { readonly node: string; readonly leaveOut: ExcludeNodeOption };
 
 const orWithout = ({ node, leaveOut }: InTheWay, remark = '') =>
   leaveOut === undefined ? '' : `; or continue without it${remark}: ${leaveOut} ${node}`;
@@ -27,16 +27,16 @@ export const restoreRefusals = {
   dataOfAnother: ({ node, dataDir, leaveOut }: InTheWay & { dataDir: string }) => ({
     next: `${bootstrapRefusals.foreignData({ node, dataDir }).next}${orWithout({ node, leaveOut })}`,
   }),
-  otherFileSystem: ({ node }: About) => ({
+  otherFileSystem: ({ node }: AdviceContext) => ({
     next: adviceOn('otherDisk', { node }).next.join('\n'),
   }),
-  noSpaceToRestore: ({ node }: About) => ({
+  noSpaceToRestore: ({ node }: AdviceContext) => ({
     next: `free up disk space on ${node}; a restore keeps the existing data`,
   }),
   noSuchNodeToLeaveOut: ({ nodes }: { nodes: readonly string[] }) => ({
     next: `specify one of ${nodes.join(', ')}`,
   }),
-  noNodeLeft: ({ leaveOut, unwanted }: { leaveOut: LeaveOut; unwanted: readonly string[] }) => ({
+  noNodeLeft: ({ leaveOut, unwanted }: { leaveOut: ExcludeNodeOption; unwanted: readonly string[] }) => ({
     next: `exclude fewer nodes with ${leaveOut}${unwanted.length > 0 ? `; removed by an operator: ${unwanted.join(', ')}` : ''}`,
   }),
   snapshotAfterUpgrade: () => ({

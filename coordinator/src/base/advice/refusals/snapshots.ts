@@ -1,6 +1,6 @@
 /** Advice for failed snapshots and invalid snapshot files. */
 import { coordinator } from '../coordinator.js';
-import type { About } from '../row.js';
+import type { AdviceContext } from '../row.js';
 
 export const snapshotRefusals = {
   noSuchSnapshot: () => ({ next: `${coordinator()} snapshot list` }),
@@ -20,7 +20,7 @@ export const snapshotRefusals = {
   diskFullHere: ({ directory }: { directory: string }) => ({
     next: `free up disk space (df ${directory}), or save the file to another disk`,
   }),
-  onlyOutOfTouch: ({ node }: About) => ({
+  onlyOutOfTouch: ({ node }: AdviceContext) => ({
     next: [
       `${coordinator()} status`,
       `to save one member's data anyway: ${coordinator()} snapshot save --from ${node}`,

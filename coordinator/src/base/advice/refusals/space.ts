@@ -1,11 +1,12 @@
 /** Advice for quota, alarm, compaction and defragmentation errors. */
 import { adviceOn } from '../advice.js';
 import { coordinator, sameCommand } from '../coordinator.js';
-import type { About } from '../row.js';
+import type { AdviceContext } from '../row.js';
 
 export const spaceRefusals = {
   quotaTooSmall: () => ({
-    cause: 'the quota is too small for the data; it defaults to 2 GiB unless the topology sets etcd.quotaBackendBytes',
+    cause:
+      'the quota is too small for the data; it defaults to 2 GiB unless the topology sets etcd.quotaBackendBytes',
     next: `choose a larger quota, or shrink the database first: ${coordinator()} compact, then ${coordinator()} defrag`,
   }),
   databaseFull: () => ({
@@ -21,10 +22,10 @@ export const spaceRefusals = {
   severalAlarms: ({ types }: { types: readonly string[] }) => ({
     next: types.map((type) => `${coordinator()} alarm disarm ${type}`).join('\n'),
   }),
-  noSpaceToDefragment: ({ node }: About) => ({
+  noSpaceToDefragment: ({ node }: AdviceContext) => ({
     next: `free up disk space on ${node}, then ${coordinator()} defrag ${node}`,
   }),
-  stillDefragmenting: ({ node }: About) => ({
+  stillDefragmenting: ({ node }: AdviceContext) => ({
     next: `defragmentation may still be running: ${coordinator()} health; once all members are healthy: ${coordinator()} defrag ${node}`,
   }),
   /** Defragmentation is blocked only because some members are down. */

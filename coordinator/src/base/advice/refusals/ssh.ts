@@ -1,10 +1,10 @@
 /** Advice for SSH connection and remote account errors. */
-import { runAgain, runAgainToResume } from '../again.js';
+import { runAgain, runAgainToResume } from '../retry.js';
 
 /** Suggests the same command because --manual also needs the package source. */
 const orByHand = 'or rerun with --manual to install without ssh';
 
-/** `byHand` is the command for connecting manually, such as `ssh -F FILE HOST`. */
+/** `manualSshCommand` is the command for connecting manually, such as `ssh -F FILE HOST`. */
 type ByHand = { readonly byHand: string };
 
 export const sshRefusals = {
@@ -47,5 +47,7 @@ export const sshRefusals = {
   sudoWantsPassword: ({ user }: { user: string }) => ({
     next: `give ${user} passwordless sudo (NOPASSWD) during the installation, pass --user root, ${orByHand}`,
   }),
-  failedThere: ({ node }: { node: string }) => ({ next: `fix the reported error on ${node}, then ${runAgain}` }),
+  failedThere: ({ node }: { node: string }) => ({
+    next: `fix the reported error on ${node}, then ${runAgain}`,
+  }),
 };

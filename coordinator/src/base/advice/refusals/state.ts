@@ -1,6 +1,7 @@
 /** Advice for problems with the state directory, its exports and the cluster record. */
-import { runAgain } from '../again.js';
+
 import { coordinator, storedCommand } from '../coordinator.js';
+import { runAgain } from '../retry.js';
 import { shellWord } from '../shell-word.js';
 
 const importCopy =

@@ -25,7 +25,8 @@ export const topologyRefusals = {
     next: `${coordinator()} apply -f ${shellWord(file)} without the new nodes, then again with them`,
   }),
   nodeStillMember: ({ nodes }: { readonly nodes: readonly string[] }) => ({
-    cause: 'members must be removed explicitly by name, so that an outdated file cannot remove them by accident',
+    cause:
+      'members must be removed explicitly by name, so that an outdated file cannot remove them by accident',
     next: sameCommand('--remove', ...nodes),
   }),
   correctNodeName: ({ nodes }: { readonly nodes: readonly string[] }) => ({
@@ -45,7 +46,9 @@ export const topologyRefusals = {
     next: `${coordinator()} upgrade   # to 3.5.20 or a later 3.5 release, then ${sameCommand()}`,
   }),
   movesRestart: ({ file }: OfFile) => ({ next: `${coordinator()} apply -f ${shellWord(file)}` }),
-  optionsWrong: () => ({ next: 'correct etcd.options; run etcd --help on a host to list the supported options' }),
+  optionsWrong: () => ({
+    next: 'correct etcd.options; run etcd --help on a host to list the supported options',
+  }),
   changeRejected: ({ command }: { readonly command: string }) => ({
     next: `fix the problem on the host, or edit the topology file (restore its previous content to roll back), then: ${command}`,
   }),

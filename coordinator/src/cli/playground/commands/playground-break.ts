@@ -9,10 +9,15 @@ import { memberRows } from '../../../cluster/status/members.js';
 import { readAdminCredentials } from '../../../store/ca/authority.js';
 import { healthLine } from '../../output/health-line.js';
 import { memberTable } from '../../output/members.js';
-import { breakNode, type Fault, faults, faultWords, losesMember, type Victim } from '../break-node.js';
-import { followHealing, newestEvent, type StoryLine, storyText } from '../follow-healing.js';
+import { breakNode, type Fault, faultDescriptions, faults, losesMember, type Victim } from '../break-node.js';
+import {
+  followHealing,
+  newestEvent,
+  type RepairTimelineEntry,
+  timelineEntryText,
+} from '../follow-healing.js';
 import { onInterruption } from '../interruption.js';
-import { layout, playgroundDir, readMark, runningAgents } from '../layout.js';
+import { layout, playgroundDir, readPlaygroundMarker, runningAgents } from '../layout.js';
 import { victimOf } from '../victim.js';
 
 export interface BreakFlags {
@@ -45,14 +50,14 @@ export async function playgroundBreak(
   await requireAgent(dir, victim);
   const afterEvent = await newestEvent(cluster, victim.nodeAddress);
   const interruption = onInterruption();
-  const story: StoryLine[] = [];
-  const add = (line: StoryLine) => {
+  const story: RepairTimelineEntry[] = [];
+  const add = (line: RepairTimelineEntry) => {
     story.push(line);
-    tell(storyText(line));
+    tell(timelineEntryText(line));
   };
   const faultAt = Date.now();
   await breakNode(fault, victim, credentials);
-  add({ atMs: 0, node: victim.nodeAddress.name, text: faultWords[fault] });
+  add({ atMs: 0, node: victim.nodeAddress.name, text: faultDescriptions[fault] });
   if (fault === 'hang') tell(undoText(cluster, victim));
   if (!flags.follow) return brokenView(fault, victim);
   const healed = await followHealing({
@@ -76,7 +81,7 @@ export async function playgroundBreak(
 async function openPlayground(dir: string): Promise<Cluster> {
   const { state } = layout(dir);
   setStateFlag(state);
-  if ((await readMark(layout(dir))) !== undefined) return openCluster(state);
+  if ((await readPlaygroundMarker(layout(dir))) !== undefined) return openCluster(state);
   throw new Failure({
     exit: 'failed',
     what: `there is no playground in ${dir}`,
@@ -86,7 +91,7 @@ async function openPlayground(dir: string): Promise<Cluster> {
 
 /** The node cannot be repaired unless its agent is running. */
 async function requireAgent(dir: string, { nodeAddress }: Victim): Promise<void> {
-  const mark = await readMark(layout(dir));
+  const mark = await readPlaygroundMarker(layout(dir));
   if (mark !== undefined && (await runningAgents(mark)).has(nodeAddress.name)) return;
   throw new Failure({
     exit: 'failed',
@@ -108,7 +113,7 @@ function brokenView(fault: Fault, { nodeAddress, memberId, etcd }: Victim): View
       memberBefore: memberId,
       pid: etcd.pid,
     },
-    table: `${nodeAddress.name}: ${faultWords[fault]}`,
+    table: `${nodeAddress.name}: ${faultDescriptions[fault]}`,
     notes: [`next: ${coordinator()} events --node ${nodeAddress.name} --follow`],
   };
 }
@@ -116,7 +121,11 @@ function brokenView(fault: Fault, { nodeAddress, memberId, etcd }: Victim): View
 async function healedView(
   fault: Fault,
   { nodeAddress, memberId }: Victim,
-  healed: { readonly healMs: number; readonly memberId: string; readonly story: readonly StoryLine[] },
+  healed: {
+    readonly healMs: number;
+    readonly memberId: string;
+    readonly story: readonly RepairTimelineEntry[];
+  },
   { cluster, credentials }: { readonly cluster: Cluster; readonly credentials: AdminCredentials },
 ): Promise<View> {
   const seen = await viewCluster(cluster.nodeAddresses, credentials);

@@ -18,7 +18,7 @@ import { healthLine } from '../../output/health-line.js';
 import { memberTable } from '../../output/members.js';
 import { findEtcd } from '../etcd-binary.js';
 import { onInterruption, settled, untilAborted } from '../interruption.js';
-import { isStoppedSince, layout, playgroundDir, readMark, runningAgents } from '../layout.js';
+import { isStoppedSince, layout, playgroundDir, readPlaygroundMarker, runningAgents } from '../layout.js';
 import { down, up } from '../playground.js';
 
 /** How often a foreground `up` checks whether another process has run `down`. */
@@ -41,7 +41,7 @@ export async function playgroundUp(
   }
   const dir = playgroundDir(flags.dir);
   setStateFlag(layout(dir).state);
-  const before = await readMark(layout(dir));
+  const before = await readPlaygroundMarker(layout(dir));
   // Ctrl-C removes the playground only if this run created it. An existing playground keeps its data.
   const keep = before !== undefined;
   const interruption = onInterruption();
@@ -61,15 +61,21 @@ export async function playgroundUp(
     );
     return { ...view, notes: [...view.notes, ...more] };
   }
-  const ending = keep ? 'Press Ctrl-C to stop the playground and keep its data.' : 'Press Ctrl-C to stop and remove the playground.';
+  const ending = keep
+    ? 'Press Ctrl-C to stop the playground and keep its data.'
+    : 'Press Ctrl-C to stop and remove the playground.';
   show({ ...view, notes: [...view.notes, ending] });
-  const made = await readMark(layout(dir));
+  const made = await readPlaygroundMarker(layout(dir));
   const isStopped = async () => made === undefined || (await isStoppedSince(layout(dir), made));
   while (!interruption.signal.aborted && !(await isStopped()))
     await systemClock.sleep(stoppedMs, interruption.signal).catch(() => {});
   // The directory may belong to a new playground by now.
   if (await isStopped())
-    return { document: undefined, table: undefined, notes: ['the playground was stopped by another command'] };
+    return {
+      document: undefined,
+      table: undefined,
+      notes: ['the playground was stopped by another command'],
+    };
   const { table, notes = [] } = await playgroundDown(progress, { dir, keep });
   // A command prints only one document, and it has already been printed.
   return {
@@ -103,7 +109,7 @@ async function stopHalfUp(
 ): Promise<Failure> {
   const { remove, leave, coming } = options;
   // If there is no marker file, nothing has been started or written.
-  if ((await readMark(layout(dir))) !== undefined) await down(dir, progress, { remove, leave });
+  if ((await readPlaygroundMarker(layout(dir))) !== undefined) await down(dir, progress, { remove, leave });
   if (remove) {
     // A slow phase may have written more files in the meantime.
     await settled(coming);
@@ -119,7 +125,7 @@ async function stopHalfUp(
 
 export async function playgroundStatus(progress: Progress, dirFlag: string | undefined): Promise<View> {
   const dir = playgroundDir(dirFlag);
-  const mark = await readMark(layout(dir));
+  const mark = await readPlaygroundMarker(layout(dir));
   if (mark === undefined) {
     throw new Failure({
       exit: 'failed',

@@ -48,12 +48,12 @@ export function withoutNodes<R extends OfNodes>(record: R, dropped: readonly str
     members: record.members.filter(({ name }) => !dropped.includes(name)),
     unwanted: [...new Set([...record.unwanted, ...dropped])].slice(-unwantedMax),
     replaces: record.replaces.filter(({ node }) => !dropped.includes(node)),
-    ...movingBut(record, dropped),
+    ...withoutPendingMoves(record, dropped),
   };
 }
 
 /** Removes `nodes` from the list of pending address changes. */
-export function movingBut(
+export function withoutPendingMoves(
   { moving = [] }: Pick<OfNodes, 'moving'>,
   nodes: readonly string[],
 ): Pick<OfNodes, 'moving'> {

@@ -2,12 +2,17 @@
 import { isAtLeast, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { entryOf } from '../../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../../cluster/core/plan/member-entry.js';
 import type { ClusterState } from '../../../cluster/core/plan/member-states.js';
 import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Move } from '../../../store/topology/moves.js';
-import { changesCertificates, movesEtcd, movesOf, placesTaken } from '../../../store/topology/moves.js';
+import {
+  changesCertificates,
+  moveAddressConflicts,
+  movesEtcd,
+  movesOf,
+} from '../../../store/topology/moves.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ApplyFacts, ApplyRequest, LiveFacts, LivePlan } from './apply-facts.js';
@@ -61,7 +66,7 @@ export function planMoves(
   }
   if (moving.length > 0) requireAgents(levels, 2, 'changing addresses or ports');
   const learner = [...moving, ...rebuilt].find(
-    ({ before }) => entryOf(before, state.listed)?.role === 'learner',
+    ({ before }) => findMemberEntry(before, state.listed)?.role === 'learner',
   )?.before.name;
   if (learner !== undefined)
     throw new Failure({
@@ -100,7 +105,7 @@ function isRebuilt(name: string, { replaces }: ClusterRecord, { state, silent }:
 
 /** Throws Failure if a node would take over another node's address and port. */
 function refusePlaces(nodeAddresses: readonly NodeAddress[], moves: readonly Move[]): void {
-  const where = placesTaken(nodeAddresses, moves);
+  const where = moveAddressConflicts(nodeAddresses, moves);
   if (where.length === 0) return;
   throw new Failure({
     exit: 'refused',

@@ -2,7 +2,7 @@
 import { quorum } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import { entryOf } from '../../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../../cluster/core/plan/member-entry.js';
 import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
 import { refuseTlsFailure } from '../../../cluster/core/plan/tls-failure.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
@@ -18,7 +18,9 @@ export function planRemovals(
   // After an interrupted removal, a node may be marked as unwanted but still be in the member list.
   const members = dropped.filter(
     (node) =>
-      !unwanted.includes(node.name) || state.listed.length === 0 || entryOf(node, state.listed) !== undefined,
+      !unwanted.includes(node.name) ||
+      state.listed.length === 0 ||
+      findMemberEntry(node, state.listed) !== undefined,
   );
   if (members.length === 0) return { removeFirst: [], removeLast: [], leaving: [] };
   const healthy = state.members.filter((member) => member.healthy);
@@ -40,7 +42,7 @@ export function planRemovals(
 
   let voters = state.listed.filter(({ role }) => role === 'voter');
   for (const node of now) {
-    const others = voters.filter((voter) => voter !== entryOf(node, voters));
+    const others = voters.filter((voter) => voter !== findMemberEntry(node, voters));
     if (others.length === voters.length) continue;
     const available = others.filter(({ id }) => healthy.some(({ memberId }) => memberId === id)).length;
     // In a two-voter cluster, the departing member helps commit its own removal.

@@ -4,7 +4,12 @@ import { Failure } from '../../../base/failure.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { Difference } from '../../../store/topology/differences.js';
 import { changeLine } from '../../../store/topology/differences.js';
-import { isOwnCaChange, isPlace, needsRestart, notApplicable } from '../../../store/topology/may-apply.js';
+import {
+  isAddressChange,
+  isOwnCaChange,
+  needsRestart,
+  notApplicable,
+} from '../../../store/topology/may-apply.js';
 import { addedNodes, droppedNodes } from '../../../store/topology/node-changes.js';
 
 /** Throws Failure if a change is not allowed. */
@@ -29,7 +34,7 @@ export function refuseChanges(
       what: `${stillWanted.join(', ')} ${stillWanted.length === 1 ? 'is still a member but is' : 'are still members but are'} missing from ${file}`,
       ...refusals.nodeStillMember({ nodes: stillWanted }),
     });
-  const restarts = changes.filter((change) => needsRestart(change) || isPlace(change));
+  const restarts = changes.filter((change) => needsRestart(change) || isAddressChange(change));
   if (stage === 'running' && addedNodes(changes).length > 0 && restarts.length > 0)
     throw new Failure({
       exit: 'refused',

@@ -4,8 +4,8 @@
  */
 import { refusalsOf } from './refusals.js';
 import {
+  isAwaitingRejoin,
   isRunning,
-  isToRejoin,
   type NodeSituation,
   type Refusal,
   type Situation,
@@ -71,8 +71,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
       verify,
     ];
   }
-  const toStart = names(nodes.filter((node) => !isRunning(node) && !isToRejoin(node, record)));
-  const toRejoin = names(nodes.filter((node) => isToRejoin(node, record)));
+  const toStart = names(nodes.filter((node) => !isRunning(node) && !isAwaitingRejoin(node, record)));
+  const toRejoin = names(nodes.filter((node) => isAwaitingRejoin(node, record)));
   // A running etcd reads the new files on its next connection, so no restart is needed.
   // A re-added host may already be running etcd with certificates that are revoked or predate a CA rotation.
   const isJoining = ({ nodeAddress }: NodeSituation) =>

@@ -8,8 +8,8 @@ import { refusals } from '../../../base/advice/refusals.js';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import {
   hasData,
+  isAwaitingRejoin,
   isRunning,
-  isToRejoin,
   type NodeSituation,
   type Refusal,
   type Situation,
@@ -28,8 +28,7 @@ export function refusalsOf({
   if (record === undefined) return nodes.flatMap(strangerToThisState);
   if (reset) {
     if (record.completedAt !== undefined) return [resetOfLiving('the bootstrap has already completed')];
-    if (quorumAnswers && record.resetting === undefined)
-      return [resetOfLiving('the cluster has a quorum')];
+    if (quorumAnswers && record.resetting === undefined) return [resetOfLiving('the cluster has a quorum')];
     return nodes.flatMap((node) => notResettable(node, record));
   }
   return [
@@ -122,7 +121,7 @@ function notResumable(
   if (dataDir.kind === 'foreign') return [foreignData(node, dataDir.why)];
   const isWanted = !record.unwanted.includes(name);
   const hadData = record.completedAt !== undefined || everStarted.includes(name);
-  if (isWanted && hadData && !hasData(node) && !isRunning(node) && !isToRejoin(node, record)) {
+  if (isWanted && hadData && !hasData(node) && !isRunning(node) && !isAwaitingRejoin(node, record)) {
     return [
       {
         node: name,

@@ -47,7 +47,7 @@ export function wantedNodes({
  * Whether the node is a reinstalled host without data. Its agent rejoins the cluster automatically, so bootstrap must
  * not start etcd on it.
  */
-export function isToRejoin(node: NodeSituation, record: ClusterRecord): boolean {
+export function isAwaitingRejoin(node: NodeSituation, record: ClusterRecord): boolean {
   return (
     record.replaces.some(({ node: name }) => name === node.nodeAddress.name) &&
     !hasData(node) &&

@@ -1,5 +1,5 @@
 /** Plans `certs renew`. */
-import type { Life } from '@etcd-agent/pki';
+import type { CertificateLifetime } from '@etcd-agent/pki';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { AuthorityName, Renewal, RenewalFacts } from '../../../store/ca/plan/renewal.js';
@@ -25,7 +25,11 @@ export interface RenewPlan extends Renewal {
   readonly agentsWait: string | undefined;
 }
 
-export function planRenew(request: RenewalRequest, facts: RenewFacts, now: Life['notAfter']): RenewPlan {
+export function planRenew(
+  request: RenewalRequest,
+  facts: RenewFacts,
+  now: CertificateLifetime['notAfter'],
+): RenewPlan {
   const ahead = facts.isBootstrapped ? nodesAhead(facts) : [];
   if (ahead.length > 0)
     throw new Failure({
@@ -44,7 +48,9 @@ export function planRenew(request: RenewalRequest, facts: RenewFacts, now: Life[
     ...plan,
     members: plan.members.filter(isRequested).filter(isCertified),
     agents: mustWait ? [] : agents,
-    agentsWait: mustWait ? `${facts.unready.join(', ')} must be reachable and run a current etcd-agent` : undefined,
+    agentsWait: mustWait
+      ? `${facts.unready.join(', ')} must be reachable and run a current etcd-agent`
+      : undefined,
   };
 }
 

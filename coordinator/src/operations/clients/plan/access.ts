@@ -1,6 +1,6 @@
 /** Determines which applications can use etcd while authentication is enabled. Performs no I/O. */
 import { readCertificate } from '@etcd-agent/pki';
-import type { Locked } from '../../../base/advice/refusals/clients.js';
+import type { LockedOutApplication } from '../../../base/advice/refusals/clients.js';
 import type { Access } from '../../../cluster/core/with-access.js';
 import type { Issued } from '../../../store/ca/issued.js';
 import { type Program, programs } from './settings.js';
@@ -13,7 +13,7 @@ export interface Application {
   readonly program: Program | undefined;
 }
 
-export interface LockedOut extends Locked {
+export interface LockedOut extends LockedOutApplication {
   readonly application: string;
 }
 
@@ -43,7 +43,7 @@ export function lockedOut(
 function missing(
   { name, hasCN, program }: Application,
   roles: readonly string[] | undefined,
-): Locked['lacks'] | undefined {
+): LockedOutApplication['lacks'] | undefined {
   if (program === (hasCN ? 'patroni' : 'kube-apiserver')) return 'certificate';
   // `auth enable` creates this user.
   if (name === 'root') return undefined;

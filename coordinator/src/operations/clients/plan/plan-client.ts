@@ -50,7 +50,11 @@ export function planClient(request: ClientRequest, facts: ClientFacts): ClientPl
     });
   const last = facts.issued.findLast((each) => each.name === name);
   if (csr === undefined && out === undefined && last?.keyElsewhere === true)
-    throw new Failure({ exit: 'usage', what: `the private key for ${name} is managed externally, so a CSR is required`, ...refusals.needsRequest() });
+    throw new Failure({
+      exit: 'usage',
+      what: `the private key for ${name} is managed externally, so a CSR is required`,
+      ...refusals.needsRequest(),
+    });
   const isRevoked = isKeyRevoked(facts);
   if (csr !== undefined && isRevoked) throw usage(`${csr}: a certificate for this key was revoked`);
   if (facts.isForeign)

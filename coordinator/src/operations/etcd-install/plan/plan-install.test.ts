@@ -1,7 +1,7 @@
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decideInstall, describeDecision, isToInstall, type Source } from './plan-install.js';
+import { decideInstall, describeDecision, needsEtcdInstall, type Source } from './plan-install.js';
 
 const sha256 = 'ab'.repeat(32);
 const fromPackage: Source = { from: 'package' };
@@ -96,7 +96,9 @@ it('nothing is ever installed where a member runs or has its data', () => {
   });
   fc.assert(
     fc.property(anyLook, fc.constantFrom(fromPackage, fromFile), (look, source) => {
-      expect(isToInstall(decideInstall('n', source, bare({ ...look, held: 'an etcd runs' })))).toBe(false);
+      expect(needsEtcdInstall(decideInstall('n', source, bare({ ...look, held: 'an etcd runs' })))).toBe(
+        false,
+      );
     }),
   );
 });

@@ -71,7 +71,7 @@ function ownEtcd(node: string, path: string): InstallDecision {
   };
 }
 
-export function isToInstall(decision: InstallDecision): boolean {
+export function needsEtcdInstall(decision: InstallDecision): boolean {
   return decision.kind === 'package' || decision.kind === 'send';
 }
 

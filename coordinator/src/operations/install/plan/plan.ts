@@ -136,7 +136,10 @@ type Part =
 function packageSteps(probe: HostProbe, { source }: DesiredState): Part {
   const kinds = kindsOf(probe);
   if (kinds.length === 0) {
-    return refuse(`no supported package manager (apt-get, dnf or yum) found on ${probe.os.name}`, refusals.noPackageManager());
+    return refuse(
+      `no supported package manager (apt-get, dnf or yum) found on ${probe.os.name}`,
+      refusals.noPackageManager(),
+    );
   }
   if (source.kind === 'repository') {
     return { kind: 'steps', steps: [{ kind: 'installFromRepository', by: kinds[0]!.by }], kept: [] };

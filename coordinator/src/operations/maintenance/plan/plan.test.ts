@@ -1,7 +1,7 @@
 import { memberId } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
-import { quotaIn } from '../../../cluster/core/running-quota.js';
+import { parseQuotaMetric } from '../../../cluster/core/running-quota.js';
 import { corruptReasons, noSpaceReasons } from '../../rolling/plan/disarm-rules.js';
 import { blockers, nextMember, withoutNodes } from '../../rolling/plan/next-member.js';
 import { defragMsMax, freeSpaceBlocker, versionBlockers } from './defrag-rules.js';
@@ -164,6 +164,6 @@ it('CORRUPT stays active while hashes differ, or one is not told', () => {
 });
 
 it('the quota is read from metrics as Go writes numbers', () => {
-  expect(quotaIn('a 1\netcd_server_quota_backend_bytes 2.147483648e+09\nb 2')).toBe(2_147_483_648);
-  expect(quotaIn('# HELP etcd_server_quota_backend_bytes x')).toBeUndefined();
+  expect(parseQuotaMetric('a 1\netcd_server_quota_backend_bytes 2.147483648e+09\nb 2')).toBe(2_147_483_648);
+  expect(parseQuotaMetric('# HELP etcd_server_quota_backend_bytes x')).toBeUndefined();
 });

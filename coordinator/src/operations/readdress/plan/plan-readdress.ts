@@ -14,7 +14,7 @@ import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import { refuseTlsFailure } from '../../../cluster/core/plan/tls-failure.js';
 import { changeLine, type Difference } from '../../../store/topology/differences.js';
-import { isPlace } from '../../../store/topology/may-apply.js';
+import { isAddressChange } from '../../../store/topology/may-apply.js';
 import type { Move } from '../../../store/topology/moves.js';
 import type { RecoveryInputs } from '../../recover/plan/inputs.js';
 import { planRecover } from '../../recover/plan/plan-recover.js';
@@ -42,7 +42,7 @@ export interface ReaddressPlan {
 const databaseCopies = 2;
 
 export function planReaddress({ changes, moves, disks, restore, installed }: ReaddressFacts): ReaddressPlan {
-  const others = changes.filter((change) => !isPlace(change)).map(changeLine);
+  const others = changes.filter((change) => !isAddressChange(change)).map(changeLine);
   if (others.length > 0)
     throw refusal(
       'without a quorum, addresses cannot change together with other settings',

@@ -29,9 +29,12 @@ export function lossesOf(survivor: Survivor, nodes: readonly ObservedNode[]): Lo
 }
 
 function keptOf({ node, memberId, committed, report: { served } }: Survivor): Losses['kept'] {
-  if (served === null) return { notKnown: `the agent on ${node} has never recorded a successful read from its member` };
+  if (served === null)
+    return { notKnown: `the agent on ${node} has never recorded a successful read from its member` };
   if (served.memberId !== memberId)
-    return { notKnown: `the last read recorded by the agent on ${node} was served by its previous member ${served.memberId}` };
+    return {
+      notKnown: `the last read recorded by the agent on ${node} was served by its previous member ${served.memberId}`,
+    };
   // The data predates that read: the disk was rolled back, or etcd stopped before persisting its progress.
   if (compareNumbers(committed, served.index) < 0)
     return {

@@ -13,7 +13,7 @@ import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import type { RecoveryInputs } from './inputs.js';
 import { type Losses, lossesOf } from './losses.js';
-import { compareNumbers, reasonFor, type Survivor, survivorsOf, whyNoData } from './survivors.js';
+import { compareNumbers, recommendationReason, type Survivor, survivorsOf, whyNoData } from './survivors.js';
 
 export interface Candidate {
   readonly survivor: Survivor;
@@ -150,7 +150,7 @@ export function planRecover(situation: RecoveryInputs): RecoverPlan {
     kind: 'recover',
     chosen,
     recommended,
-    reason: reasonFor(recommended.survivor, second?.survivor),
+    reason: recommendationReason(recommended.survivor, second?.survivor),
     takePart: nodes
       .filter((each) => each.kind === 'reported' && !givenUp.includes(each.name))
       .map(({ name }) => name),

@@ -1,7 +1,7 @@
 /** The steps of a recovery, for the prompt and the audit log. */
 import type { Recovery } from './plan-recover.js';
 
-export function stepsOf({ chosen, candidates, takePart }: Recovery): string[] {
+export function describeRecoverySteps({ chosen, candidates, takePart }: Recovery): string[] {
   const stopped = candidates
     .filter(({ survivor }) => survivor.etcd === 'stopped')
     .map(({ survivor }) => survivor.node);

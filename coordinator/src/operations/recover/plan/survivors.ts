@@ -148,7 +148,7 @@ function furtherFirst(a: Survivor, b: Survivor): number {
 const readiness: readonly Survivor['etcd'][] = ['runs', 'silent', 'stopped'];
 
 /** Explains to the operator why `first` is recommended over `second`. */
-export function reasonFor(first: Survivor, second: Survivor | undefined): string {
+export function recommendationReason(first: Survivor, second: Survivor | undefined): string {
   if (second === undefined) return 'it is the only node that has data';
   if (first.committed !== second.committed)
     return `it has the highest commit index (${first.committed}, compared with ${second.committed} on ${second.node}), so it has all of the other survivors' committed entries`;

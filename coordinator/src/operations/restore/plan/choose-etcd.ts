@@ -1,5 +1,5 @@
 /** Decides which etcd version a restored cluster runs. Pure. */
-import { compareVersions, type EtcdVersion, isOlderMinor, judgeVersion } from '@etcd-agent/etcd';
+import { checkVersionSupport, compareVersions, type EtcdVersion, isOlderMinor } from '@etcd-agent/etcd';
 import { oldestOf } from '../../../cluster/core/plan/versions.js';
 import type { EtcdPrograms } from '../../../store/state/records.js';
 
@@ -29,7 +29,7 @@ export function chooseEtcd(
   if (named === undefined || compareVersions(named.version, oldest) > 0) return { version: oldest };
   const { program, version } = named;
   const isReturn = installed.some((each) => isOlderMinor(version, each.version));
-  if (!isReturn || judgeVersion(version).kind === 'refuse') return { version: oldest };
+  if (!isReturn || checkVersionSupport(version).kind === 'refuse') return { version: oldest };
   return {
     version,
     change: {

@@ -5,11 +5,11 @@
 import { quorum } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../../base/advice/coordinator.js';
-import type { LeaveOut } from '../../../base/advice/refusals/restore.js';
+import type { ExcludeNodeOption } from '../../../base/advice/refusals/restore.js';
 import { refusals as advice } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 
-import { changesSince, type Revisions, raiseAbove, watchingClients } from './revisions.js';
+import { changesSince, type Revisions, requiredRevisionBump, watchingClients } from './revisions.js';
 
 /** A node's state before a restore. For an unreachable node, `why` includes the node name. */
 export type NodeFacts = { readonly name: string } & (
@@ -34,7 +34,7 @@ export interface RestoreFacts {
   /** Nodes that the operator excluded from the restore. */
   readonly without: readonly string[];
   /** The command-line option for excluding nodes. */
-  readonly leaveOut: LeaveOut;
+  readonly leaveOut: ExcludeNodeOption;
   /** Nodes that the operator has removed from the cluster. */
   readonly unwanted: readonly string[];
   readonly snapshot: {
@@ -110,7 +110,7 @@ export function planRestore(
   const nodes = wanted.map(({ name }) => name);
   const { highest } = facts.revisions;
   const revision = facts.snapshot.content?.revision ?? highest;
-  const bumpRevision = facts.bumpRevision ?? (facts.canBump ? raiseAbove(highest, revision) : 0);
+  const bumpRevision = facts.bumpRevision ?? (facts.canBump ? requiredRevisionBump(highest, revision) : 0);
   const goesBack = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
   // The computed amount grows with every write, and the steps must not change while the operator reads them.
   const raised = facts.bumpRevision === undefined ? 'above any that clients have seen' : `by ${bumpRevision}`;
@@ -262,7 +262,9 @@ function warningsOf({ nodes, without, unwanted }: RestoreFacts, taking: readonly
       `${without.join(', ')} are a majority: if they can reach each other, they may keep acknowledging writes until they are notified of the restore; those writes will be lost when they rejoin`,
     );
   if (taking.length < 3)
-    warnings.push(`a ${taking.length}-member cluster cannot tolerate a member failure until the other nodes rejoin`);
+    warnings.push(
+      `a ${taking.length}-member cluster cannot tolerate a member failure until the other nodes rejoin`,
+    );
   return warnings;
 }
 

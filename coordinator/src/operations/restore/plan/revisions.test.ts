@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { changesSince, raiseAbove, revisionsAfter, revisionsNow } from './revisions.js';
+import { changesSince, requiredRevisionBump, revisionsAfter, revisionsNow } from './revisions.js';
 
 const billion = 1_000_000_000;
 
@@ -8,7 +8,7 @@ describe('revisions across restores', () => {
     let revisions = revisionsNow(['1437', '1436'], undefined, 0);
     let highest = 1437;
     for (let restores = 0; restores < 3; restores += 1) {
-      const bump = raiseAbove(revisions.highest, '1400');
+      const bump = requiredRevisionBump(revisions.highest, '1400');
       expect(1400 + bump).toBeGreaterThan(highest);
       highest = 1400 + bump + 20;
       revisions = revisionsNow([String(highest)], revisionsAfter(revisions, '1400', bump), 1);
@@ -24,7 +24,7 @@ describe('revisions across restores', () => {
     const first = revisionsAfter(revisionsNow(['1437'], undefined, 0), '1400', billion);
     const { highest } = revisionsNow([], first, 1);
     // Clients have seen a few thousand writes since that restore.
-    expect(1400 + raiseAbove(highest, '1400')).toBeGreaterThan(1400 + billion + 5_000);
+    expect(1400 + requiredRevisionBump(highest, '1400')).toBeGreaterThan(1400 + billion + 5_000);
   });
 
   it('what is lost is what was written, and not what a restore has skipped', () => {
@@ -44,7 +44,7 @@ describe('revisions across restores', () => {
     let now = 12n;
     /** Simulates restoring a snapshot at revision `from`, followed by 10 writes. */
     const restore = (from: bigint) => {
-      const bump = raiseAbove(revisions.highest, String(from));
+      const bump = requiredRevisionBump(revisions.highest, String(from));
       now = from + BigInt(bump) + 10n;
       revisions = revisionsNow([String(now)], revisionsAfter(revisions, String(from), bump), 1);
     };

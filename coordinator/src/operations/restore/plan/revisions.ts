@@ -43,7 +43,7 @@ export function revisionsNow(
 }
 
 /** Returns the amount to raise `revision` by so that no client sees a revision twice. */
-export function raiseAbove(highest: string, revision: string): number {
+export function requiredRevisionBump(highest: string, revision: string): number {
   const gap = BigInt(highest) - BigInt(revision);
   const raise = (gap > 0n ? gap : 0n) + raiseBy;
   return Number(raise > BigInt(bumpRevisionMax) ? BigInt(bumpRevisionMax) : raise);

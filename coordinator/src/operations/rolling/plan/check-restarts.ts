@@ -2,7 +2,7 @@
 import type { PendingRestart } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
-import type { Silent } from '../../../cluster/core/ask-agents.js';
+import type { FailedAgent } from '../../../cluster/core/ask-agents.js';
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
 import { isUpgrade } from '../../../cluster/core/plan/pending.js';
 import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
@@ -14,7 +14,7 @@ export interface RestartFacts {
   /** Keyed by node name. Contains only the agents that responded. */
   readonly agents: ReadonlyMap<string, AgentFacts>;
   readonly levels: ReadonlyMap<string, number>;
-  readonly silent: readonly Silent[];
+  readonly silent: readonly FailedAgent[];
 }
 
 export interface AgentFacts {
@@ -67,7 +67,8 @@ export function checkRestarts(
       others.members.some(({ node }) => node === nodeAddress.name),
     );
     if (missing !== undefined) throw missing.failure;
-    if (state.members.length < 3) requireAgents(levels, 2, 'restarting a cluster with fewer than three members');
+    if (state.members.length < 3)
+      requireAgents(levels, 2, 'restarting a cluster with fewer than three members');
   }
   refuse(
     nodes

@@ -20,9 +20,7 @@ export function blockers({ members, listed, alarms }: ClusterState): string[] {
     ...listed
       .filter(({ role }) => role === 'learner')
       .map(({ id, name }) => `${name || id} is still joining as a learner`),
-    ...unknown.map(
-      ({ id, name }) => `member ${id} (${name}) is in the member list but not in the topology`,
-    ),
+    ...unknown.map(({ id, name }) => `member ${id} (${name}) is in the member list but not in the topology`),
     ...(alarms.some(({ type }) => type === 'CORRUPT')
       ? ['a CORRUPT alarm is active: members may hold different data']
       : []),

@@ -4,11 +4,11 @@
  */
 import {
   authFixedIn,
+  checkVersionSupport,
   compareVersions,
   divergesWithAuth,
   isAtLeast,
   isOlderMinor,
-  judgeVersion,
   minorOf,
   skipsMinor,
   upgradeFloors,
@@ -35,7 +35,7 @@ const freeFactor = 2;
 /** Throws one Failure that lists every failed check. */
 export function checkGates(facts: UpgradeFacts): void {
   const { version } = facts.target;
-  const judgement = judgeVersion(version);
+  const judgement = checkVersionSupport(version);
   const blockers: Blocker[] =
     judgement.kind === 'refuse'
       ? [judgement]
@@ -93,11 +93,15 @@ function floorGate(
   if (isBack && members.some(({ running }) => compareVersions(running, to) === 0)) return undefined;
   const fromFloor = upgradeFloors[minorOf(from)];
   if (isOlderMinor(from, to) && fromFloor !== undefined && !isAtLeast(from, fromFloor))
-    return { why: `etcd ${from.text} is too old: upgrade to ${fromFloor} or a later ${minorOf(from)} release first` };
+    return {
+      why: `etcd ${from.text} is too old: upgrade to ${fromFloor} or a later ${minorOf(from)} release first`,
+    };
   const floor = (isOlderMinor(to, from) ? upgradeFloors : firstSafe)[minorOf(to)];
   const isNewerPatch = !isBack && !isOlderMinor(from, to);
   if (isNewerPatch || floor === undefined || isAtLeast(to, floor)) return undefined;
-  return { why: `etcd ${to.text} may fail to start with the existing data or lose some of it: use ${floor} or later` };
+  return {
+    why: `etcd ${to.text} may fail to start with the existing data or lose some of it: use ${floor} or later`,
+  };
 }
 
 function diskGate({ freeBytes, fileBytes }: MemberFacts): Blocker | undefined {

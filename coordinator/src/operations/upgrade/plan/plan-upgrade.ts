@@ -3,10 +3,10 @@
  * interrupted run.
  */
 import {
+  checkVersionSupport,
   compareVersions,
   isAtLeast,
   isOlderMinor,
-  judgeVersion,
   minorOf,
   optionsFor,
   parseEtcdVersion,
@@ -168,7 +168,7 @@ function hasV2Requests({ running, v2Requests }: MemberFacts, { version }: Target
 }
 
 function warningsOf(members: readonly MemberFacts[], { version }: Target, hasQuorum: boolean): string[] {
-  const judgement = judgeVersion(version);
+  const judgement = checkVersionSupport(version);
   const warnings = judgement.kind === 'warn' ? [judgement.why] : [];
   const from34 = members.filter(({ running }) => crosses(running, version, '3.5.0'));
   if (from34.some(({ running }) => !isAtLeast(running, '3.4.31')))

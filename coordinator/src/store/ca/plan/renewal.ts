@@ -2,13 +2,13 @@
  * Decides which certificates to renew. A CA is renewed only if it is about to issue a certificate that would outlive
  * it, because members must restart to load a new CA certificate. Pure.
  */
-import { isDue, type Life } from '@etcd-agent/pki';
+import { type CertificateLifetime, isDueForRenewal } from '@etcd-agent/pki';
 
 /** The `etcd` CA covers servers and clients, `peer` covers raft traffic, and `agent` covers agent links. */
 export type AuthorityName = 'etcd' | 'peer' | 'agent';
 
 export interface AuthorityFacts {
-  readonly life: Required<Life>;
+  readonly life: Required<CertificateLifetime>;
   /** SHA-256 fingerprints of the primary trusted CA, followed by the other CAs in the state. */
   readonly known: readonly [string, ...string[]];
   /** SHA-256 of the certificate that follows each leaf in its chain, either an intermediate CA or a cross-certificate. */
@@ -17,7 +17,7 @@ export interface AuthorityFacts {
   readonly signsForMs: number;
 }
 
-export interface Shown extends Life {
+export interface PresentedCertificate extends CertificateLifetime {
   /** See AuthorityFacts. */
   readonly follower?: string | undefined;
 }
@@ -25,23 +25,25 @@ export interface Shown extends Life {
 export interface NodeFacts {
   readonly node: string;
   /** Undefined if the node does not have the certificate. */
-  readonly agent: Life | undefined;
-  readonly etcd: Shown | undefined;
-  readonly peer: Shown | undefined;
+  readonly agent: CertificateLifetime | undefined;
+  readonly etcd: PresentedCertificate | undefined;
+  readonly peer: PresentedCertificate | undefined;
   /** The agent's own etcd client certificate. */
-  readonly client?: Life | undefined;
+  readonly client?: CertificateLifetime | undefined;
   /** The CAs installed on the node. Older agents do not report them. */
-  readonly authorities: Readonly<Partial<Record<AuthorityName, Life & { readonly sha256: string }>>>;
+  readonly authorities: Readonly<
+    Partial<Record<AuthorityName, CertificateLifetime & { readonly sha256: string }>>
+  >;
   /** SHA-256 fingerprints of the previous CAs that the node still trusts after a rotation. */
   readonly previous?: readonly string[];
   /** The CAs that etcd loaded at startup, if they have since been replaced on disk. */
-  readonly inUse: readonly Life[];
+  readonly inUse: readonly CertificateLifetime[];
 }
 
 export interface RenewalFacts {
   readonly authorities: Readonly<Record<AuthorityName, AuthorityFacts>>;
-  readonly operator: Shown;
-  readonly coordinator: Life;
+  readonly operator: PresentedCertificate;
+  readonly coordinator: CertificateLifetime;
   readonly nodes: readonly NodeFacts[];
 }
 
@@ -61,12 +63,13 @@ const names = ['etcd', 'peer', 'agent'] as const;
 export function planRenewal(
   { authorities, operator, coordinator, nodes }: RenewalFacts,
   all: boolean,
-  now: Life['notAfter'],
+  now: CertificateLifetime['notAfter'],
 ): Renewal {
-  const isWanted = (life: Life | undefined) => life !== undefined && (all || isDue(life, now));
+  const isWanted = (life: CertificateLifetime | undefined) =>
+    life !== undefined && (all || isDueForRenewal(life, now));
   const isBehind = (node: NodeFacts, name: AuthorityName) =>
     (node.authorities[name]?.sha256 ?? authorities[name].known[0]) !== authorities[name].known[0];
-  const isFollowed = (shown: Shown | undefined, { follower }: AuthorityFacts) =>
+  const isFollowed = (shown: PresentedCertificate | undefined, { follower }: AuthorityFacts) =>
     shown === undefined || shown.follower === follower;
   const own = {
     operator: isWanted(operator) || !isFollowed(operator, authorities.etcd),
@@ -127,12 +130,12 @@ export function nodesAhead({
 }
 
 /** Falls back to the expiry date, because older agents do not report `notBefore`. */
-function isNewer(one: Life, other: Life): boolean {
+function isNewer(one: CertificateLifetime, other: CertificateLifetime): boolean {
   return one.notBefore === undefined || other.notBefore === undefined
     ? endOf(one) > endOf(other)
     : one.notBefore > other.notBefore;
 }
 
-function endOf({ notAfter }: Life): number {
+function endOf({ notAfter }: CertificateLifetime): number {
   return notAfter.getTime();
 }

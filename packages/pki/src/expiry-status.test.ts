@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isDue, standingOf } from './standing.js';
+import { classifyExpiry, isDueForRenewal } from './expiry-status.js';
 
 const dayMs = 24 * 3_600_000;
 const now = new Date('2030-01-01T00:00:00Z');
@@ -18,11 +18,11 @@ test.each([
   [80, 9, 'urgent'],
   [undefined, 89, 'soon'],
 ] as const)('of %s days, with %s left: %s', (days, left, standing) => {
-  expect(standingOf(life(days, left), now)).toBe(standing);
+  expect(classifyExpiry(life(days, left), now)).toBe(standing);
 });
 
 test('is due past two thirds of its life', () => {
-  expect(isDue(life(90, 31), now)).toBe(false);
-  expect(isDue(life(90, 29), now)).toBe(true);
-  expect(isDue(life(undefined, 89), now)).toBe(true);
+  expect(isDueForRenewal(life(90, 31), now)).toBe(false);
+  expect(isDueForRenewal(life(90, 29), now)).toBe(true);
+  expect(isDueForRenewal(life(undefined, 89), now)).toBe(true);
 });

@@ -1,11 +1,11 @@
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import { fakeLink, finishedCluster, reachedOf } from '../../testing/fake-agents.js';
-import { followEtcd } from './follow-etcd-version.js';
+import { bootstrappedTestCluster, fakeConnections, fakeLink } from '../../testing/fake-agents.js';
 import { readClusterRecord } from './open-cluster.js';
+import { syncEtcdVersion } from './sync-etcd-version.js';
 
 async function upgraded() {
-  const { cluster, record } = await finishedCluster();
+  const { cluster, record } = await bootstrappedTestCluster();
   const sent: MemberSpec[] = [];
   const links = cluster.nodeAddresses.map((nodeAddress) =>
     fakeLink(nodeAddress, {
@@ -16,7 +16,7 @@ async function upgraded() {
       },
     }),
   );
-  return { cluster, record, sent, reached: reachedOf(links) };
+  return { cluster, record, sent, reached: fakeConnections(links) };
 }
 
 it('after an upgrade agents are told its version, and the topology that an apply has written meanwhile', async () => {
@@ -25,7 +25,7 @@ it('after an upgrade agents are told its version, and the topology that an apply
     `${await cluster.state.text('cluster.yaml')}\nhealing: { mode: watch }\n`,
     'cluster.yaml',
   );
-  const record = await followEtcd(cluster, reached);
+  const record = await syncEtcdVersion(cluster, reached);
   expect([record?.etcdVersion, record?.generation]).toEqual(['3.5.30', 4]);
   expect(sent.map(({ etcd, healing }) => [etcd.version, healing?.mode])).toEqual(
     Array.from({ length: 3 }, () => ['3.5.30', 'watch']),

@@ -14,7 +14,7 @@ import {
 } from '@etcd-agent/pki';
 import { processIdentity } from '@etcd-agent/platform';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { signElsewhere } from './sign-elsewhere.js';
+import { signExternally } from './sign-externally.js';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
 const newRequest = async () =>
@@ -28,7 +28,7 @@ const asked = {
 const timeoutMs = 300_000;
 
 const answer = (program: readonly string[]) =>
-  signElsewhere({ program }, { known: '', chain: '' }, asked, timeoutMs);
+  signExternally({ program }, { known: '', chain: '' }, asked, timeoutMs);
 
 it('a program that hangs is ended with everything that it has started', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'signer-'));
@@ -88,18 +88,18 @@ it('accepts an answer in DER, in JSON, or with CRLF and the root first', async (
     (root.certificate + chain + leaf).replaceAll('\n', '\r\n'),
   ])
     for (const signer of Object.values(signers(content)))
-      expect(await signElsewhere(signer, rotating, asked)).toBe(leaf + chain);
+      expect(await signExternally(signer, rotating, asked)).toBe(leaf + chain);
 });
 
 it('rejects a program that still signs with the previous CA', async () => {
-  await expect(signElsewhere(signers(await signedBy(previous)).program, rotating, asked)).rejects.toThrow(
+  await expect(signExternally(signers(await signedBy(previous)).program, rotating, asked)).rejects.toThrow(
     'issued by "Previous", not by the current signing CA "Issuing"',
   );
 });
 
 it('says that the cert file lacks the intermediate', async () => {
   const { program } = signers(await signedBy(current));
-  await expect(signElsewhere(program, { known: root.certificate, chain: '' }, asked)).rejects.toThrow(
+  await expect(signExternally(program, { known: root.certificate, chain: '' }, asked)).rejects.toThrow(
     /"Issuing".*cert file lacks this intermediate/,
   );
 });
@@ -113,11 +113,11 @@ it.each([
 ])('requests again if the stored answer is stale: %s', async (why, stale) => {
   const { directory } = signers(await stale());
   await expect(
-    signElsewhere(directory, rotating, { ...asked, omittedHosts: ['localhost'] }),
+    signExternally(directory, rotating, { ...asked, omittedHosts: ['localhost'] }),
   ).rejects.toMatchObject({ parts: { exit: 'refused' }, files: [expect.stringContaining(why)] });
 });
 
 it('fails if the answer to the current request is wrong', async () => {
   const { directory } = signers(await signedBy(current, { usages: ['server auth'] }));
-  await expect(signElsewhere(directory, rotating, asked)).rejects.toThrow('not for "client auth"');
+  await expect(signExternally(directory, rotating, asked)).rejects.toThrow('not for "client auth"');
 });

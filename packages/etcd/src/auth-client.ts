@@ -20,11 +20,14 @@ export interface AuthSettings {
  * @param oldest the lowest etcd version in the cluster. Even read-only auth requests go through the raft log, and a
  * member that does not support a request panics on it at every start.
  */
-export async function connectAccess(connection: EtcdConnection, oldest: EtcdVersion): Promise<AccessClient> {
-  return new AccessClient(connection.endpoint, await openEtcd3(connection), oldest);
+export async function connectAuthClient(
+  connection: EtcdConnection,
+  oldest: EtcdVersion,
+): Promise<EtcdAuthClient> {
+  return new EtcdAuthClient(connection.endpoint, await openEtcd3(connection), oldest);
 }
 
-export class AccessClient {
+export class EtcdAuthClient {
   constructor(
     readonly endpoint: string,
     private readonly client: Etcd3,

@@ -14,7 +14,7 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { openLocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
-import { checkSnapshotFile, isTooOldFor, refuseNewer, type SnapshotFile } from './snapshot-file.js';
+import { checkSnapshotFile, isTooOldFor, refuseNewerSnapshot, type SnapshotFile } from './snapshot-file.js';
 
 /** Excludes the upload. This is generous: restoring and starting etcd takes seconds on a typical disk. */
 const testRestoreMsPerGb = 10 * 60_000;
@@ -35,7 +35,7 @@ export interface TestRestoreTarget {
 }
 
 /** Checks the file locally, then runs a test restore on the first agent that is able to. Throws Failure on error. */
-export async function testRestoreOfFile(
+export async function testRestoreFromFile(
   cluster: Cluster,
   path: string,
   { on, rather }: TestRestoreTarget,
@@ -50,7 +50,7 @@ export async function testRestoreOfFile(
     // During an upgrade, only some hosts may have an etcd that is new enough for the snapshot.
     const etcds = await installedEtcds({ links });
     const newest = newestOf([...etcds.values()]);
-    if (newest !== undefined) refuseNewer(file, newest);
+    if (newest !== undefined) refuseNewerSnapshot(file, newest);
     for (const link of links) {
       const etcd = etcds.get(link.nodeAddress.name);
       if (etcd !== undefined && isTooOldFor(file.backend, etcd)) continue;

@@ -5,16 +5,16 @@
 
 const dayMs = 24 * 3_600_000;
 
-export interface Life {
+export interface CertificateLifetime {
   /** If unknown, the certificate is treated as long-lived. */
   readonly notBefore?: Date | undefined;
   readonly notAfter: Date;
 }
 
 /** `soon` means that renewal is due; `urgent` means that it is overdue. */
-export type Standing = 'good' | 'soon' | 'urgent' | 'expired';
+export type ExpiryStatus = 'good' | 'soon' | 'urgent' | 'expired';
 
-export function standingOf(life: Life, now: Date): Standing {
+export function classifyExpiry(life: CertificateLifetime, now: Date): ExpiryStatus {
   const leftMs = life.notAfter.getTime() - now.getTime();
   const lifeMs = lifeMsOf(life);
   if (leftMs <= 0) return 'expired';
@@ -23,11 +23,11 @@ export function standingOf(life: Life, now: Date): Standing {
 }
 
 /** Automatic renewal is due after two thirds of the lifetime, well before any expiry warning. */
-export function isDue(life: Life, now: Date): boolean {
+export function isDueForRenewal(life: CertificateLifetime, now: Date): boolean {
   const leftMs = life.notAfter.getTime() - now.getTime();
   return leftMs < (life.notBefore === undefined ? 90 * dayMs : lifeMsOf(life) / 3);
 }
 
-function lifeMsOf({ notBefore, notAfter }: Life): number {
+function lifeMsOf({ notBefore, notAfter }: CertificateLifetime): number {
   return notBefore === undefined ? Infinity : notAfter.getTime() - notBefore.getTime();
 }

@@ -17,11 +17,11 @@ import { isOwnCa } from '../../store/ca/own-ca.js';
 import type {
   AuthorityFacts,
   AuthorityName,
+  PresentedCertificate,
   Renewal,
   RenewalFacts,
-  Shown,
 } from '../../store/ca/plan/renewal.js';
-import { keepKnown, readAuthority, rebundled } from '../../store/ca/signing-authority.js';
+import { readAuthority, rebundled, saveCaBundle } from '../../store/ca/signing-authority.js';
 import { StateDir } from '../../store/state/state-dir.js';
 
 type Parts = Pick<Cluster, 'state' | 'topology'>;
@@ -29,7 +29,10 @@ type Parts = Pick<Cluster, 'state' | 'topology'>;
 const operatorFile = ['admin', 'etcd-client.pem'] as const;
 const coordinatorFile = ['link', 'coordinator.pem'] as const;
 
-export async function ownFacts({ state, topology }: Parts, now: Date): Promise<Omit<RenewalFacts, 'nodes'>> {
+export async function localCertificateFacts(
+  { state, topology }: Parts,
+  now: Date,
+): Promise<Omit<RenewalFacts, 'nodes'>> {
   const { leaf } = topology.pkiSettings;
   const factsOf = async (name: AuthorityName): Promise<AuthorityFacts> => {
     const { certificate, known, trusted, chain } = await readAuthority(state, name, now, true);
@@ -53,7 +56,7 @@ export async function ownFacts({ state, topology }: Parts, now: Date): Promise<O
 }
 
 /** Returns the renewed certificates. The CAs are renewed first because they sign the others. */
-export async function renewOwn(
+export async function renewLocalCertificates(
   { state, topology }: Parts,
   plan: Pick<Renewal, 'authorities' | 'operator' | 'coordinator'>,
   now: Date,
@@ -70,7 +73,7 @@ export async function renewOwn(
     );
     // Keep the previous CAs in the bundle.
     const others = splitCertificates(former.known).slice(1);
-    await keepKnown(state, name, [renewed.certificate, ...others].join(''));
+    await saveCaBundle(state, name, [renewed.certificate, ...others].join(''));
     row(`${name} CA`, renewed.certificate);
   }
   if (plan.operator) {
@@ -114,7 +117,7 @@ async function keepOperator(state: StateDir, certificate: string): Promise<void>
 }
 
 /** Updates the operator and coordinator certificates to match the current CAs. */
-export async function followAuthorities(cluster: Parts): Promise<void> {
+export async function syncLocalCertificates(cluster: Parts): Promise<void> {
   const { state } = cluster;
   const now = new Date();
   const needsNew = async (name: AuthorityName, file: readonly string[]) => {
@@ -122,7 +125,7 @@ export async function followAuthorities(cluster: Parts): Promise<void> {
     if (kept !== undefined) await state.write(kept, ...file);
     return kept === undefined;
   };
-  await renewOwn(
+  await renewLocalCertificates(
     cluster,
     {
       authorities: [],
@@ -144,7 +147,7 @@ export async function replaceOperatorKey(cluster: Parts): Promise<void> {
     await (await StateDir.open(state.path)).write(key, ...pendingFile);
   await state.remove(...pendingFile);
   await state.write(key, 'admin', 'etcd-client-key.pem');
-  await renewOwn(cluster, { authorities: [], operator: true, coordinator: false }, new Date());
+  await renewLocalCertificates(cluster, { authorities: [], operator: true, coordinator: false }, new Date());
 }
 
 /** `state` must be a draft. */
@@ -159,7 +162,7 @@ export async function replaceLinkKey({ state, topology }: Parts): Promise<void> 
   );
 }
 
-function shownIn(text: string): Shown {
+function shownIn(text: string): PresentedCertificate {
   const [leaf, follower] = splitCertificates(text);
   return {
     ...readCertificate(leaf!),

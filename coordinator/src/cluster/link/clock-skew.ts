@@ -11,7 +11,7 @@ const offMsMax = 5 * 60_000;
  * `offsetMs` is the agent's clock minus the local clock. Returns undefined if clock skew does not explain the
  * rejection.
  */
-export function clockParts(
+export function clockSkewFailureParts(
   { name }: Pick<NodeAddress, 'name'>,
   offsetMs: number | undefined,
 ): FailureParts | undefined {

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import type { MemberId } from '@etcd-agent/etcd';
 import { diskVerifiedText, FileError, linuxFiles, readDiskVerified, systemClock } from '@etcd-agent/platform';
 import { expect, onTestFinished, test } from 'vitest';
-import { FollowedLog } from './followed-log.js';
+import { WalTracker } from './wal-tracker.js';
 
 const bootId = '6c1c7a0e-0000-4000-8000-000000000000';
 const memberId = '8e9e05c52164694d' as MemberId;
@@ -26,7 +26,7 @@ function world() {
     clock: systemClock,
     paths: { diskVerified: clearance, observedLog: join(dir, 'seen-log') },
     machine: { bootId: async () => bootId },
-  } as unknown as ConstructorParameters<typeof FollowedLog>[0];
+  } as unknown as ConstructorParameters<typeof WalTracker>[0];
   const dataDir = join(dir, 'data');
   const wal = join(dataDir, 'member', 'wal', '0000000000000000-0000000000000000.wal');
   mkdirSync(join(dataDir, 'member', 'wal'), { recursive: true });
@@ -39,7 +39,7 @@ function world() {
 
 test('the clearance follows the log of the etcd that serves, and is not made again once it was taken away', async () => {
   const { host, clearance, wal, marked, serving } = world();
-  const log = new FollowedLog(host);
+  const log = new WalTracker(host);
   await log.follow(serving);
   expect(await marked()).toMatchObject({ member: memberId, offset: 0 });
   appendFileSync(wal, ' and what was acknowledged');
@@ -63,7 +63,7 @@ test('a log that rests is only looked at, and read again as soon as somebody wri
       return linuxFiles.readRange(path, offset, bytes);
     },
   };
-  const log = new FollowedLog({ ...host, clock, files });
+  const log = new WalTracker({ ...host, clock, files });
   // The first call writes the WAL mark, which changes the disk verification record.
   for (const _ of [1, 2]) await log.follow(serving);
   const before = reads;
@@ -76,24 +76,24 @@ test('a log that rests is only looked at, and read again as soon as somebody wri
 
 test('a full disk keeps the mark that there is, and nobody from looking at the host', async () => {
   const { host, wal, marked, serving } = world();
-  await new FollowedLog(host).follow(serving);
+  await new WalTracker(host).follow(serving);
   const before = await marked();
   appendFileSync(wal, ' and what was acknowledged');
   const writeAtomic = () => Promise.reject(new FileError('write', '/run', 'ENOSPC', 'no space left'));
-  await new FollowedLog({ ...host, files: { ...linuxFiles, writeAtomic } }).follow(serving);
+  await new WalTracker({ ...host, files: { ...linuxFiles, writeAtomic } }).follow(serving);
   expect(await marked()).toEqual(before);
 });
 
 test('another log under a running etcd does not become the one that it may be started on', async () => {
   const { host, clearance, wal, serving } = world();
-  const log = new FollowedLog(host);
+  const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
   const before = readFileSync(clearance, 'utf8');
   truncateSync(wal, 'the beginning'.length);
   await log.follow(serving);
   // The same applies to a newly started agent.
-  const next = new FollowedLog(host);
+  const next = new WalTracker(host);
   await next.takeOver();
   await next.follow(serving);
   expect(readFileSync(clearance, 'utf8')).toBe(before);
@@ -105,14 +105,14 @@ test('another log under a running etcd does not become the one that it may be st
 test('a log that is damaged under a running etcd is not what its next start is compared with, not by the next agent either', async () => {
   const { host, clearance, wal, serving } = world();
   appendFileSync(wal, ' and what was acknowledged');
-  const log = new FollowedLog(host);
+  const log = new WalTracker(host);
   await log.follow(serving);
   const { sum } = (await readDiskVerified(linuxFiles, clearance))!.mark!;
   expect(sum).toMatch(/^[0-9a-f]{40}$/);
   const before = readFileSync(clearance, 'utf8');
   writeFileSync(wal, readFileSync(wal, 'utf8').replace('the beginning', 'the beginninG'));
   appendFileSync(wal, ', and more');
-  const next = new FollowedLog(host);
+  const next = new WalTracker(host);
   await next.takeOver();
   for (let times = 0; times < 2; times++) await next.follow(serving);
   expect(readFileSync(clearance, 'utf8')).toBe(before);
@@ -122,7 +122,7 @@ test('a log that is damaged under a running etcd is not what its next start is c
 
 test('an etcd that cuts its log off as it starts again is known to have forgotten, until it is cleared again', async () => {
   const { host, clearance, wal, serving } = world();
-  const log = new FollowedLog(host);
+  const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
   truncateSync(wal, 'the beginning'.length);
@@ -139,10 +139,10 @@ test('an etcd that cuts its log off as it starts again is known to have forgotte
 test('an agent that begins after etcd has started again and cut its log off knows that it has forgotten', async () => {
   const { host, wal, serving } = world();
   appendFileSync(wal, ' and what was acknowledged');
-  await new FollowedLog(host).follow(serving);
+  await new WalTracker(host).follow(serving);
   truncateSync(wal, 'the beginning'.length);
   appendFileSync(wal, ', and new entries that are longer than what was there');
-  const next = new FollowedLog(host);
+  const next = new WalTracker(host);
   await next.takeOver();
   await next.follow({ ...serving, pid: 2 });
   expect(next.hasForgotten(memberId)).toBe(true);
@@ -151,9 +151,9 @@ test('an agent that begins after etcd has started again and cut its log off know
 test('what was seen before a boot does not count after it: a power cut takes what etcd had not synced yet', async () => {
   const { host, wal, serving } = world();
   appendFileSync(wal, ' and what was never synced');
-  await new FollowedLog(host).follow(serving);
+  await new WalTracker(host).follow(serving);
   truncateSync(wal, 'the beginning'.length);
-  const next = new FollowedLog({
+  const next = new WalTracker({
     ...host,
     machine: { ...host.machine, bootId: async () => 'the next boot' },
   });
@@ -163,21 +163,21 @@ test('what was seen before a boot does not count after it: a power cut takes wha
 
 test('an agent that begins after the clearance was taken away knows all the same that the log was cut', async () => {
   const { host, clearance, wal, serving } = world();
-  const log = new FollowedLog(host);
+  const log = new WalTracker(host);
   appendFileSync(wal, ' and what was acknowledged');
   await log.follow(serving);
   // etcd has exited, and its unit found the WAL shorter than the agent last observed.
   truncateSync(wal, 'the beginning'.length);
   rmSync(clearance);
   expect(await log.isCut(serving.dataDir, memberId, false)).toBe(true);
-  const next = new FollowedLog(host);
+  const next = new WalTracker(host);
   await next.takeOver();
   expect(await next.isCut(serving.dataDir, memberId, false)).toBe(true);
   // The operator approves starting etcd on the remaining data. Later agent processes must respect that.
   writeFileSync(clearance, '\n');
   await next.follow({ ...serving, pid: 2 });
   rmSync(clearance);
-  const last = new FollowedLog(host);
+  const last = new WalTracker(host);
   await last.takeOver();
   expect(await last.isCut(serving.dataDir, memberId, false)).toBe(false);
 });

@@ -3,18 +3,18 @@ import { connectEtcd, EtcdError } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { etcdFailure } from '../../cluster/core/etcd-failure.js';
 import { healthyMember } from '../../cluster/core/open-maintenance.js';
-import { entryOf } from '../../cluster/core/plan/entry-of.js';
+import { findMemberEntry } from '../../cluster/core/plan/member-entry.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 /** Call before the restart, because the leader sends raft snapshots to the address in the member list. */
-export async function updateEntry(
+export async function updateMemberPeerURL(
   state: ClusterState,
   after: NodeAddress,
   credentials: AdminCredentials,
 ): Promise<void> {
-  const entry = entryOf(after, state.listed);
+  const entry = findMemberEntry(after, state.listed);
   if (entry === undefined || entry.peerURLs.join() === after.peerURL) return;
   // Before 3.5.31 and 3.6.12, an update turns a learner into a voter.
   if (entry.role === 'learner') return;

@@ -12,7 +12,7 @@ const waitMsMax = 30_000;
 const againMs = 250;
 
 /** Disarms the stale alarms through the first endpoint that responds, and returns them. */
-export async function disarmFormerAlarms(
+export async function disarmStaleAlarms(
   endpoints: readonly string[],
   credentials: AdminCredentials,
   memberIds: readonly string[],

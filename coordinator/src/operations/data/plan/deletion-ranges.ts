@@ -1,5 +1,11 @@
 /** Validates the prefixes to delete and converts them to key ranges, before etcd is contacted. Pure. */
-import { compareKeys, foreignRanges, type KeyRange, ownKeyPrefix, prefixRange } from '@etcd-agent/etcd';
+import {
+  applicationKeyRanges,
+  compareKeys,
+  type KeyRange,
+  ownKeyPrefix,
+  prefixRange,
+} from '@etcd-agent/etcd';
 
 /** The prefixes to delete in order to reset an OpenShift cluster (as in the runbook) or a Kubernetes cluster. */
 export const presets = {
@@ -9,7 +15,7 @@ export const presets = {
 export type Preset = keyof typeof presets;
 
 /** Returns the reason these prefixes cannot be deleted, or undefined if they are valid. */
-export function refusalOf(prefixes: readonly Uint8Array[]): string | undefined {
+export function invalidPrefixReason(prefixes: readonly Uint8Array[]): string | undefined {
   if (prefixes.length === 0) return 'no prefix was specified';
   if (prefixes.some(({ length }) => length === 0))
     return 'an empty prefix would match every key; check for an unset shell variable';
@@ -20,6 +26,6 @@ export function refusalOf(prefixes: readonly Uint8Array[]): string | undefined {
 }
 
 /** Merges overlapping prefixes into disjoint ranges and excludes etcd-agent's internal keys. */
-export function rangesOf(prefixes: readonly Uint8Array[]): readonly KeyRange[] {
-  return foreignRanges(prefixes.map(prefixRange));
+export function deletionRanges(prefixes: readonly Uint8Array[]): readonly KeyRange[] {
+  return applicationKeyRanges(prefixes.map(prefixRange));
 }

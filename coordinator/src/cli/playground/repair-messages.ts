@@ -27,7 +27,7 @@ const done: Readonly<Record<string, string>> = {
 };
 
 /** Returns a message without the node name, or undefined if the event adds no information. */
-export function repairWords({ kind, message }: AgentEvent): string | undefined {
+export function describeRepairEvent({ kind, message }: AgentEvent): string | undefined {
   const [, step = message, why = ''] = /^(\w+)(?:: (.*))?$/s.exec(message) ?? [];
   switch (kind) {
     case 'decided':

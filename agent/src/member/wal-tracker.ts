@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberId } from '@etcd-agent/etcd';
 import {
+  dataDirMatchesMark,
   diskVerifiedText,
   FileError,
   hasWalMark,
-  isMarked,
-  isUndamaged,
   readDiskVerified,
   readWalMark,
   WalChecksum,
   type WalMark,
+  walChecksumMatches,
 } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
-import { versionOf } from '../host/cached-files.js';
+import { fileChangeTag } from '../host/cached-files.js';
 
 /** The etcd process that is currently serving, and the member that owns its WAL. */
 interface Serving {
@@ -26,7 +26,7 @@ interface Serving {
   readonly memberId: MemberId;
 }
 
-export class FollowedLog {
+export class WalTracker {
   /** The latest WAL mark, retained even if the disk verification record is removed. */
   private mark: WalMark | undefined;
   /** Running WAL checksum for etcd process `by`. `isWhole` is true if the WAL matched the previous mark when first read. */
@@ -89,7 +89,7 @@ export class FollowedLog {
     const walDir = join(dataDir, 'member', 'wal');
     const looked = [paths.diskVerified, dataDir, walDir, join(walDir, this.mark.segment)];
     const states = (await Promise.all(looked.map((path) => files.stat(path)))).map((each) =>
-      versionOf(each, clock),
+      fileChangeTag(each, clock),
     );
     return states.includes(undefined) ? undefined : [pid, memberId, ...states].join();
   }
@@ -98,7 +98,7 @@ export class FollowedLog {
     const { files, paths, machine } = this.host;
     const cleared = await readDiskVerified(files, paths.diskVerified);
     if (cleared === undefined) return;
-    if (cleared.mark !== undefined && !(await isMarked(files, { dataDir }, cleared.mark))) {
+    if (cleared.mark !== undefined && !(await dataDirMatchesMark(files, { dataDir }, cleared.mark))) {
       // Either the WAL was replaced while etcd was running, so the next start must wait, or etcd truncated it on
       // restart. Up to 3.6, etcd mistakes some corruption for the end of the log and continues from there.
       const isNewRun = cleared.mark.pid !== undefined && cleared.mark.pid !== pid;
@@ -108,7 +108,7 @@ export class FollowedLog {
     if (this.read?.by !== pid || cleared.mark === undefined) {
       const sum = new WalChecksum();
       const isWhole =
-        cleared.mark === undefined || (await isUndamaged(files, { dataDir }, cleared.mark, sum));
+        cleared.mark === undefined || (await walChecksumMatches(files, { dataDir }, cleared.mark, sum));
       this.read = { by: pid, sum, isWhole };
     }
     // A damaged WAL must not become the baseline for the next start.
@@ -138,7 +138,10 @@ export class FollowedLog {
     } = this;
     if (mark?.pid !== pid || this.hasForgotten(mark.member)) return false;
     try {
-      return (await isMarked(files, { dataDir }, mark)) && (await isUndamaged(files, { dataDir }, mark));
+      return (
+        (await dataDirMatchesMark(files, { dataDir }, mark)) &&
+        (await walChecksumMatches(files, { dataDir }, mark))
+      );
     } catch (error) {
       if (error instanceof FileError) return false;
       throw error;
@@ -162,7 +165,7 @@ export class FollowedLog {
       const { files } = this.host;
       return !(
         (await hasWalMark(files, { dataDir }, this.mark)) &&
-        (await isUndamaged(files, { dataDir }, this.mark))
+        (await walChecksumMatches(files, { dataDir }, this.mark))
       );
     } catch (error) {
       // Read errors are reported by the code that reads the WAL tail.

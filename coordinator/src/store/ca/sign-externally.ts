@@ -3,17 +3,17 @@
  * certificates are validated as untrusted input.
  */
 import { join } from 'node:path';
-import { isDue, readCertificate, readRequest } from '@etcd-agent/pki';
+import { isDueForRenewal, readCertificate, readRequest } from '@etcd-agent/pki';
 import { linuxFiles, systemClock } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Signer } from '../topology/pki-settings.js';
 import {
+  type CertificateRejection,
+  checkSignedCertificate,
   type ExternalCa,
+  findLeafForKey,
   hasHost,
-  leafIn,
-  type Objection,
-  objectionTo,
   type Requested,
 } from './signer-answer.js';
 import { answerBytesMax, runSigner, signingFailure } from './signer-program.js';
@@ -22,7 +22,7 @@ const signerMsMax = 60_000;
 /** Allowance for clock skew between nodes, since many CAs do not backdate certificates. */
 const clockMs = 3_000;
 
-export interface Elsewhere extends Requested {
+export interface ExternalSigningRequest extends Requested {
   /** The base name of the CSR and certificate files, such as `etcd0-server`. */
   readonly name: string;
   /** A CSR containing the requested subject and hosts. */
@@ -37,7 +37,9 @@ export class UnsignedRequests extends Failure {
     super({
       exit: 'refused',
       what:
-        files.length === 1 ? 'a certificate request is waiting to be signed' : `${files.length} certificate requests are waiting to be signed`,
+        files.length === 1
+          ? 'a certificate request is waiting to be signed'
+          : `${files.length} certificate requests are waiting to be signed`,
       where: files,
       ...refusals.requestsWait(),
     });
@@ -48,10 +50,10 @@ export class UnsignedRequests extends Failure {
  * Returns the certificate and its chain. Throws Failure if it does not match the request. `msMax` is the timeout for a
  * signer program.
  */
-export async function signElsewhere(
+export async function signExternally(
   signer: Signer,
   authority: ExternalCa,
-  asked: Elsewhere,
+  asked: ExternalSigningRequest,
   msMax = signerMsMax,
 ): Promise<string> {
   const leaf =
@@ -64,27 +66,31 @@ export async function signElsewhere(
 async function fromProgram(
   program: readonly string[],
   authority: ExternalCa,
-  asked: Elsewhere,
+  asked: ExternalSigningRequest,
   msMax: number,
 ): Promise<string> {
-  const rejected = ({ kind, why }: Objection) =>
+  const rejected = ({ kind, why }: CertificateRejection) =>
     signingFailure(
       asked.name,
       `${program[0]} returned an unusable certificate: ${why}`,
       kind === 'unknownCa' ? refusals.signerIssuerUnknown() : undefined,
     );
-  const leaf = leafIn(
+  const leaf = findLeafForKey(
     await runSigner(program, asked, msMax),
     (await readRequest(asked.request)).publicKeySha256,
   );
   if (typeof leaf !== 'string') throw rejected(leaf);
   await untilValid(leaf);
-  const objection = objectionTo(leaf, authority, { ...asked, now: systemClock.now() });
+  const objection = checkSignedCertificate(leaf, authority, { ...asked, now: systemClock.now() });
   if (objection !== undefined) throw rejected(objection);
   return leaf;
 }
 
-async function fromDirectory(directory: string, authority: ExternalCa, asked: Elsewhere): Promise<string> {
+async function fromDirectory(
+  directory: string,
+  authority: ExternalCa,
+  asked: ExternalSigningRequest,
+): Promise<string> {
   const file = (extension: string) => join(directory, `${asked.name}.${extension}`);
   let reason = '';
   if (await linuxFiles.exists(file('pem'))) {
@@ -107,21 +113,21 @@ async function fromDirectory(directory: string, authority: ExternalCa, asked: El
 async function storedAnswer(
   file: string,
   authority: ExternalCa,
-  asked: Elsewhere,
-): Promise<string | Objection | { kind: 'outdated'; why: string }> {
-  const leaf = leafIn(
+  asked: ExternalSigningRequest,
+): Promise<string | CertificateRejection | { kind: 'outdated'; why: string }> {
+  const leaf = findLeafForKey(
     await linuxFiles.readHead(file, answerBytesMax),
     (await readRequest(asked.request)).publicKeySha256,
   );
   if (typeof leaf !== 'string') return leaf;
   const found = readCertificate(leaf);
-  if (isDue(found, asked.now)) return { kind: 'outdated', why: 'it is due for renewal' };
+  if (isDueForRenewal(found, asked.now)) return { kind: 'outdated', why: 'it is due for renewal' };
   // Some CAs always add the common name to the hosts.
   const unwanted = (asked.omittedHosts ?? []).filter(
     (host) => host !== asked.subject.CN && hasHost(found, host),
   );
   if (unwanted.length > 0) return { kind: 'outdated', why: `it still includes ${unwanted.join(', ')}` };
-  return objectionTo(leaf, authority, asked) ?? leaf;
+  return checkSignedCertificate(leaf, authority, asked) ?? leaf;
 }
 
 /** Whether two CSRs have the same content. A node's names may have changed since the earlier request. */

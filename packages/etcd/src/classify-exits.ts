@@ -4,9 +4,10 @@
  *
  * Pass a long enough tail: the fatal message precedes the goroutine dump, which can be tens of kilobytes.
  */
-import { readLine, variablesStage } from './end-lines.js';
+
 import type { ExitCause } from './exit-patterns.js';
 import { exitPatterns } from './exit-patterns.js';
+import { readLine, variablesStage } from './log-lines.js';
 
 export type ProcessExit =
   /** The latest run, with no sign of an exit: etcd is still running or was killed. */
@@ -17,7 +18,7 @@ export type ProcessExit =
   | { readonly kind: 'known'; readonly code: ExitCause; readonly text: string };
 
 /** Classifies every run in the log, oldest first. The first run may be incomplete. An empty log yields no runs. */
-export function judgeExits(logTail: string): { readonly runs: readonly ProcessExit[] } {
+export function classifyExits(logTail: string): { readonly runs: readonly ProcessExit[] } {
   const runs = splitRuns(logTail);
   return { runs: runs.map((run, at) => judge(run, at === runs.length - 1)) };
 }

@@ -1,7 +1,7 @@
 import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { expect, test } from 'vitest';
-import { OpenQuestion } from './open-question.js';
+import { BackgroundProbe } from './background-probe.js';
 
 function world() {
   const asked: { answer: () => void; fail: (kind: 'deadline' | 'permissionDenied') => void }[] = [];
@@ -12,7 +12,7 @@ function world() {
       }),
   } as unknown as EtcdAdmin;
   let woken = 0;
-  const question = new OpenQuestion(systemClock, () => {
+  const question = new BackgroundProbe(systemClock, () => {
     woken += 1;
   });
   return { admin, asked, question, woken: () => woken };

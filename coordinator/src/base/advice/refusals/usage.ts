@@ -2,7 +2,7 @@
 import { coordinator, sameCommand } from '../coordinator.js';
 import { shellWord } from '../shell-word.js';
 
-export const askingRefusals = {
+export const usageRefusals = {
   needsYes: () => ({ next: sameCommand('--yes') }),
   needsName: ({ cluster }: { cluster: string }) => ({
     next: sameCommand('--yes', '--confirm', shellWord(cluster)),

@@ -1,10 +1,10 @@
 /** Checks that each repair step is reported once with its reason, and that internal events are omitted. */
 import type { AgentEvent } from '@etcd-agent/protocol';
 import { expect, it } from 'vitest';
-import { repairWords } from './repair-words.js';
+import { describeRepairEvent } from './repair-messages.js';
 
 const words = (kind: AgentEvent['kind'], message: string) =>
-  repairWords({ seq: 1, at: '2026-01-01T00:00:00.000Z', kind, rule: 'rejoinDataGone', message });
+  describeRepairEvent({ seq: 1, at: '2026-01-01T00:00:00.000Z', kind, rule: 'rejoinDataGone', message });
 
 it('a decision is told with its reason, and its end not again', () => {
   expect(words('decided', 'beginRepair: the WAL that was in the data dir is gone')).toBe(

@@ -7,7 +7,7 @@ import type { LocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { openEtcdFile } from './etcd-file.js';
-import { decideInstall, type InstallDecision, isToInstall, type Source } from './plan/plan-install.js';
+import { decideInstall, type InstallDecision, needsEtcdInstall, type Source } from './plan/plan-install.js';
 
 /** Allows for unpacking and syncing 70 MB on a slow disk. */
 const fileMsMax = 5 * 60_000;
@@ -35,14 +35,14 @@ export async function decideInstalls(links: readonly NodeLink[], source: Source)
 }
 
 /** Performs the installations that these decisions call for. Node failures are returned, not thrown. */
-export async function installOn(
+export async function installEtcdOnNodes(
   state: StateDir,
   links: readonly NodeLink[],
   source: Source,
   decisions: readonly InstallDecision[],
   report: PhaseReport,
 ): Promise<InstallOutcome[]> {
-  const wanted = decisions.filter(isToInstall);
+  const wanted = decisions.filter(needsEtcdInstall);
   const file =
     source.from === 'file' && wanted.length > 0 ? await openEtcdFile(state, source.sha256) : undefined;
   const stand = new Map<string, string>();
@@ -94,7 +94,7 @@ async function byFile(link: NodeLink, file: LocalFile, tell: (text: string) => v
  * Stages this etcd file alongside the active version on all hosts in parallel, and returns its version. Throws the
  * Failure of the first node that fails.
  */
-export async function sendForLater(
+export async function stageEtcdOnNodes(
   state: StateDir,
   links: readonly NodeLink[],
   sha256: string,

@@ -3,7 +3,7 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import type { TopologyReading } from '../../store/topology/read.js';
 import { storedName } from './open-cluster.js';
 
-export async function keepTopology(
+export async function saveTopology(
   state: StateDir,
   { sources }: Pick<TopologyReading, 'sources'>,
 ): Promise<void> {

@@ -3,31 +3,31 @@
  * crash it restarts with its last working configuration. Progress is stored before any agent is updated, so other
  * commands preserve it and a rerun resumes from it.
  */
-import { keepRecord } from '../../cluster/core/cluster-record.js';
-import { finishedRecord } from '../../cluster/core/finished-record.js';
+import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
+import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
 import type { Maintenance } from '../../cluster/core/open-maintenance.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import type { MemberState } from '../../cluster/core/plan/member-states.js';
-import { movingBut, withPeerURLs } from '../../cluster/core/plan/record-nodes.js';
+import { withoutPendingMoves, withPeerURLs } from '../../cluster/core/plan/record-nodes.js';
 import { tuningOf } from '../../cluster/core/plan/tuning.js';
 import { publish, publishToAll } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
-import { movesOf, withPlace } from '../../store/topology/moves.js';
+import { movesOf, withNodeAddress } from '../../store/topology/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 
 /** The stored state before a member is updated, kept for rollback. */
-export interface BeforeTurn extends Pick<Maintenance, 'cluster' | 'record'> {
+export interface RolloutCheckpoint extends Pick<Maintenance, 'cluster' | 'record'> {
   readonly text: string;
 }
 
-export async function beforeTurn({ cluster, record }: Maintenance): Promise<BeforeTurn> {
+export async function readRolloutCheckpoint({ cluster, record }: Maintenance): Promise<RolloutCheckpoint> {
   return { cluster, record, text: (await cluster.state.text('cluster.yaml'))! };
 }
 
 /** Throws Failure if a connected agent does not accept the new generation. */
-export async function giveTurn(
-  before: BeforeTurn,
+export async function beginMemberUpdate(
+  before: RolloutCheckpoint,
   members: readonly MemberState[],
   target: Topology,
   reached: Reached,
@@ -40,33 +40,33 @@ export async function giveTurn(
     record = { ...record, rollout: [...others, { node, settings: tuningOf(target) }] };
     const move = moves.find(({ after }) => after.name === node);
     if (move === undefined) continue;
-    const moving = [...(movingBut(record, [node]).moving ?? []), { node, clientURL: endpoint }];
+    const moving = [...(withoutPendingMoves(record, [node]).moving ?? []), { node, clientURL: endpoint }];
     record = { ...withPeerURLs(record, [move.after]), moving };
-    text = withPlace(text, cluster.topology, target, node);
+    text = withNodeAddress(text, cluster.topology, target, node);
   }
   // Write the record first, because it preserves the old address that is about to be removed from the topology.
-  await keepRecord(cluster.state, record, 'next');
+  await saveClusterRecord(cluster.state, record, 'next');
   if (text !== before.text) await cluster.state.write(text, 'cluster.yaml');
   const now = await openMaintenance(cluster.state.path);
   await publishToAll(now.cluster, now.record, { links: reached.links, failures: [] });
 }
 
 /** Records that the members are serving at their new addresses. */
-export async function completeTurn(
+export async function completeMemberUpdate(
   { cluster, record }: Maintenance,
   nodes: readonly string[],
 ): Promise<void> {
   if (record.moving !== undefined)
-    await keepRecord(cluster.state, { ...record, ...movingBut(record, nodes) }, 'next');
+    await saveClusterRecord(cluster.state, { ...record, ...withoutPendingMoves(record, nodes) }, 'next');
 }
 
 /** Restores the stored state and the specs after a member has rejected the change. */
-export async function withdrawTurn(
-  { cluster, record: { members, moving, rollout }, text }: BeforeTurn,
+export async function rollBackMemberUpdate(
+  { cluster, record: { members, moving, rollout }, text }: RolloutCheckpoint,
   reached: Reached,
 ): Promise<void> {
   await cluster.state.write(text, 'cluster.yaml');
-  const record = { ...(await finishedRecord(cluster)), members, moving, rollout };
-  await keepRecord(cluster.state, record, 'next');
+  const record = { ...(await requireBootstrappedRecord(cluster)), members, moving, rollout };
+  await saveClusterRecord(cluster.state, record, 'next');
   await publish(cluster, record, reached);
 }

@@ -8,7 +8,7 @@ import type { Clock } from '@etcd-agent/platform';
 /** How long an observation waits if etcd did not respond to the previous request. */
 const momentMs = 100;
 
-export class OpenQuestion {
+export class BackgroundProbe {
   /** The pending probe. Resolves to true if etcd responds. */
   private open: Promise<boolean> | undefined;
   /** Why the last request failed. Undefined if it succeeded or none has been sent. */

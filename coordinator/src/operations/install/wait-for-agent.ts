@@ -12,18 +12,18 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 const answerMsMax = 30_000;
 const pauseMs = 500;
 
-export type Answer =
+export type AgentConnectResult =
   | { readonly kind: 'answered'; readonly version: string }
   /** The connection failed or timed out. */
   | { readonly kind: 'silent'; readonly failure: Failure; readonly refused: boolean }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
 /** Retries until the agent responds, a permanent error occurs or the timeout expires. */
-export async function waitForAnswer(
+export async function waitForInstalledAgent(
   nodeAddress: NodeAddress,
   options: ReachOptions,
   signal: AbortSignal,
-): Promise<Answer> {
+): Promise<AgentConnectResult> {
   return observeUntil(
     () => answerNow(nodeAddress, options),
     ({ kind }) => kind !== 'silent' || signal.aborted,
@@ -31,7 +31,7 @@ export async function waitForAnswer(
   );
 }
 
-async function answerNow(nodeAddress: NodeAddress, options: ReachOptions): Promise<Answer> {
+async function answerNow(nodeAddress: NodeAddress, options: ReachOptions): Promise<AgentConnectResult> {
   try {
     const link = await reachNode(nodeAddress, options);
     link.close();

@@ -17,7 +17,7 @@ const callMsMax = 30_000;
 const patienceMs = 30_000;
 const againMs = 500;
 
-export interface KeyReachParts {
+export interface FailoverKeyClientOptions {
   readonly look: () => Promise<ClusterView>;
   readonly credentials: AdminCredentials;
   readonly answerBytesMax: number;
@@ -26,11 +26,11 @@ export interface KeyReachParts {
   readonly note?: (text: string) => void;
 }
 
-export class KeyReach {
+export class FailoverKeyClient {
   private current: { readonly node: string; readonly client: KeyClient } | undefined;
   private failedAt: string | undefined;
 
-  constructor(private readonly parts: KeyReachParts) {}
+  constructor(private readonly parts: FailoverKeyClientOptions) {}
 
   /** The name of the node currently in use. */
   get through(): string | undefined {

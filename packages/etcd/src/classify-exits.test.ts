@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isCorruption, meaningOf } from './exit-patterns.js';
-import { judgeExits } from './judge-exits.js';
+import { classifyExits } from './classify-exits.js';
+import { describeExitCause, isCorruption } from './exit-patterns.js';
 
 const logOf = (name: string) => readFileSync(new URL(`./testdata/ends/${name}.log`, import.meta.url), 'utf8');
 const codesOf = (log: string) =>
-  judgeExits(log).runs.map((end) => (end.kind === 'known' ? end.code : end.kind));
+  classifyExits(log).runs.map((end) => (end.kind === 'known' ? end.code : end.kind));
 
 /**
  * The fault injected before each run in the testdata/ends logs. The logs are consecutive runs of real etcd, with paths
@@ -66,12 +66,12 @@ describe('how runs of real etcd ended', () => {
   });
 
   it('is in the words of etcd, without time and place', () => {
-    expect(judgeExits(logOf('3.5.30-zap')).runs[0]).toEqual({
+    expect(classifyExits(logOf('3.5.30-zap')).runs[0]).toEqual({
       kind: 'known',
       code: 'walCrc',
       text: 'discovery failed: walpb: crc mismatch',
     });
-    expect(judgeExits(logOf('3.3.25-capnslog')).runs[0]).toMatchObject({
+    expect(classifyExits(logOf('3.3.25-capnslog')).runs[0]).toMatchObject({
       text: 'etcdmain: walpb: crc mismatch',
     });
   });
@@ -120,7 +120,9 @@ describe('the last words of etcd', () => {
   });
 
   it('that nobody knows are kept, and are not corruption', () => {
-    const ends = judgeExits(`${banner}\npanic: something new\n\ngoroutine 1 [running]:\nmain.main()\n`).runs;
+    const ends = classifyExits(
+      `${banner}\npanic: something new\n\ngoroutine 1 [running]:\nmain.main()\n`,
+    ).runs;
     expect(ends).toEqual([{ kind: 'unknown', text: 'panic: something new' }]);
   });
 
@@ -151,7 +153,7 @@ describe('the last words of etcd', () => {
     const started = ['Starting etcd - highly-available key value store...', banner];
     const killed = ['etcd.service: Main process exited, code=killed, status=9/KILL'];
     expect(codesOf([...started, ...killed].join('\n'))).toEqual(['unknown']);
-    const twice = judgeExits([...started, ...killed, ...started].join('\n')).runs;
+    const twice = classifyExits([...started, ...killed, ...started].join('\n')).runs;
     expect(twice).toEqual([
       { kind: 'unknown', text: killed[0] },
       { kind: 'running', text: 'etcdmain: etcd Version: 3.3.25' },
@@ -159,7 +161,7 @@ describe('the last words of etcd', () => {
   });
 
   it('are looked for in any text without failing', () => {
-    expect(judgeExits('')).toEqual({ runs: [] });
+    expect(classifyExits('')).toEqual({ runs: [] });
     const line = fc.oneof(
       fc.string(),
       fc.json(),
@@ -167,7 +169,7 @@ describe('the last words of etcd', () => {
     );
     fc.assert(
       fc.property(fc.array(line), (lines) => {
-        for (const end of judgeExits(lines.join('\n')).runs) expect(typeof end.text).toBe('string');
+        for (const end of classifyExits(lines.join('\n')).runs) expect(typeof end.text).toBe('string');
       }),
     );
   });
@@ -185,6 +187,6 @@ describe('what an end means', () => {
       'tocommit',
     ]);
     expect(isCorruption('ioError')).toBe(false);
-    expect(meaningOf('noSpace')).toBe('the disk is full');
+    expect(describeExitCause('noSpace')).toBe('the disk is full');
   });
 });

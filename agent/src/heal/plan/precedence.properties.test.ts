@@ -7,7 +7,7 @@ import { claimOf, guardPrecedence, type OwnClaim } from './precedence.js';
 import { cluster, id, observed, peer } from './testdata/observed-states.js';
 
 const nodes = [0, 1, 2];
-/** Time limits for observing, acting and stopping etcd. See `actWithinMs` and `orderlyMsMax`. */
+/** Time limits for observing, acting and stopping etcd. See `actWithinMs` and `gracefulStopMsMax`. */
 const observeMsMax = 2_000;
 const actMsMax = 4_500;
 const stopMsMax = 2_000;

@@ -2,7 +2,10 @@
 import type { Member } from '@etcd-agent/etcd';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
-export function entryOf({ name, peerURL }: NodeAddress, members: readonly Member[]): Member | undefined {
+export function findMemberEntry(
+  { name, peerURL }: NodeAddress,
+  members: readonly Member[],
+): Member | undefined {
   return (
     members.find(({ peerURLs }) => peerURLs.includes(peerURL)) ??
     members.find((member) => member.name === name)

@@ -1,18 +1,21 @@
 /** Publishes the running etcd version to the agents after an upgrade, including upgrades done outside the coordinator. */
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Reached } from '../link/connect.js';
-import { versionNow } from './etcd-versions.js';
+import { currentEtcdVersion } from './etcd-versions.js';
 import { wantedNodes } from './finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from './open-cluster.js';
 import { publish } from './publish-specs.js';
 
 /** Returns the current record, or undefined before the first bootstrap. Has no side effects if the version is unchanged. */
-export async function followEtcd(cluster: Cluster, reached: Reached): Promise<ClusterRecord | undefined> {
+export async function syncEtcdVersion(
+  cluster: Cluster,
+  reached: Reached,
+): Promise<ClusterRecord | undefined> {
   const { state, nodeAddresses } = cluster;
   const record = await readClusterRecord(state);
   if (!isSettled(record)) return record;
   const wanted = wantedNodes(nodeAddresses, record).map(({ name }) => name);
-  if ((await versionNow(reached, wanted, record)) === record.etcdVersion) return record;
+  if ((await currentEtcdVersion(reached, wanted, record)) === record.etcdVersion) return record;
   return state.whileLocked('coordinator check', async () => {
     // Another command may have changed the topology or the record since they were read.
     const now = await readClusterRecord(state);
