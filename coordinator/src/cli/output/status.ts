@@ -187,7 +187,7 @@ function underWayText(
   { id, nodes, command }: NonNullable<ClusterRecord['underWay']>,
   undoes: boolean,
 ): string {
-  const what = undoes ? 'a restore is being rolled back' : 'a restore is in progress';
+  const what = undoes ? 'a restore or recovery is being rolled back' : 'a restore or recovery is in progress';
   return `${what} on ${nodes.join(', ')} (operation ${id}); healing is suspended until it finishes: ${storedCommand(command)}`;
 }
 

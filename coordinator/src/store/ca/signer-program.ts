@@ -46,7 +46,10 @@ export function runSigner(
     child.on('error', (error) => fail(`cannot be run: ${error.message}`));
     const settle = (code: number | null) => {
       if (isOver) return;
-      if (code !== 0) return fail(`exited with code ${code}: ${said.trim().split('\n').at(-1) ?? ''}`);
+      if (code !== 0)
+        return fail(
+          `${code === null ? 'was killed by a signal' : `exited with code ${code}`}: ${said.trim().split('\n').at(-1) ?? ''}`,
+        );
       end();
       resolve(answer);
     };

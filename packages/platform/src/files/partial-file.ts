@@ -113,7 +113,8 @@ export class PartialFile {
     if (this.isSyncing || this.written - this.syncedTo < syncEveryBytes) return;
     this.syncedTo = this.written;
     this.isSyncing = true;
-    this.syncing = this.handle.datasync().finally(() => {
+    // Linux reports a write error only once, so a failed sync must stay in `syncing`.
+    this.syncing = this.handle.datasync().then(() => {
       this.isSyncing = false;
     });
     this.syncing.catch(() => {});

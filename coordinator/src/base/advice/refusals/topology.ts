@@ -43,7 +43,7 @@ export const topologyRefusals = {
     ].join('\n'),
   }),
   upgradeBeforeMove: () => ({
-    next: `${coordinator()} upgrade   # to 3.5.20 or a later 3.5 release, then ${sameCommand()}`,
+    next: `${coordinator()} upgrade   # to 3.5.20 or a later 3.5 release\nthen: ${sameCommand()}`,
   }),
   movesRestart: ({ file }: OfFile) => ({ next: `${coordinator()} apply -f ${shellWord(file)}` }),
   optionsWrong: () => ({

@@ -35,7 +35,7 @@ export function pickSource(endpoints: readonly EndpointView[]): Source | undefin
   }));
   const followers = sources.filter(({ role, behind }) => role === 'follower' && behind <= behindMax);
   // A difference of a few entries is just timing noise.
-  followers.sort((a, b) => Math.floor((a.behind - b.behind) / 10) || a.tookMs - b.tookMs);
+  followers.sort((a, b) => Math.trunc((a.behind - b.behind) / 10) || a.tookMs - b.tookMs);
   const best = followers[0] ?? sources.find(({ role }) => role !== 'follower');
   if (best === undefined) return undefined;
   const { tookMs: _, ...source } = best;
