@@ -9,12 +9,13 @@ import { flattened } from './commands.mjs';
 export function commandsPage(coordinator, examples, exitCodes) {
   const commands = flattened(coordinator).filter(({ runs, path }) => runs && path.length > 1);
   return `${[
-    '# Commands of the coordinator',
+    '# Command reference',
+    'This page lists every `coordinator` command with its options and examples.',
     `    ${commands.map(({ path }) => path.join(' ')).join('\n    ')}`,
-    'Every command takes these options:',
+    'All commands accept these options:',
     optionTable(coordinator.flags),
     'Exit codes:',
-    ['| code | meaning |', '|---|---|', ...exitCodes.map(([code, text]) => `| ${code} | ${text} |`)].join(
+    ['| Code | Meaning |', '|---|---|', ...exitCodes.map(([code, text]) => `| ${code} | ${text} |`)].join(
       '\n',
     ),
     ...commands.flatMap((command) => section(command, examples[command.path.slice(1).join(' ')])),
@@ -35,7 +36,7 @@ function section({ path, args, description, flags }, examples) {
 
 function optionTable(flags) {
   return [
-    '| option | meaning |',
+    '| Option | Description |',
     '|---|---|',
     ...flags.map(
       ({ flags: typed, description }) => `| \`${typed}\` | ${description.replaceAll('|', '\\|')} |`,

@@ -189,7 +189,7 @@ function debianChangelog(name, { version, seconds }) {
   const date = new Date(seconds * 1000).toUTCString().replace('GMT', '+0000');
   return `${name} (${version}-1) unstable; urgency=medium
 
-  * Version ${version}; its changes are in changelog.gz.
+  * Version ${version}. See changelog.gz for the changes.
 
  -- ${maintainer}  ${date}
 `;

@@ -85,7 +85,7 @@ test('docs/topology.md has every key of the schema, with what changes it later',
   const later = (key) => {
     if (isInstall({ path: key })) return '`apply`, then `upgrade`';
     if (needsRestart({ path: key }) || movesEtcd(key)) return '`apply`, with a restart';
-    return notApplicable([{ path: key }], 'running').length === 0 ? '`apply`' : 'never';
+    return notApplicable([{ path: key }], 'running').length === 0 ? '`apply`' : 'cannot be changed';
   };
   const page = topologyPage(topologyJsonSchema(), topologyTemplate, later);
   await expect(page).toMatchFileSnapshot('../docs/topology.md');
@@ -229,7 +229,7 @@ describe('that nothing was enabled or started', () => {
 
   test.each(['active', 'activating'])('is not said where an %s agent does not start again', (state) => {
     const said = configured('0.1.0-1', { state, starts: false });
-    expect(said).toContain('etcd-agent does not start: systemctl status etcd-agent');
+    expect(said).toMatch(/failed to start.*: systemctl status etcd-agent$/m);
     expect(said).not.toContain(hint);
   });
 });
@@ -247,7 +247,7 @@ describe.each([
     mkdirSync(join(state, 'ca'));
     writeFileSync(key, 'a key');
     const said = removed(state, removal);
-    expect(said).toContain(`Left: ${state}, with the keys of the CAs`);
+    expect(said).toContain(`Kept: ${state}, which contains the CA keys`);
     expect(said).toMatch(new RegExp(`: rm -rf ${state}$`, 'm'));
     expect(readFileSync(key, 'utf8')).toBe('a key');
   });

@@ -58,7 +58,7 @@ export function copyrightFile({ folder, libraries, node }) {
     ['Files: *', 'Copyright: the etcd-agent authors', `License: Apache-2.0\n${indented(apacheNote)}`],
     [
       `Files: ${folder}/bin/node`,
-      'Copyright: Node.js contributors, and others as its licence says',
+      'Copyright: Node.js contributors and others named in the license',
       `License: Node.js\n${indented(node.text)}`,
     ],
     ...libraries.map(({ name, version, licence, text }) => [
@@ -74,7 +74,7 @@ export function copyrightFile({ folder, libraries, node }) {
 
 const apacheNote = [
   'Licensed under the Apache License, Version 2.0. On Debian systems its text is in',
-  '/usr/share/common-licenses/Apache-2.0; an RPM has it beside this file.',
+  '/usr/share/common-licenses/Apache-2.0; in an RPM, see LICENSE in this directory.',
 ].join('\n');
 
 function copyrightLine(text) {

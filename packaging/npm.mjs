@@ -62,7 +62,7 @@ function launcher(program) {
   return `#!/usr/bin/env node
 var found = process.versions.node.split('.').map(Number);
 if (found[0] < ${major} || (found[0] === ${major} && found[1] < ${minor})) {
-  console.error('error: this needs Node.js ${major}.${minor} or later, and ' + process.version + ' runs it');
+  console.error('error: Node.js ${major}.${minor} or later is required; found ' + process.version);
   process.exit(1);
 }
 var emitWarning = process.emitWarning;

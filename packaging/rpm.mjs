@@ -75,7 +75,7 @@ ${[...ownDirectories(entries), ...entries.map(fileLine)].join('\n')}
 
 %changelog
 * ${date} ${maintainer} - ${version}-1
-- Version ${version}; its changes are in CHANGELOG.md.
+- Version ${version}. See CHANGELOG.md for the changes.
 `;
 }
 

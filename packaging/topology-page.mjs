@@ -9,11 +9,12 @@ export function topologyPage(schema, template, later) {
   const rows = keysOf(schema, '', true);
   return `${[
     '# The topology: cluster.yaml',
+    'This page lists every key in the topology file, which describes one cluster.',
     '    coordinator template > cluster.yaml\n    coordinator init -f cluster.yaml',
-    'One file describes a cluster. Unknown keys are errors. Editors check it with the schema that `coordinator template --schema` prints.',
-    'The last column says how a value is changed in a running cluster. Before the bootstrap has ended, `coordinator apply -f cluster.yaml` takes every change but those of `name` and `pki`. Entries of `nodes` are [added and removed](maintenance.md#add-or-remove-a-node) later too.',
+    'Unknown keys are rejected. To validate the file in an editor, use the JSON schema from `coordinator template --schema`.',
+    'The last column shows how to change a value in a running cluster. Until the bootstrap has finished, `coordinator apply -f cluster.yaml` accepts changes to any key except `name` and `pki`. You can also [add and remove nodes](maintenance.md#add-or-remove-a-node) in a running cluster.',
     [
-      '| key | default | values | meaning | later |',
+      '| Key | Default | Values | Description | How to change |',
       '|---|---|---|---|---|',
       ...rows.map((row) => tableRow(row, later(row.key))),
     ].join('\n'),

@@ -1,21 +1,22 @@
-# The agent of this host. Every setting has the value below unless its line is uncommented here and changed, or the
-# environment (ETCD_AGENT_LISTEN for listen) or a flag (--listen) says otherwise. A change needs: systemctl restart etcd-agent
-# What etcd itself runs with is not here: that comes from the topology, through the coordinator.
+# etcd-agent configuration. The values below are the defaults; uncomment a line to change one. Environment variables
+# (such as ETCD_AGENT_LISTEN) and flags (such as --listen) override this file.
+# After a change, run: systemctl restart etcd-agent
+# etcd settings belong in the topology and are applied with the coordinator.
 
-# Where coordinators and the other agents reach this one; [::] is every address of the host, IPv6 and IPv4.
+# Listen address for coordinators and other agents. [::] means all IPv6 and IPv4 addresses.
 #listen: "[::]:2400"
 
-# Identity, keys and what is remembered; for root only.
+# Directory for the agent's identity, keys and persistent state. Only root should have access.
 #stateDir: /var/lib/etcd-agent
 
-# What must not outlive a reboot.
+# Directory for runtime files. It must be emptied on reboot.
 #runDir: /run/etcd-agent
 
-# auto, systemd or process: the last is for containers and laptops, and is refused under this package's unit.
+# auto, systemd or process. The process mode is for containers and laptops and is not allowed under the packaged unit.
 #serviceManager: auto
 
-# The etcd to run (auto: one that a coordinator has installed, else /usr/bin/etcd), where its configuration and
-# certificates go, and the account it runs as.
+# The etcd binary, the directory for its configuration and certificates, and the user that it runs as.
+# auto selects the binary installed by the coordinator, or /usr/bin/etcd if there is none.
 #etcdBinary: auto
 #etcdConfigDir: /etc/etcd
 #etcdUser: etcd

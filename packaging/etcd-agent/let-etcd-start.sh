@@ -1,18 +1,18 @@
-# etcd's drop-in asks for a clearance that a running agent gives, and that every stop of etcd and every boot takes away.
-# Without an agent etcd would not start again, so what asks for it goes with the agent. That etcd never starts on an empty data
-# directory stays. All is back as soon as an agent that is installed later has started.
+# etcd's drop-in requires the agent to verify the disk after every boot and every time etcd stops. Remove that condition
+# so that etcd can start without an agent, but keep the guard against starting on an empty data directory. A reinstalled
+# agent restores the condition when it starts.
 let_etcd_start() {
     umask 022
     dropin=/etc/systemd/system/etcd.service.d/zz-etcd-agent.conf
     test -f "$dropin" || return 0
     clearance=$(sed -n 's|^ConditionPathExists=\(/.*\)$|\1|p' "$dropin" | sed 's|%%|%|g')
     test -n "$clearance" || return 0
-    # Neither running nor cleared: the agent has not seen that this disk is the newest, or has seen that it is not.
+    # If etcd is stopped and the disk is unverified, its data may be stale. Leave the decision to the operator.
     target=$dropin
     if ! test -e "$clearance" && ! systemctl -q is-active etcd.service; then
         target=$dropin.without-agent
     fi
-    note='# The package etcd-agent was removed: no agent of this host could clear the disk, so no clearance is asked for.'
+    note='# Disk verification is disabled because the etcd-agent package was removed.'
     {
         sed -n 1p "$dropin" && echo "$note" &&
             sed -e 1d -e '\|^# The agent makes this|d' -e '\|^ConditionPathExists=/|d' \
@@ -22,7 +22,7 @@ let_etcd_start() {
         echo "etcd starts without an agent from now on (changed $dropin)."
         return 0
     fi
-    echo 'etcd does not run, and its agent has not cleared its disk: it stays down. Should the disk be older than what the'
-    echo 'cluster has acknowledged, etcd would forget writes. To start it all the same:'
+    echo 'etcd will stay stopped because the agent has not verified its disk. If the disk is stale, starting etcd'
+    echo 'could lose acknowledged writes. To start it anyway:'
     echo "  mv $target $dropin && systemctl daemon-reload && systemctl start etcd"
 }

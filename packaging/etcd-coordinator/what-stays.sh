@@ -1,9 +1,9 @@
-# The keys of the CAs are in it: no package manager removes those, not even when it purges.
+# The state directory contains the CA keys, so it is never deleted, even on purge.
 what_stays() {
     state=/var/lib/etcd-coordinator
     if test -e "$state"; then
-        echo "Left: $state, with the keys of the CAs, which the cluster needs for as long as it is there."
-        echo "To remove it, once the cluster is gone or an export is kept elsewhere: rm -rf $state"
+        echo "Kept: $state, which contains the CA keys needed to manage the cluster."
+        echo "To delete it after decommissioning the cluster or exporting the state: rm -rf $state"
     fi
-    echo 'Left as well, where there are any: states of other users, in .local/state/etcd-coordinator.'
+    echo 'Any per-user state in .local/state/etcd-coordinator is kept.'
 }

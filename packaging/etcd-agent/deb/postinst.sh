@@ -3,23 +3,23 @@ set -e
 @first-steps@
 if test "$1" = configure; then
     systemd-sysusers etcd-agent.conf
-    # In an image that is being made there may be no /proc, which it needs; a boot does it too.
+    # This needs /proc, which may be missing during an image build. It also runs at boot.
     systemd-tmpfiles --create etcd-agent.conf || :
     ran=
     if test -d /run/systemd/system; then
         systemctl daemon-reload
         ran=$(systemctl is-active etcd-agent.service) || :
-        # Only where it runs. etcd is another service and goes on.
+        # Restart the agent only if it is running. etcd is a separate service and keeps running.
         systemctl try-restart etcd-agent.service ||
-            echo 'etcd-agent does not start: systemctl status etcd-agent. etcd goes on meanwhile.' >&2
+            echo 'etcd-agent failed to start; etcd is not affected. Check: systemctl status etcd-agent' >&2
     fi
-    # One that ran, or that systemd tries again and again, has been started. A former version in $2 would not tell: it is
-    # there after a removal, too.
+    # Skip the hint if the agent was running or restarting. The previous version in $2 cannot be used for this,
+    # because it is also set after a removal.
     case $ran in
         active | activating) ;;
         *) first_steps ;;
     esac
 fi
 if test "$1" = abort-remove; then
-    echo 'etcd-agent was stopped, and may be disabled. To have it again: systemctl enable --now etcd-agent' >&2
+    echo 'etcd-agent was stopped and may be disabled. To start it again: systemctl enable --now etcd-agent' >&2
 fi

@@ -5,9 +5,9 @@ if test "$1" = remove; then
     if test -d /run/systemd/system; then
         systemctl stop etcd-agent.service || :
     fi
-    # A full disk, say. Failing here would keep the package installed and change nothing about it.
-    let_etcd_start || echo 'etcd-agent: the drop-in of etcd.service could not be changed; etcd will not start without an agent.' >&2
-    # Last: after a power cut before this the agent starts again, and asks for its clearance again.
+    # This can fail, for example on a full disk. Aborting the removal would not help.
+    let_etcd_start || echo 'etcd-agent: cannot update the etcd.service drop-in; etcd will not start without an agent.' >&2
+    # Disable last: after a power failure before this point, the agent starts again and restores disk verification.
     systemctl -q disable etcd-agent.service 2>/dev/null || true
-    echo 'etcd-agent is removed. etcd, its data, /etc/etcd and /var/lib/etcd-agent are left as they are.'
+    echo 'Removing etcd-agent. etcd, its data, /etc/etcd and /var/lib/etcd-agent are kept.'
 fi

@@ -1,6 +1,6 @@
-# After the files of an older version have gone, so that the agent that begins finds only its own.
+# Runs after the previous version's files are removed, so the restarted agent loads only its own.
 if test -d /run/systemd/system; then
     systemctl daemon-reload
-    # Only where it runs. etcd is another service and goes on.
+    # Restart the agent only if it is running. etcd is a separate service and keeps running.
     systemctl try-restart etcd-agent.service || :
 fi

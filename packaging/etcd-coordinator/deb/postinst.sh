@@ -2,6 +2,6 @@
 set -e
 if test "$1" = configure && test -d /run/systemd/system; then
     systemctl daemon-reload || :
-    # Refused where somebody has masked it.
+    # This fails if the timer is masked.
     systemctl start etcd-coordinator-certs.timer 2>/dev/null || :
 fi

@@ -1,7 +1,7 @@
 #!/bin/sh
 set -e
 @what-stays@
-# Here and not when it is purged: a package without configuration files is forgotten with its removal.
+# Print the notice on removal: dpkg does not track a removed package that has no configuration files to purge.
 if test "$1" = remove; then
     if test -d /run/systemd/system; then
         systemctl stop etcd-coordinator-certs.timer 2>/dev/null || :

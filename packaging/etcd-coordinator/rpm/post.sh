@@ -1,5 +1,5 @@
 if test -d /run/systemd/system; then
     systemctl daemon-reload || :
-    # Refused where somebody has masked it.
+    # This fails if the timer is masked.
     systemctl start etcd-coordinator-certs.timer 2>/dev/null || :
 fi
