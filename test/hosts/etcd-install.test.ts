@@ -78,9 +78,9 @@ function tell(lab: Lab): void {
         'etcd2 etcd fail',
         'etcd2 etcd-install fail',
       ]);
-      expect(messages[0]!.message).toBe('bootstrap installs it: etcd-server, etcd-client by apt');
+      expect(messages[0]!.message).toMatch(/bootstrap.* etcd-server, etcd-client with apt$/);
       // The package would start what an administrator has left there.
-      expect(messages[2]!.message).toContain('it cannot be masked');
+      expect(messages[2]!.message).toContain('cannot be masked');
       expect(unitOf(findings, 'etcd1')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('no longer read'),
@@ -95,7 +95,7 @@ function tell(lab: Lab): void {
       etcd0.write('/etc/apt/sources.list', '');
       const { code, rows, stderr } = await installEtcd(lab, 'etcd0');
       expect(code).not.toBe(0);
-      expect(rows[0]!.message).toContain('the repositories of this host have no etcd');
+      expect(rows[0]!.message).toContain('repositories have no etcd');
       expect(stderr).toContain('from: file');
       expect(await property(etcd0, 'etcd.service', 'LoadState')).toBe('not-found');
       expect((await etcd0.run('test', '-e', record)).code).toBe(1);

@@ -67,7 +67,7 @@ function tell(lab: Lab): void {
   async function manualStopWaits({ name }: Host, sinceMs: number) {
     const events = await eventsSince(lab, sinceMs);
     return events.filter(
-      ({ node, message }) => node === name && message.includes('stopped by hand; started again in'),
+      ({ node, message }) => node === name && message.includes('stopped manually; starting it again in'),
     );
   }
 
@@ -458,16 +458,16 @@ function tell(lab: Lab): void {
       const waits = async (host: Host, why: RegExp) => {
         await until(`${host.name} says what it waits for`, 30_000, async () => {
           const text = await property(host, 'etcd-agent', 'StatusText');
-          const said = /waits for startEtcd: asking the other agents(.*)$/.exec(text)?.[1] ?? '';
+          const said = /waiting on startEtcd: asking the other agents(.*)$/.exec(text)?.[1] ?? '';
           return why.test(said) ? { value: text } : { notYet: text };
         });
         expect(await property(host, 'etcd', 'ActiveState')).toBe('inactive');
       };
       await Promise.all(lab.hosts.map((host) => host.powerCut()));
       await etcd1.boot();
-      await waits(etcd1, /none answers/);
+      await waits(etcd1, /no agent is responding/);
       await etcd0.boot();
-      for (const host of [etcd0, etcd1]) await waits(host, /this node with etcd2, not heard yet/);
+      for (const host of [etcd0, etcd1]) await waits(host, /waiting for etcd2, which/);
       const began = performance.now();
       await etcd2.boot();
       for (const host of lab.hosts) await application.writesThrough(host, began, repairMsMax);

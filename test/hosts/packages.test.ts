@@ -97,7 +97,7 @@ function tell(lab: Lab): void {
       const before = await etcd2.must('sh', '-c', kept);
       expect(before).toContain('/ca/etcd-root-ca-key.pem');
       const said = await dnf(etcd2, 'remove', 'etcd-coordinator');
-      expect(said).toContain('Left: /var/lib/etcd-coordinator, with the keys of the CAs');
+      expect(said).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
       expect((await etcd2.run('ls', '/usr/bin/coordinator', '/usr/lib/etcd-coordinator')).stdout).toBe('');
       expect((await etcd2.run('systemctl', 'is-active', timer)).stdout.trim()).toBe('inactive');
       expect(await etcd2.must('sh', '-c', kept)).toBe(before);
@@ -121,18 +121,18 @@ function tell(lab: Lab): void {
       expect(etcd.map(({ node, message }) => `${node}: ${message}`)).toEqual([
         `etcd0: /usr/bin/etcd ${etcdVersion}`,
         `etcd1: /usr/bin/etcd ${etcdVersion}`,
-        'etcd2: bootstrap installs it: etcd by dnf',
+        expect.stringMatching(/^etcd2: .*bootstrap.* etcd with dnf$/),
       ]);
     });
 
     test('a host says that it does not reach its repositories, or that they have none', async () => {
       const away = await withRepositoryAway(etcd2, () => installEtcd(lab, 'etcd2'));
       expect(away.code).not.toBe(0);
-      expect(away.rows[0]!.message).toContain('that host does not reach its repositories');
+      expect(away.rows[0]!.message).toContain('cannot reach its repositories');
       expect(away.rows[0]!.message).toContain("Failed to download metadata for repo 'baseos'");
       const { code, rows, stderr } = await installEtcd(lab, 'etcd2');
       expect(code).not.toBe(0);
-      expect(rows[0]!.message).toContain('the repositories of this host have no etcd');
+      expect(rows[0]!.message).toContain('repositories have no etcd');
       expect(stderr).toContain('from: file');
     });
 
@@ -277,15 +277,15 @@ function tell(lab: Lab): void {
       const etcd = await mainPid(host, 'etcd');
       const output = await patient(host, 'apt-get', 'purge', '-y', '-q', 'etcd-agent');
       expect(output).toContain('Removed: /var/lib/etcd-agent');
-      expect(output).toContain('Left: etcd, its data');
+      expect(output).toContain('Kept: etcd, its data');
       if (host === etcd0) {
-        expect(output).toContain("but for snapshots of etcd's data in");
+        expect(output).toContain(`except for the etcd snapshots in ${snapshots}`);
         expect(await host.must('find', '/var/lib/etcd-agent', '-type', 'f')).toBe(
           `${snapshots}/a.snapshot.db`,
         );
         expect((await host.run('test', '-e', '/etc/etcd-agent')).code).toBe(1);
       } else {
-        expect(output).toContain('Left: /etc/etcd-agent, which holds data of an etcd.');
+        expect(output).toContain('Kept: /etc/etcd-agent, which contains etcd data');
         await host.must('test', '-e', `${wal}/0.wal`);
         expect((await host.run('test', '-e', '/var/lib/etcd-agent')).code).toBe(1);
       }

@@ -127,7 +127,7 @@ function tell(lab: Lab): void {
     const keys = 'sha256sum /var/lib/etcd-coordinator/ca/*';
     const before = await first.must('sh', '-c', keys);
     const said = await first.must('apt-get', 'purge', '-y', '-q', 'etcd-coordinator');
-    expect(said).toContain('Left: /var/lib/etcd-coordinator, with the keys of the CAs');
+    expect(said).toContain('Kept: /var/lib/etcd-coordinator, which contains the CA keys');
     expect((await first.run('sh', '-c', 'command -v coordinator')).stdout).toBe('');
     expect(await first.must('sh', '-c', keys)).toBe(before);
   });

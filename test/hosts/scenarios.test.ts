@@ -46,7 +46,7 @@ function tell(lab: Lab): void {
           await cut(['coordinator'], hostNames);
           await wipe(struck, 'killed');
           const { code, stdout } = await lab.coordinator(['status']);
-          for (const name of hostNames) expect(stdout).toContain(`the agent of ${name} cannot be reached`);
+          for (const name of hostNames) expect(stdout).toContain(`the agent on ${name} cannot be reached`);
           expect(code).not.toBe(0);
           await until('the new member', 60_000, async () => {
             const repaired = !existsSync(struck.path(repairFile)) && existsSync(struck.path(walDir(dataDir)));

@@ -94,10 +94,10 @@ function tell(lab: Lab): void {
       });
       expect(seen.etcd1).toMatchObject({
         result: 'failed',
-        error: { exit: 'identity', what: expect.stringContaining('host key of etcd1 is not known') },
+        error: { exit: 'identity', what: expect.stringContaining('host key of etcd1 is unknown') },
       });
       expect(seen.etcd2).toMatchObject({ result: 'failed', error: { exit: 'unreachable' } });
-      expect(seen.stderr).toContain(`ssh -F ${ssh.sshConfig} ${etcd1.address} once by hand`);
+      expect(seen.stderr).toContain(`connect once with ssh -F ${ssh.sshConfig} ${etcd1.address} `);
       await ssh.makeKnown(etcd1);
       await ssh.startSshd(etcd2);
       await ssh.makeKnown(etcd2);
@@ -107,7 +107,7 @@ function tell(lab: Lab): void {
       const seen = await install('etcd1');
       expect(seen).toMatchObject({
         code: 7,
-        etcd1: { error: { what: expect.stringContaining('does not let this account in') } },
+        etcd1: { error: { what: expect.stringContaining('authentication to etcd1 failed') } },
       });
       expect(seen.etcd1.error?.next).toContain('ssh-add');
       await ssh.authorise(etcd1, 'ann');
@@ -153,7 +153,7 @@ function tell(lab: Lab): void {
       await ssh.cutConnections(etcd1, 'ann');
       const { code, stdout, stderr } = await running.ended;
       expect(code).toBe(5);
-      expect(stdout).toContain('was cut');
+      expect(stdout).toContain('connection to etcd1 was lost');
       expect(stderr).toContain('run the same command again');
       expect(await ssh.roomsOn(etcd1)).toEqual([]);
     });

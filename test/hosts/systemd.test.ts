@@ -135,7 +135,7 @@ function tell(lab: Lab): void {
       const { code, findings } = await check(lab);
       expect(unitOf(findings, 'etcd0')).toMatchObject({
         result: 'fail',
-        message: expect.stringContaining('runs'),
+        message: expect.stringContaining('already running'),
         next: expect.stringContaining('systemctl disable --now etcd'),
       });
       expect(unitOf(findings, 'etcd2')).toMatchObject({ result: 'ok' });
@@ -212,7 +212,7 @@ function tell(lab: Lab): void {
       await etcd0.must('systemctl', 'daemon-reload');
       const environment = (await check(lab)).findings.filter((each) => each.check === 'environment');
       expect(environment).toMatchObject([
-        { node: 'etcd0', result: 'warn', message: expect.stringContaining(`ETCD_NAME in ${override}:`) },
+        { node: 'etcd0', result: 'warn', message: expect.stringContaining(`ETCD_NAME in ${override};`) },
         { node: 'etcd1', result: 'ok', message: expect.stringContaining('HTTPS_PROXY') },
         { node: 'etcd2', result: 'ok' },
       ]);
@@ -573,7 +573,7 @@ function tell(lab: Lab): void {
         // Whoever reads it waits for a writer, for ever: the event loop turns, and the work does not.
         ended(etcd1, () => `rm ${etcdConf} && mkfifo ${etcdConf}`, 120_000),
       ]);
-      expect(log).toContain('stands still');
+      expect(log).toContain('the agent is hung');
       await until('etcd.conf is there', 30_000, async () =>
         asExpected(`${(await etcd1.run('test', '-f', etcdConf)).code}`, '0'),
       );
@@ -594,7 +594,7 @@ function tell(lab: Lab): void {
     const { stdout } = await lab.coordinator(['topology']);
     writeFileSync(edited, stdout.replace(/^etcd:.*\n/m, '$&  options: { ETCD_MAX_WALS: 7 }\n'));
     const { code, stderr } = await lab.coordinator(['apply', '-f', edited, '--canary', 'etcd1', '--yes']);
-    expect(stderr).toContain('etcd1 failed with the change and was rolled back');
+    expect(stderr).toContain('etcd1 failed after the change and was rolled back');
     expect(code).toBe(3);
     await healthy(lab);
     expect(await pids()).toEqual(before);
@@ -635,7 +635,7 @@ function tell(lab: Lab): void {
       expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('inactive');
       expect((await callServices(etcd0, `await see('state');`)).state).toMatchObject({
         kind: 'conditionFailed',
-        why: expect.stringContaining('clearance'),
+        why: expect.stringContaining('not been verified'),
       });
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
       await healthy(lab);

@@ -55,10 +55,10 @@ export async function initialiseAsRunbook(lab: Lab, healing: Settings = {}): Pro
 async function template(lab: Lab): Promise<string> {
   const { stdout } = await lab.coordinator(['template']);
   let last = '';
-  let topology = stdout;
+  let topology = stdout.replaceAll('# dns:', 'dns:');
   for (const { name, address } of lab.hosts) {
     const entry = new RegExp(`^  - name: ${name}\\b.*\\n    address: ${address}\\b.*\\n    dns: .*\\n`, 'm');
-    const added = `${last}  - name: ${name} #\n    address: ${address}\n    dns: [${name}.51know.info]\n`;
+    const added = `${last}  - name: ${name} #\n    address: ${address}\n    dns: [${name}.example.org]\n`;
     if (!entry.test(topology)) topology = topology.replace(last, added);
     last = entry.exec(topology)?.[0] ?? '';
     expect(last, `the entry of ${name}`).not.toBe('');

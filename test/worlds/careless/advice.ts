@@ -22,7 +22,7 @@ const pasted: Readonly<Record<string, readonly string[]>> = {
 };
 
 const editsFile =
-  /\b(edit|correct|fix|put|take|set|change|name|choose|raise|remove|restore|revert)\b.*(\.yaml|\bfile\b|topology|etcd\.\w+)|previous (file|topology)/;
+  /\b(edit|correct|fix|add(?= etcd:)|configure|copy any|put|take|(?<!not )set|change|name|choose|raise|remove|restore|revert)\b.*((?<!agent)\.yaml|\bfile\b|topology|etcd\.\w+)|previous (file|topology)/;
 const commandPattern = /coordinator --state \S+ (.+?)(?=[;,:] | +#| again| to | with| and |$)/g;
 
 /** The first piece of advice in the output of `args` that changes something. */
@@ -36,12 +36,12 @@ export function adviceIn(output: string, args: readonly string[]): Advice | unde
 function interpret(line: string, args: readonly string[]): Advice | undefined {
   const commands = [...line.matchAll(commandPattern)].map(([, command]) => command!);
   const prose = line.replace(commandPattern, '');
-  const minor = /install etcd (\d\.\d+)\.\d+ or newer/.exec(prose)?.[1];
+  const minor = /install etcd (\d\.\d+)\.\d+ or (?:newer|a later)/.exec(prose)?.[1];
   if (minor !== undefined) return { kind: 'installPatch', minor };
   if (/newer state/.test(prose)) return { kind: 'useNewerState' };
   if (editsFile.test(prose) || /without the new nodes/.test(prose)) return { kind: 'restoreFile' };
   if (commands.some((command) => /^(install|token) /.test(command))) return { kind: 'installAgents' };
-  if (/^run (this|the same command) again/.test(prose)) commands.push(args.join(' '));
+  if (/^(run the same command again|rerun the command to)/.test(prose)) commands.push(args.join(' '));
   // Capitals are placeholders. The hosts of this test are the machine that runs it, so nothing may reboot.
   for (const command of commands.filter((each) => !/\b(NODE|FILE|SIZE|N)\b|--reboot|--dry-run/.test(each))) {
     const flags = Object.entries(pasted).find(([name]) => `${command} `.startsWith(`${name} `))?.[1];

@@ -12,7 +12,7 @@ export const safeguards: Readonly<Record<string, readonly Stub[]>> = {
   rehearsal: [{ program: 'coordinator', name: 'rehearse', returns: '[]' }],
   rollback: [
     { program: 'agent', name: 'planRollback', returns: 'undefined' },
-    { program: 'coordinator', name: 'withdrawTurn', returns: 'undefined' },
+    { program: 'coordinator', name: 'rollBackMemberUpdate', returns: 'undefined' },
   ],
 };
 

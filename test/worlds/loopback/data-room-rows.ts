@@ -171,7 +171,7 @@ export function dataRoomRows(version: EtcdVersion): void {
       for (const { beforeBytes, afterBytes } of members) expect(afterBytes).toBeLessThan(beforeBytes / 2);
       const steps = await stepsOf('defrag');
       expect(steps[0]).toBe(`defragment ${order[0]}`);
-      expect(steps.at(-2)).toMatch(`hand the leadership of ${order[2]} over to`);
+      expect(steps.at(-2)).toMatch(`transfer leadership from ${order[2]} to`);
       expect(steps.at(-1)).toBe(`defragment ${order[2]}`);
       expect(await told(['alarm', 'disarm'])).toMatchObject({ outcome: 'disarmed', left: [] });
       await admin.put('/big', 'small');

@@ -17,7 +17,7 @@ interface RecoverView {
 }
 
 /** What the coordinator says when it begins each part of a recovery that comes before the restore. */
-const beforeHold = ['Save what ', 'Send what is saved to '];
+const beforeHold = ['Save a snapshot of ', 'Send the snapshot to '];
 
 /** A repair of a node that was given up, which comes back after all. */
 const rejoinMsMax = 60_000;

@@ -31,7 +31,7 @@ export const restorePhases = [
 ];
 const undoPhases = [
   'Pause the agents',
-  'Put the former data back',
+  'Put the previous data back',
   'Start etcd',
   'Wait until all members are healthy',
   'Resume the agents',
@@ -122,7 +122,7 @@ export class RestoreWorld {
           const refused = await this.cluster.coordinator(other);
           expect(refused.code, describeOutcome(refused)).toBe(6);
           expect(refused.stderr).toMatch(
-            /has not ended: operation [0-9a-f-]{36}[\s\S]*coordinator --state \S+ restore --resume/,
+            /has not finished: operation [0-9a-f-]{36}[\s\S]*coordinator --state \S+ restore --resume/,
           );
         }
       }
@@ -197,9 +197,9 @@ function tellPlainRestore(world: () => RestoreWorld): void {
     const outcome = await world().restore();
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     expect(outcome.stderr).toMatch(
-      /the snapshot has 2 keys at revision \d+\n.*the 2 newest revisions are lost/,
+      /the snapshot has 2 keys at revision \d+\n.*the 2 newest revisions will be lost/,
     );
-    expect(outcome.stderr).toContain('it is of this cluster: etcd0 had the very same keys');
+    expect(outcome.stderr).toContain('from this cluster: etcd0 had identical keys');
     await world().settled();
     expect(await world().keys()).toBe(ofSnapshot);
     expect(world().cluster.record()!.clusterId).not.toBe(before.clusterId);
@@ -210,8 +210,8 @@ function tellPlainRestore(world: () => RestoreWorld): void {
     const outcome = await world().undo();
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     // This etcd cannot raise a revision, so clients see some twice.
-    expect(outcome.stderr).toMatch(/the revision goes back .*: stop Kubernetes' API servers, Patroni/);
-    expect(outcome.stderr).toMatch(/the revision went back: start Kubernetes' API servers, Patroni/);
+    expect(outcome.stderr).toMatch(/will reuse revisions .*: stop Kubernetes API servers, Patroni/);
+    expect(outcome.stderr).toMatch(/moved backward: restart Kubernetes API servers, Patroni/);
     await world().settled();
     expect(await world().keys()).toBe(ofLater);
   });
@@ -228,11 +228,11 @@ export function tellRestoreRows(version: EtcdVersion): void {
     const flipped = Buffer.from(whole);
     flipped[whole.length >> 1]! ^= 1;
     const files: readonly (readonly [string, Buffer | undefined, number, RegExp])[] = [
-      ['flipped.db', flipped, 1, /is no snapshot that can be used[\s\S]*bytes have changed, or are missing/],
-      ['cut.db', whole.subarray(0, whole.length - 4096), 1, /is no snapshot that can be used/],
-      ['empty.db', Buffer.alloc(0), 1, /is no snapshot that can be used/],
-      ['text.db', Buffer.from('not a database\n'.repeat(5_000)), 1, /is no snapshot that can be used/],
-      ['absent.db', undefined, 2, /there is no file [\s\S]*coordinator --state \S+ snapshot list/],
+      ['flipped.db', flipped, 1, /is not a valid snapshot[\s\S]*checksum does not match/],
+      ['cut.db', whole.subarray(0, whole.length - 4096), 1, /is not a valid snapshot/],
+      ['empty.db', Buffer.alloc(0), 1, /is not a valid snapshot/],
+      ['text.db', Buffer.from('not a database\n'.repeat(5_000)), 1, /is not a valid snapshot/],
+      ['absent.db', undefined, 2, /no such file: [\s\S]*coordinator --state \S+ snapshot list/],
     ];
     const before = readFileSync(join(world().cluster.stateDir, 'bootstrap.json'), 'utf8');
     for (const [name, bytes, code, words] of files) {
@@ -241,14 +241,12 @@ export function tellRestoreRows(version: EtcdVersion): void {
       const outcome = await world().restoreOf(file);
       expect(outcome.code, `${name}: ${describeOutcome(outcome)}`).toBe(code);
       expect(outcome.stderr).toMatch(words);
-      expect(outcome.stderr).not.toContain('Look at the nodes');
+      expect(outcome.stderr).not.toContain('Inspect the nodes');
     }
     if (newer !== undefined) {
       const later = await world().restoreOf(await foreignSnapshot(newer, dir, { a: 'b' }));
       expect(later.code, describeOutcome(later)).toBe(6);
-      expect(later.stderr).toContain(
-        `is of a cluster of etcd ${minorOf(newer)}, and this one has ${version}`,
-      );
+      expect(later.stderr).toContain(`etcd ${minorOf(newer)} cluster, but this cluster runs ${version}`);
     }
     expect(readFileSync(join(world().cluster.stateDir, 'bootstrap.json'), 'utf8')).toBe(before);
   });
@@ -301,14 +299,14 @@ export function tellRestoreRows(version: EtcdVersion): void {
     expect(cut.signal).toBe('SIGKILL');
     const status = await world().cluster.coordinator(['status']);
     expect(status.stdout).toMatch(
-      /a restore is under way on etcd0, etcd1, etcd2 .*coordinator --state \S+ restore --resume/,
+      /restore or recovery is in progress on etcd0, etcd1, etcd2 .*coordinator --state \S+ restore --resume/,
     );
     const damaged = world().nodes[1]!;
     flipInWal(`${damaged.dataDir}.quarantine-${world().cluster.record()!.bootstrapId}`, 'bootstrap/');
     const outcome = await world().undo('--timeout', '30s');
     expect(outcome.code, describeOutcome(outcome)).toBe(3);
     expect(outcome.stderr).toMatch(
-      /etcd1 is what it was before, and not healthy: coordinator --state \S+ explain etcd1/,
+      /etcd1 is back in its previous state but is not healthy: coordinator --state \S+ explain etcd1/,
     );
     expect(world().cluster.record()!.clusterId).toBe(former);
     await world().settled();
