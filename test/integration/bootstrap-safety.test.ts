@@ -84,7 +84,7 @@ describe('an unfinished bootstrap', () => {
     await killAndWait(node!.etcdPid()!);
     renameSync(node!.dataDir, `${node!.dataDir}.lost`);
     await node!.startAgent();
-    expectEnd(await cluster.bootstrap(), 6, node!.name, /acknowledged writes|has none now/);
+    expectEnd(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
     expect(node!.etcdPids()).toEqual([]);
     expect(existsSync(join(node!.dataDir, 'member'))).toBe(false);
   });
@@ -106,7 +106,7 @@ describe('an unfinished bootstrap', () => {
 
   test('finished, is not reset: refused, the same processes, the same record', async () => {
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
-    expectEnd(await cluster.bootstrap('--reset'), 6, 'finished', 'living cluster');
+    expectEnd(await cluster.bootstrap('--reset'), 6, 'already completed', 'live cluster');
     expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
   });
 });
@@ -128,7 +128,7 @@ describe('a finished cluster', () => {
     const { peer } = cluster.nodes[2]!.ports;
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
     writeFileSync(file, topologyOf(cluster).replace(`peerPort: ${peer}`, `peerPort: ${peer + 1}`));
-    expectEnd(await cluster.bootstrap(), 6, 'topology', 'put the topology back');
+    expectEnd(await cluster.bootstrap(), 6, 'revert the topology');
     expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
     writeFileSync(file, topologyOf(cluster));
   });
@@ -146,7 +146,7 @@ describe('a finished cluster', () => {
     await node!.endAgent();
     await node!.startAgent();
     expectEnd(await cluster.bootstrap(), 6, node!.name, 'acknowledged writes');
-    expectEnd(await cluster.bootstrap('--reset'), 6, 'finished');
+    expectEnd(await cluster.bootstrap('--reset'), 6, 'already completed');
     expect(readdirSync(node!.dataDir)).toEqual([]);
     expect(node!.etcdPids()).toEqual([]);
     expect((await cluster.coordinator(['status'])).code, 'the other two serve').toBe(3);

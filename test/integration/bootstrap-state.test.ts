@@ -55,7 +55,7 @@ test('a state exported before the nodes were enrolled and imported after it says
     stateDir: restored,
   });
   // Made before the nodes were enrolled, it knows no certificate of theirs: it says so, and what to do.
-  expectEnd(outcome, 5, 'etcd0 has a join token but is not enrolled yet', 'import again');
+  expectEnd(outcome, 5, 'etcd0 has a join token but is not enrolled yet', 'import a newer export');
   rmSync(restored, { recursive: true });
 });
 
@@ -107,7 +107,7 @@ test('a copy that has fallen behind is refused; exported before and imported aga
   expectEnd(
     refused,
     6,
-    `already has generation ${generation + 4}, this state knows ${generation}`,
+    `generation ${generation + 4}, but this state directory is at generation ${generation}`,
     'refresh',
   );
 
@@ -115,7 +115,7 @@ test('a copy that has fallen behind is refused; exported before and imported aga
     stateDir: learnt,
   });
   expectEnd(imported, 0);
-  expect(imported.stdout).toContain(`generation ${generation + 4}, read back from the agents`);
+  expect(imported.stdout).toContain(`generation ${generation + 4}, refreshed from the agents`);
   expectEnd(await cluster.coordinator(['bootstrap', '--yes'], { stateDir: learnt }), 0);
   expect(cluster.etcdPids()).toEqual(pids);
 });
@@ -130,5 +130,5 @@ test('a node that is enrolled again gets a new certificate, every agent hears of
   expect(cluster.record(learnt)!.generation).toBe(before + 1);
   expect(cluster.etcdPids()).toEqual(pids);
   // The state from before does not know the new certificate: it takes the agent for a stranger.
-  expectEnd(await cluster.bootstrap(), 7, 'etcd1', 'certificate is not the one');
+  expectEnd(await cluster.bootstrap(), 7, 'etcd1', 'most recent enrolment');
 });

@@ -122,7 +122,7 @@ describe('certificates', () => {
     const renewed = await cluster.must(['certs', 'renew']);
     expect(renewed.stderr).toMatch(/next: .* restart --pending/);
     const status = await cluster.must(['status']);
-    expect(status.stdout).toContain('etcd0 waits for a restart: another CA');
+    expect(status.stdout).toContain('etcd0 has a pending restart: the updated CA bundle');
     const stop = await knock(cluster, 3);
     await world.roundWithoutOutage(async () => {
       await cluster.must(['restart', '--pending', '--yes']);

@@ -175,7 +175,7 @@ test('what is no name, no request, or of another cluster is refused, and nothing
   writeFileSync(file, 'x'.repeat(100_000));
   const attempt = (...args: string[]) => cluster.coordinator(['certs', 'client', ...args]);
   for (const [args, why] of [
-    [['../app'], 'is no name'],
+    [['../app'], 'is not a valid name'],
     [['strange', '--csr', file], 'the limit is 16384'],
     [['strange', '--csr', `${file}.none`], 'ENOENT'],
     [['strange', '--expiry', '3 days'], 'bad expiry'],

@@ -56,7 +56,7 @@ test(
     await operator.issue('app');
 
     await operator.must(operator.nameCas({}));
-    await expectRefused(rotateCa(), /path length constraint 1/);
+    await expectRefused(rotateCa(), /path length constraint of 1/);
     for (const [trait, reason] of [
       ['serverAuth only', /clientAuth/],
       ['SHA-1', /SHA-?1/i],

@@ -58,7 +58,7 @@ const install = (...words: string[]) => cluster.coordinator(['etcd', 'install', 
 test('init refuses a file that is another one than its hash says, and makes no state', async () => {
   topologyWith({ ...good, sha256: 'ab'.repeat(32) });
   const outcome = await cluster.coordinator(['init', '-f', cluster.topologyFile]);
-  expectEnd(outcome, 2, `has the SHA-256 ${good.sha256}, not abab`);
+  expectEnd(outcome, 2, `SHA-256 ${good.sha256}, expected abab`);
   expect(existsSync(join(cluster.stateDir, 'cluster.yaml'))).toBe(false);
 });
 
@@ -71,7 +71,7 @@ test('init keeps the file, by its hash; a dry run and check say where it would g
   const { findings } = JSON.parse(stdout) as { findings: { check: string; message: string }[] };
   expect(findings.filter(({ check }) => check === 'etcd').map(({ message }) => message)).toEqual(
     cluster.nodes.map((node) =>
-      expect.stringContaining(`bootstrap installs it: the file is sent to ${etcds(node)}`),
+      expect.stringContaining(`during bootstrap: upload the file to ${etcds(node)}`),
     ),
   );
   const dry = await install('--dry-run');
@@ -110,7 +110,7 @@ test('what was damaged on the way is found by its hash and sent anew; leftovers 
   writeFileSync(part(node, good), Buffer.alloc(2 * MiB));
   const damaged = await install('etcd1');
   expect(damaged.code).not.toBe(0);
-  expect(rowsOf(damaged)[0]!.message).toContain('what arrived has the SHA-256');
+  expect(rowsOf(damaged)[0]!.message).toContain('uploaded file has SHA-256');
   expect(readdirSync(join(etcds(node), 'incoming'))).toEqual([]);
   expect(existsSync(join(etcds(node), 'current'))).toBe(false);
   expectEnd(await install('etcd1'), 0);
@@ -122,8 +122,8 @@ test('a full disk is told before anything is sent', async ({ skip }) => {
   try {
     const full = await install('etcd2');
     expect(full.code).not.toBe(0);
-    expect(rowsOf(full)[0]!.message).toMatch(/[KM]iB free; to receive and unpack this file takes [\d.]+ MiB/);
-    expect(full.stderr).toContain('make room');
+    expect(rowsOf(full)[0]!.message).toMatch(/[KM]iB free, but [\d.]+ MiB is needed to receive and unpack/);
+    expect(full.stderr).toContain('free up disk space');
     expect(readdirSync(join(etcds(node), 'incoming'))).toEqual([]);
   } finally {
     disk.unmount();
@@ -139,7 +139,7 @@ test('an archive with a link for etcd is refused, and what is in use stays', asy
   expectEnd(await cluster.coordinator(['apply', '-f', cluster.topologyFile]), 0);
   const refused = await install('etcd0');
   expect(refused.code).not.toBe(0);
-  expect(rowsOf(refused)[0]!.message).toContain('etcd in it is a symlink, not a file');
+  expect(rowsOf(refused)[0]!.message).toContain('etcd is a symlink');
   expect(readlinkSync(join(etcds(node), 'current'))).toBe('3.5.30');
   expect(readdirSync(join(etcds(node), 'incoming'))).toEqual([]);
   topologyWith(good);
@@ -173,7 +173,7 @@ test('another file is refused where members run: that would be an upgrade. A boo
   const held = await install();
   expectEnd(held, 6);
   expect(rowsOf(held)).toMatchObject(
-    cluster.nodes.map(() => ({ result: 'held', message: expect.stringContaining('an etcd runs') })),
+    cluster.nodes.map(() => ({ result: 'held', message: expect.stringContaining('etcd is running') })),
   );
   expectEnd(await cluster.bootstrap(), 0);
   expect(cluster.etcdPids()).toEqual(pids);

@@ -30,7 +30,7 @@ echo "imported: $(coordinator --state imported status 2>&1 | head -1)"
   );
   expect(stdout).toContain('keys: value-1 value-2 value-3 after-repair');
   expect(stdout).toMatch(/Cluster playground .*: 3 of 3 voters healthy/);
-  // A repair that the first release made.
+  // The first release recorded this event, so it keeps that release's wording.
   expect(stdout).toContain('the WAL that was in the data dir is gone');
   expect(stdout).toContain('restored: value-1 value-2 value-3 after-repair');
   expect(stdout).toMatch(/imported: Cluster playground/);
@@ -71,7 +71,7 @@ echo "restored: $(keys)"
   );
   expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
   expect(stdout).toMatch(/^next: .* certs rotate-ca/m);
-  expect(stdout).not.toContain('cannot be read');
+  expect(stdout).not.toMatch(/cannot (be )?read|unreadable/);
   expect(stdout).not.toMatch(/certificate \w+: revoked/);
   for (const stage of ['opened', 'rotated', 'finished'])
     expect(stdout).toContain(`${stage}: kept 3, revoked 0\n`);

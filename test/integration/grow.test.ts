@@ -63,7 +63,7 @@ test('of one node is not restarted while its data is gone from the disk', async 
   const refused = await world.cluster.coordinator(['restart', '--yes']);
   renameSync(aside, member);
   expect(refused.code, describeOutcome(refused)).toBe(6);
-  expect(refused.stderr).toContain('its data is gone from the disk');
+  expect(refused.stderr).toContain('data is missing');
 });
 
 async function grows(from: number, to: number, names: readonly string[] = []): Promise<void> {
@@ -120,7 +120,7 @@ test('loses a node only where its member was removed by name before', async () =
   const file = withNodes(nodes.slice(0, 3));
   const refused = await cluster.coordinator(['apply', '-f', file]);
   expect(refused.code, describeOutcome(refused)).toBe(6);
-  expect(refused.stderr).toMatch(/is without etcd3, etcd4, which the cluster still has/);
+  expect(refused.stderr).toMatch(/etcd3, etcd4 are still members/);
   await world.round(
     async () => {
       for (const name of ['etcd3', 'etcd4']) await cluster.must(['member', 'remove', name, '--yes']);
@@ -157,11 +157,11 @@ test('gets another host in the place of one, which leaves once the new one has j
   expect(refused.stderr).toMatch(/next: .* apply -f \S+ --remove etcd5/);
   const applied = await cluster.coordinator(['apply', '-f', withNodes(next), '--remove', former.name]);
   expect(applied.code, describeOutcome(applied)).toBe(0);
-  expect(applied.stderr).toContain('etcd5 stays until the new nodes have joined');
+  expect(applied.stderr).toContain('etcd5 will be removed after');
   expect((await cluster.must(['topology'])).stdout).toMatch(/name: etcd5\b/);
   // The same file again: the name was typed once.
   const again = await cluster.coordinator(['apply', '-f', withNodes(next)]);
-  expect(again.stderr).toContain('etcd5 stays until the new nodes have joined');
+  expect(again.stderr).toContain('etcd5 will be removed after');
   await world.roundWithoutOutage(
     async () => {
       await cluster.giveTokens([joining.name]);

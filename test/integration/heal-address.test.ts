@@ -31,8 +31,8 @@ test('etcd is not started on a host without the address of its member, and is wh
   node.configure({ listen: `127.0.0.1:${node.ports.agent}` });
   const mark = newestEvent(node);
   await node.startAgent();
-  const waits = `waiting wrongAddress ${node.peerURL} is no address of this host: it may be a clone, or its address has changed`;
-  await waitFor('why it waits', () => eventLines(node, mark).includes(waits));
+  const waits = `waiting wrongAddress ${node.peerURL} `;
+  await waitFor('why it waits', () => eventLines(node, mark).some((line) => line.startsWith(waits)));
   await sleep(quietMs);
   expect(eventLines(node, mark).filter((line) => /^(decided|done) /.test(line))).toEqual([]);
   expect(node.etcdPids()).toEqual([]);

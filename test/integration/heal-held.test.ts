@@ -30,7 +30,7 @@ test('a member that is wiped in a pause waits and says so; resumed, it joins aga
       await sleep(quietMs);
       expect(eventLines(node!, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
       const explained = await world.cluster.must(['explain', node!.name]);
-      expect(explained.stdout).toMatch(/Next:\n +blocked: see "Waits for"/);
+      expect(explained.stdout).toMatch(/Next:\n +blocked: see "Waiting for"/);
       expect(explained.stdout).toMatch(/coordinator --state \S+ heal resume/);
       const status = await world.cluster.coordinator(['status']);
       expect(status.stdout).toMatch(/^healing is paused until \S+ by \S+: moving racks$/m);
@@ -51,7 +51,7 @@ test('a repair that did not hold is not repeated at once; told that it need not 
     async () => {
       const mark = newestEvent(node);
       await wipe(node, 'killed');
-      await says(node, mark, /^waiting rejoinDataGone .*did not hold; the next one in \d/);
+      await says(node, mark, /^waiting rejoinDataGone .*next repair in \d/);
       await sleep(quietMs);
       expect(eventLines(node, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
       const { topologyFile } = world.cluster;
@@ -77,9 +77,9 @@ test('an etcd whose port is taken is told with its last words and the next start
     // The reason for the newest exit may not have been read yet, but no other line is ever quoted.
     await waitFor('explain to name the port', async () => {
       const { stdout } = await world.cluster.must(['explain', node!.name]);
-      expect(stdout).not.toContain('nothing is to be done');
-      expect(stdout).not.toMatch(/last words(?!.*address already in use)/);
-      return /Likely cause:\n +another program listens on one of etcd's ports/.test(stdout);
+      expect(stdout).not.toContain('no action needed');
+      expect(stdout).not.toMatch(/last (etcd )?log line(?!.*address already in use)/);
+      return /Likely cause:\n +another program is listening on one of etcd's ports/.test(stdout);
     });
     await new Promise((resolve) => other.close(resolve));
   });

@@ -27,8 +27,8 @@ test('a leader that is cut off: neither side does anything, the others go on, an
   const { events } = await world.round(async (writer) => {
     partitions.isolate(leader);
     await Promise.all([
-      world.explains(leader, 'no linearizable read succeeds'),
-      ...others.map((node) => world.explains(node, `neither agent nor etcd of ${leader.name}`)),
+      world.explains(leader, 'linearizable reads are failing:'),
+      ...others.map((node) => world.explains(node, `both unreachable on ${leader.name}`)),
     ]);
     await sleep(cutMs);
     // Two of three are a quorum: they accept writes while the old leader is still isolated.

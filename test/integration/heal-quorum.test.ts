@@ -35,7 +35,7 @@ test('two of three without data: nobody acts, all say why, status ends with 4; o
       await Promise.all([first.killEtcd(), wipe(second, 'killed')]);
       await Promise.all([
         ...[first, second].map((node) => world.explains(node, 'quorum: ')),
-        world.explains(third, 'no linearizable read succeeds'),
+        world.explains(third, 'linearizable reads are failing:'),
       ]);
       await sleep(quietMs);
       world.nodes.forEach((node, at) => {
@@ -63,7 +63,7 @@ test('two of three without power: the third does nothing; one that is back waits
   const mark = newestEvent(third);
   await world.round(async () => {
     await Promise.all([powerOff(first), powerOff(second)]);
-    await world.explains(third, 'nothing but starting etcd on its own intact data is done');
+    await world.explains(third, 'healing is limited to starting etcd');
     await sleep(quietMs);
     expect(eventLines(third, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
     const beforeStart = newestEvent(first);
@@ -71,9 +71,7 @@ test('two of three without power: the third does nothing; one that is back waits
     await first.startAgent();
     await waitFor('quorum', async () => (await world.list([third])) !== undefined, 90_000);
     expect(performance.now() - began).toBeGreaterThan(55_000);
-    expect(eventLines(first, beforeStart).join('\n')).toContain(
-      `this node with ${second.name}, not heard yet`,
-    );
+    expect(eventLines(first, beforeStart).join('\n')).toContain(`still waiting for ${second.name}, which`);
     await sleep(1_000);
     await second.startAgent();
   });
@@ -88,7 +86,7 @@ test('files deleted under a running member while another has no power: it votes 
     async (writer) => {
       await powerOff(second);
       // Peers notice by their own deadlines; what an observation saw before is not what is asked here.
-      await world.explains(first, `neither agent nor etcd of ${second.name}`);
+      await world.explains(first, `both unreachable on ${second.name}`);
       const mark = newestEvent(first);
       await wipe(first, 'running');
       await sleep(quietMs);
@@ -162,7 +160,7 @@ test('the last writes are on a host without power and in a log with one wrong bi
       stale.resumeAgent();
       await sleep(quietMs);
       expect(await world.list([broken, stale]), 'a quorum without the last writes').toBeUndefined();
-      await world.explains(broken, 'its log is damaged');
+      await world.explains(broken, 'its WAL is corrupt');
       await good.startAgent();
     },
     // The host that is back waits for none of the others, which both answer.

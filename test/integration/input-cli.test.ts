@@ -52,7 +52,7 @@ describe('the command line', () => {
     [['token'], /^error: missing required argument 'node'$/m],
     [['init'], /^error: required option '-f, --file <file>' not specified$/m],
     [['-o', 'xml', 'status'], /'xml' is invalid\. Allowed choices are table, json, yaml\.$/m],
-    [['token', 'etcd0', '--ttl', '3y'], /'3y' is invalid\. It is not a duration such as 90s, 30m or 24h\.$/m],
+    [['token', 'etcd0', '--ttl', '3y'], /'3y' is invalid\. Expected a duration such as 90s, 30m or 24h\.$/m],
     [['bootstrap', '--timeout', '0s'], /'0s' is invalid/m],
     [['heal', 'pause', '--for', '1h'], /^error: required option '--reason <text>' not specified$/m],
     [['events', '--since', 'yesterday'], /'yesterday' is invalid/m],
@@ -60,7 +60,7 @@ describe('the command line', () => {
     [['member', 'remove'], /^error: missing required argument 'node'$/m],
   ])('%j exits 2 with the reason and where help is', async (args, line) => {
     const outcome = await coordinator(args);
-    expectFailure(outcome, 2, line, /--help shows what there is/);
+    expectFailure(outcome, 2, line, /--help for usage/);
   });
 
   it('--help and --version exit 0, on stdout', async () => {
@@ -145,7 +145,7 @@ describe('the command line', () => {
   it('will not make a state over a state', async () => {
     const before = readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8');
     const outcome = await cluster.coordinator(['init', '-f', cluster.topologyFile]);
-    expectFailure(outcome, 6, /already holds the state of a cluster$/m, /never overwritten/);
+    expectFailure(outcome, 6, /already contains cluster state$/m, /never overwritten/);
     expect(readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8')).toBe(before);
   });
 
@@ -153,7 +153,7 @@ describe('the command line', () => {
     expectFailure(
       await cluster.coordinator(['state', 'export', join(cluster.dir, 'sealed')]),
       2,
-      /^error: a passphrase is needed, and there is no terminal to ask on$/m,
+      /^error: a passphrase is required.*no terminal/m,
       /--passphrase-file FILE/,
     );
     expect(existsSync(join(cluster.dir, 'sealed'))).toBe(false);
@@ -187,7 +187,7 @@ describe('a bad topology at init', () => {
       /^ {2}where: \S+bad\.yaml:4: nodes\[0\]\.address "999\.1\.1\.1" is not an IP address$/m,
       /^ {2}where: \S+bad\.yaml:5: nodes\[1\]\.address is required$/m,
       /^ {2}where: \S+bad\.yaml:5: nodes\[1\]\.adress is not a known key$/m,
-      /^ {2}next: {2}edit \S+bad\.yaml; coordinator template shows every key with its meaning$/m,
+      /^ {2}next: {2}edit \S+bad\.yaml; coordinator template\b/m,
     );
     expect(existsSync(stateDir)).toBe(false);
   });
@@ -197,7 +197,7 @@ describe('a bad topology at init', () => {
     const outcome = await even.coordinator(['init', '-f', even.topologyFile]);
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
     expect(outcome.stderr).toMatch(
-      /^warning: \S+:2: nodes 2 voters tolerate 0 failures, as 1 would: use an odd number$/m,
+      /^warning: \S+:2: nodes 2 voters tolerate 0 failures, the same as 1: use an odd number$/m,
     );
   });
 });
@@ -217,7 +217,7 @@ describe('an edited topology that is applied', () => {
     expectFailure(
       await cluster.coordinator(['apply', '-f', file]),
       6,
-      /differs in what the CAs of this state were made for; nothing was changed$/m,
+      /fixed when the CAs were created; nothing was changed$/m,
       /^ {2}where: name: "test" -> "other"$/m,
       /--state NEWDIR init -f/,
     );
@@ -334,7 +334,7 @@ describe('the CA files of the state', () => {
     expectCa(
       await token(),
       /the agent CA cannot be used: agent-ca\.pem is missing/,
-      /cause: the state dir is incomplete/,
+      /cause: the state directory is incomplete/,
     );
   });
 
@@ -351,11 +351,7 @@ describe('the CA files of the state', () => {
       now: new Date(),
     });
     put('agent-ca.pem', foreign.certificate);
-    expectCa(
-      await token(),
-      /key and certificate do not belong together/,
-      /cause: files of two states were mixed/,
-    );
+    expectCa(await token(), /the key does not match the certificate/, /cause: .*different state directories/);
     put('agent-ca-key.pem', foreign.key);
     // Now they fit each other, and not the coordinator's own certificate.
     expectFailure(

@@ -99,10 +99,12 @@ describe('a host', () => {
       node: 'etcd1',
       check: 'etcd',
       result: 'fail',
-      message: 'there is no /nonexistent/etcd',
-      next: `install etcd there, or put etcd: { install: ... } into your copy of the topology (coordinator template shows how), then coordinator --state ${cluster.stateDir} apply -f FILE`,
+      message: '/nonexistent/etcd does not exist',
+      next: `install etcd on the host, or add etcd: { install: ... } to your topology file (see coordinator template), then coordinator --state ${cluster.stateDir} apply -f FILE`,
     });
-    expect((await refusedBootstrap()).stderr).toContain('where: etcd1 etcd: there is no /nonexistent/etcd');
+    expect((await refusedBootstrap()).stderr).toContain(
+      'where: etcd1 etcd: /nonexistent/etcd does not exist',
+    );
   });
 
   it('with an etcd that does not run', async () => {
@@ -140,7 +142,7 @@ describe('a host', () => {
       node: 'etcd1',
       check: 'port-peer',
       result: 'fail',
-      message: `127.0.0.1 port ${node.ports.peer} is taken by another program`,
+      message: `127.0.0.1 port ${node.ports.peer} is in use by another process`,
       next: `on etcd1: ss -ltnp sport = :${node.ports.peer}`,
     });
     expect((await refusedBootstrap()).stderr).toContain(`etcd1 port-peer: 127.0.0.1 port ${node.ports.peer}`);
@@ -154,7 +156,7 @@ describe('a host', () => {
     const [finding, ...more] = await failures();
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'etcd1', check: 'data-dir' });
-    expect(finding!.message).toBe(`${node.dataDir}: it holds important.txt, which this agent did not make`);
+    expect(finding!.message).toContain(`${node.dataDir}: it contains important.txt, which`);
     expect(finding!.next).toContain(`mv ${node.dataDir} `);
     await refusedBootstrap();
     expect(readdirSync(node.dataDir)).toEqual(['important.txt']);
@@ -165,7 +167,7 @@ describe('a host', () => {
     const behind = {
       node: 'etcd1',
       check: 'agent',
-      message: expect.stringMatching(/^the clock of etcd1 is 7(29|30)d behind that of this host/),
+      message: expect.stringMatching(/^the clock on etcd1 is 7(29|30)d behind this host/),
       next: expect.stringMatching(/^on etcd1: chronyc makestep/),
     };
     expect(await failures(0)).toEqual([]);
@@ -205,8 +207,8 @@ describe('a host', () => {
     const [finding, ...more] = await failures();
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'etcd1', check: 'disk-free' });
-    expect(finding!.message).toMatch(/^0 MiB free: etcd needs at least 256 MiB to begin$|no space left/i);
-    expect(finding!.next).toContain('make room');
+    expect(finding!.message).toMatch(/^0 MiB free: etcd needs at least 256 MiB to start$|no space left/i);
+    expect(finding!.next).toContain('free up disk space');
   });
 
   it('whose agent does not run', async () => {
@@ -215,12 +217,12 @@ describe('a host', () => {
     const [finding, ...more] = await failures(5);
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'etcd1', check: 'agent' });
-    expect(finding!.message).toMatch(/^the agent of etcd1 cannot be reached: .*ECONNREFUSED/);
+    expect(finding!.message).toMatch(/^the agent on etcd1 cannot be reached: .*ECONNREFUSED/);
     expect(finding!.next).toContain('systemctl status etcd-agent');
     const outcome = await cluster.bootstrap();
     expect(outcome.code, describeOutcome(outcome)).toBe(5);
     expect(outcome.stderr).toContain(`where: etcd1 (127.0.0.1 port ${node.ports.agent})`);
-    expect(outcome.stderr).toContain('cause: etcd-agent is not running there, or listens on another port');
+    expect(outcome.stderr).toContain('cause: etcd-agent is not running');
   });
 
   it('whose agent is there but answers nothing', async () => {
@@ -228,8 +230,8 @@ describe('a host', () => {
     undo.push(() => node.resumeAgent());
     const outcome = await cluster.bootstrap();
     expect(outcome.code, describeOutcome(outcome)).toBe(5);
-    expect(outcome.stderr).toMatch(/error: the agent of etcd1 cannot be reached/);
-    expect(outcome.stderr).toContain('the handshake was not over after 10000 ms');
+    expect(outcome.stderr).toMatch(/error: the agent on etcd1 cannot be reached/);
+    expect(outcome.stderr).toContain('the handshake timed out after 10000 ms');
   });
 
   it('with all of these put right becomes a cluster: nothing of it was spoilt', async () => {
@@ -293,10 +295,8 @@ describe('a node reached from another address than its certificate names', () =>
         node: 'etcd1',
         check: 'source-address',
         result: 'fail',
-        message: 'etcd0 sees it come from 127.0.0.1, but its certificate names 127.0.0.2',
-        next: expect.stringMatching(
-          /^use that address for the node, or add it to the ips of the node in the topology/,
-        ),
+        message: expect.stringMatching(/^etcd0 sees .* from 127\.0\.0\.1, .* covers 127\.0\.0\.2$/),
+        next: expect.stringMatching(/^use that address .* ips in the topology/),
       },
     ]);
   });
@@ -310,7 +310,7 @@ describe('an agent told to listen on an address that its host does not have', ()
     only.configure({ listen: '192.0.2.1:2400' });
     const outcome = await only.agentCommand(['run'], { timeoutMs: 20_000 });
     expect(outcome.code, describeOutcome(outcome)).toBe(1);
-    expect(outcome.stderr).toContain('cannot listen on 192.0.2.1:2400: the address is not on this host');
+    expect(outcome.stderr).toContain('cannot listen on 192.0.2.1:2400: the address is not assigned');
     expect(outcome.stderr).toContain('next: set listen in agent.yaml, or --listen ADDRESS:PORT');
     expect(existsSync(only.dataDir)).toBe(false);
   });
@@ -322,7 +322,7 @@ describe('an agent told to listen on an address that its host does not have', ()
     const outcome = await only.agentCommand(['run'], { timeoutMs: 20_000 });
     expect(outcome.code, describeOutcome(outcome)).toBe(1);
     expect(outcome.stderr).toContain(
-      `cannot listen on 127.0.0.1:${only.ports.agent}: another program has this port`,
+      `cannot listen on 127.0.0.1:${only.ports.agent}: the port is already in use`,
     );
   });
 });

@@ -27,7 +27,7 @@ async function interruptAt(running: Running, line: RegExp, afterMs = 0): Promise
 function expectInterrupted(outcome: Outcome): void {
   expect(outcome.code, describeOutcome(outcome)).toBe(130);
   expect(outcome.stdout).toBe('');
-  expect(outcome.stderr).toMatch(/interrupted; run the same command again: it continues where it stopped\n$/);
+  expect(outcome.stderr).toMatch(/interrupted; run the same command again to resume\n$/);
 }
 
 describe('Ctrl-C during a bootstrap', () => {
@@ -38,18 +38,26 @@ describe('Ctrl-C during a bootstrap', () => {
     return () => cluster.close();
   });
 
-  const stages = ['Look at the nodes', 'Enrol', 'Check', 'Certify', 'Configure', 'Start etcd', 'Wait until'];
+  const stages = [
+    'Inspect the nodes',
+    'Enrol',
+    'Check',
+    'Issue certificates',
+    'Configure',
+    'Start etcd',
+    'Wait until',
+  ];
   /** A run that was cut off late may have left the next one nothing to do in a stage: then the stage after it counts. */
   const from = (stage: string) =>
     new RegExp(`^(${stages.slice(stages.indexOf(stage)).join('|')})(?!.*: done)`);
 
   // One after the other on the same cluster: each run goes on from where the one before was cut off.
   it.each([
-    ['looking', 'Look at the nodes', 0],
+    ['looking', 'Inspect the nodes', 0],
     ['enrolling', 'Enrol', 5],
     ['enrolling, later', 'Enrol', 60],
     ['checking', 'Check', 20],
-    ['certifying', 'Certify', 0],
+    ['certifying', 'Issue certificates', 0],
     ['configuring', 'Configure', 0],
     ['starting', 'Start etcd', 0],
     ['waiting', 'Wait until', 0],
@@ -96,7 +104,7 @@ describe('Ctrl-C during an init', () => {
       const cluster = await testCluster({ nodes: 1 });
       const outcome = await interruptAt(
         cluster.startCoordinator(['init', '-f', cluster.topologyFile]),
-        /^Make the CAs/,
+        /^Create the CAs/,
         afterMs,
       );
       // It may have been quicker than the fingers.
@@ -119,7 +127,7 @@ describe('Ctrl-C during an init', () => {
     const outcome = await running.ended;
     watcher.close();
     expect(outcome.code, describeOutcome(outcome)).toBe(0);
-    expect(outcome.stdout).toMatch(/ initialised in /);
+    expect(outcome.stdout).toMatch(/ initialized in /);
   });
 });
 

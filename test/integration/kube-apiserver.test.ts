@@ -50,7 +50,9 @@ else
     await follow(finished);
     const status = JSON.parse((await world.must('coordinator status -o json')).stdout);
     expect(status.caExchange).toBeNull();
-    expect((await world.must('coordinator restart --pending')).stdout).toContain('no member waits');
+    expect((await world.must('coordinator restart --pending')).stdout).toContain(
+      'no member has a pending restart',
+    );
     await world.must('openssl verify -CAfile root.pem -untrusted issuing.pem etc/kubernetes/etcd/client.pem');
 
     const refused = await world.run('coordinator auth enable --yes');

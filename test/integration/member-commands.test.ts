@@ -37,7 +37,7 @@ test('a dry run tells what would be done and changes nothing', async () => {
   const replacement = await told(['member', 'replace', third!.name, '--dry-run'], 0);
   expect(replacement).toMatchObject({ outcome: 'planned', node: third!.name, accepted: false });
   expect((replacement.guards as { ok: boolean }[]).map(({ ok }) => ok)).not.toContain(false);
-  expect((replacement.steps as string[]).join('; ')).toMatch(/stop etcd.*remove its entry.*add a new entry/);
+  expect((replacement.steps as string[]).join('; ')).toMatch(/stop etcd.*remove the member.*add the node/);
   expect(await everything()).toEqual(before);
 });
 
@@ -188,7 +188,7 @@ async function whileWriting(prefix: string, act: () => Promise<void>): Promise<W
 }
 
 async function saysWhy(node: TestNode, formerId: string, after: number): Promise<void> {
-  const why = `waiting rejoinRemoved member ${formerId} was removed, and that is wanted`;
+  const why = `waiting rejoinRemoved member ${formerId} was removed intentionally`;
   await world.orTold(
     waitFor('why it stays out', () => eventLines(node, after).some((line) => line.startsWith(why))),
   );

@@ -50,10 +50,10 @@ test('a place that another node has, or where no agent is, is refused, and nothi
     '--yes',
   );
   expect(swapped.code, describeOutcome(swapped)).toBe(6);
-  expect(swapped.stderr).toContain('etcd0 would get a place that etcd1 has now');
+  expect(swapped.stderr).toMatch(/etcd0 would move to .* etcd1 currently uses/);
   const absent = await apply(await topologyWith(new Map([[first, '127.0.0.77']])), '--yes');
   expect(absent.code, describeOutcome(absent)).toBe(5);
-  expect(absent.stderr).toMatch(/next: +give the host of etcd0 its new address/);
+  expect(absent.stderr).toMatch(/next: +assign the new address to etcd0/);
   expect(await topologyWith(new Map())).toBe(before);
 });
 

@@ -134,11 +134,11 @@ test('a program signs every certificate, and nothing that it answers is taken un
   await made.prepare();
   const good = readFileSync(company.sign, 'utf8');
   for (const [script, why] of [
-    ['#!/bin/sh\necho no such role >&2; exit 3\n', 'ended with 3: no such role'],
+    ['#!/bin/sh\necho no such role >&2; exit 3\n', 'code 3: no such role'],
     ['#!/bin/sh\nyes\n', 'more than 65536 bytes'],
-    [`#!/bin/sh\ncat ${company.dir}/issuing.pem\n`, 'it is for another key'],
-    [good.replace(' -copy_extensions copy', ''), 'it is not for'],
-    [good.replace('-days 30', '-days 1'), 'before the daily renewals'],
+    [`#!/bin/sh\ncat ${company.dir}/issuing.pem\n`, 'for a different key'],
+    [good.replace(' -copy_extensions copy', ''), 'it is not valid for'],
+    [good.replace('-days 30', '-days 1'), 'three daily renewal attempts'],
   ] as const) {
     write(script);
     const outcome = await made.bootstrap();
@@ -169,7 +169,7 @@ test('people sign requests in a directory, and the same command goes on', async 
   await made.prepare();
   const waits = await made.bootstrap();
   expect(waits.code, describeOutcome(waits)).toBe(6);
-  expect(waits.stderr).toContain('7 requests wait to be signed');
+  expect(waits.stderr).toContain('7 certificate requests');
   const signAll = async () => {
     for (const name of readdirSync(requests).filter((each) => each.endsWith('.csr'))) {
       const request = readFileSync(join(requests, name), 'utf8');
@@ -244,7 +244,7 @@ test('a chain that lacks its root, and a key of another CA, are refused before a
   const turned = join(made.dir, 'turned.pem');
   writeFileSync(turned, company.root + readFileSync(join(company.dir, 'issuing.pem'), 'utf8'));
   made.writeTopology(text.replace(company.chain, turned));
-  expect((await init()).stderr).toContain('it begins with the CA that signs, and ends with the root');
+  expect((await init()).stderr).toContain('must begin with the signing CA');
   const other = join(made.dir, 'other-key.pem');
   const { key } = await createAuthority({
     ...{ subject: { CN: 'x', names: [] }, key: { algo: 'ecdsa', size: 256 }, expiry: '1h', now: new Date() },
@@ -253,5 +253,5 @@ test('a chain that lacks its root, and a key of another CA, are refused before a
   made.writeTopology(text.replace(company.key, other));
   const strange = await init();
   expect(strange.code, describeOutcome(strange)).toBe(2);
-  expect(strange.stderr).toContain('is not the key of the first certificate');
+  expect(strange.stderr).toContain('does not match the first certificate');
 });

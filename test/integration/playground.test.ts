@@ -74,7 +74,7 @@ describe('playground', () => {
     expectEnd(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
     expect(processesOf(dir)).toEqual([]);
     const stopped = await coordinator('playground', 'status', '--dir', dir);
-    expectEnd(stopped, 5, 'agents that do not run: etcd0, etcd1, etcd2');
+    expectEnd(stopped, 5, 'agents not running: etcd0, etcd1, etcd2');
     // Meanwhile a member loses its data, and nobody says any more which etcd it was.
     rmSync(join(dir, 'etcd1', 'data'), { recursive: true });
     const { ETCD_BIN: _, ...env } = environment();
@@ -122,7 +122,7 @@ describe('playground', () => {
   }
 
   test('in the foreground it serves until Ctrl-C, then everything is gone; json is one document', async () => {
-    const outcome = await upUntil('Ctrl-C stops and removes it', '-o', 'json');
+    const outcome = await upUntil('Press Ctrl-C to stop and remove', '-o', 'json');
     expectEnd(outcome, 0, 'Stopped 1 nodes and removed');
     expect(JSON.parse(outcome.stdout)).toMatchObject({ kind: 'Playground' });
     expect(processesOf(dir)).toEqual([]);
@@ -134,18 +134,18 @@ describe('playground', () => {
     const running = startProgram(programs.coordinator, all, { env: environment() });
     await new Promise<void>((resolve) => {
       running.onLine((line) => {
-        if (line.startsWith('Ctrl-C stops')) resolve();
+        if (line.startsWith('Press Ctrl-C to stop')) resolve();
       });
     });
     expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
     expectEnd(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
     running.kill('SIGTERM');
-    expectEnd(await running.ended, 0, 'it was stopped by another command');
+    expectEnd(await running.ended, 0, 'stopped by another command');
     expect((await ctl('put', 'still', 'there')).code).toBe(0);
     expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
   });
 
-  test.each(sampled(['Wait until all members', 'Make the CAs', 'Start 1 agents'], 3))(
+  test.each(sampled(['Wait until all members', 'Create the CAs', 'Start 1 agents'], 3))(
     'interrupted at "%s" in the foreground it ends with 130 and leaves nothing',
     async (phase) => {
       let outcome = await upUntil(phase);
@@ -158,7 +158,7 @@ describe('playground', () => {
   );
 
   test('interrupted with --detach it stops what it started and keeps the directory', async () => {
-    expectEnd(await upUntil('Start 1 agents', '--detach'), 130, 'is kept', `playground up --dir ${dir}`);
+    expectEnd(await upUntil('Start 1 agents', '--detach'), 130, `kept ${dir}`, `playground up --dir ${dir}`);
     expect(processesOf(dir)).toEqual([]);
     expect(existsSync(dir)).toBe(true);
     expectEnd(await coordinator('playground', 'down', '--dir', dir), 0);
@@ -169,8 +169,8 @@ describe('playground', () => {
     expectEnd(await coordinator('playground', 'up', '--nodes', '1', '--detach', '--dir', dir), 0);
     expect((await ctl('put', 'kept', 'again')).code).toBe(0);
     expectEnd(await coordinator('playground', 'down', '--keep', '--dir', dir), 0);
-    expectEnd(await upUntil('Start 1 agents', '--nodes', '1'), 130, 'is kept');
-    expectEnd(await upUntil('Ctrl-C stops it and keeps its data'), 0, 'is kept');
+    expectEnd(await upUntil('Start 1 agents', '--nodes', '1'), 130, `kept ${dir}`);
+    expectEnd(await upUntil('Press Ctrl-C to stop the playground and keep'), 0, `kept their data in ${dir}`);
     expect(processesOf(dir)).toEqual([]);
     expectEnd(await coordinator('playground', 'up', '--detach', '--dir', dir), 0);
     expect((await ctl('get', 'kept', '--print-value-only')).stdout).toBe('again\n');
@@ -215,7 +215,7 @@ describe('playground break', () => {
     processesOf(dir).find(({ dataDir }) => dataDir === join(dir, node, 'data'))?.pid;
 
   test.each([
-    [[], 'no fault was named'],
+    [[], 'no fault specified'],
     [['--kill', '--wipe'], 'one fault at a time'],
   ])('with the faults %j it is a usage error, and nothing is broken', async (faults, words) => {
     const before = pids();
@@ -236,7 +236,7 @@ describe('playground break', () => {
   test('--kill: another process runs in its place, with the same member', async () => {
     const before = pidOf('etcd1');
     const outcome = await breakIt('etcd1', '--kill', '-o', 'json');
-    expectEnd(outcome, 0, 'is killed', 'is a healthy voter');
+    expectEnd(outcome, 0, 'killed etcd', 'is a healthy voter');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
     expect(memberAfter).toBe(memberBefore);
     expect(pidOf('etcd1')).not.toBe(before);
@@ -245,7 +245,7 @@ describe('playground break', () => {
   // The commands of README.md, the demo and the next but one wipe a member too.
   thoroughTest('--wipe of the leader: it comes back as a new member, and its steps are told', async () => {
     const outcome = await breakIt('leader', '--wipe', '-o', 'json');
-    expectEnd(outcome, 0, 'the old entry is out of the member list', 'votes again');
+    expectEnd(outcome, 0, 'removed the old member entry', 'promoted to voter');
     const told = JSON.parse(outcome.stdout);
     expect(told.memberAfter).not.toBe(told.memberBefore);
     expect(told.members.map((member: { id: string }) => member.id)).toContain(told.memberAfter);
@@ -254,7 +254,7 @@ describe('playground break', () => {
 
   thoroughTest('--corrupt: etcd refuses its log, and the member is replaced', async () => {
     const outcome = await breakIt('follower', '--corrupt', '-o', 'json');
-    expectEnd(outcome, 0, 'damaged data (walCrc)');
+    expectEnd(outcome, 0, 'corruption error (walCrc)');
     const { memberBefore, memberAfter } = JSON.parse(outcome.stdout);
     expect(memberAfter).not.toBe(memberBefore);
   });
@@ -270,7 +270,7 @@ describe('playground break', () => {
     const before = pidOf('etcd0');
     const beganMs = performance.now();
     const outcome = await breakIt('etcd0', '--hang', '--no-follow');
-    expectEnd(outcome, 0, `kill -CONT ${before}`, 'restarts it after 5s', 'events --node etcd0');
+    expectEnd(outcome, 0, `kill -CONT ${before}`, 'restarts etcd after 5s', 'events --node etcd0');
     expect(outcome.stdout).toContain('SIGSTOP');
     process.kill(before!, 'SIGCONT');
     // Later than this its agent may have restarted it, as it says.
@@ -290,7 +290,7 @@ describe('playground break', () => {
       { env: environment() },
     );
     running.onLine((line) => {
-      if (line.includes('all of its data deleted')) running.kill('SIGINT');
+      if (line.includes('deleted all of its data')) running.kill('SIGINT');
     });
     expectEnd(await running.ended, 130, 'no longer watching');
     await waitFor(
@@ -311,7 +311,7 @@ describe('demo', () => {
     expectEnd(
       outcome,
       0,
-      'all of its data deleted',
+      'deleted all of its data',
       'is a healthy voter',
       'Everything was stopped and removed.',
     );
@@ -329,13 +329,13 @@ describe('demo', () => {
   });
 
   test('with fewer than three members there is nothing that could heal', async () => {
-    expectEnd(await coordinator('playground', 'demo', '--nodes', '2'), 2, 'cannot lose a member');
+    expectEnd(await coordinator('playground', 'demo', '--nodes', '2'), 2, 'at least 3 nodes');
   });
 
   test('interrupted while a member is being repaired it ends with 130 and leaves nothing', async () => {
     const running = startProgram(programs.coordinator, ['playground', 'demo'], { env: environment() });
     running.onLine((line) => {
-      if (line.includes('takes its member out of the cluster')) running.kill('SIGINT');
+      if (line.includes('replacing the member')) running.kill('SIGINT');
     });
     expectEnd(await running.ended, 130, 'interrupted');
     expect(readdirSync(join(home, 'tmp'))).toEqual([]);

@@ -116,7 +116,7 @@ describe('a running member', () => {
     const server = createServer().listen(port, '127.0.0.1');
     onTestFinished(() => void server.close());
     await once(server, 'listening');
-    expectEnd(await apply(metricsAt(port!)), 6, 'another program uses the port');
+    expectEnd(await apply(metricsAt(port!)), 6, 'in use by another program');
     expectEnd(await apply(metricsAt(node.ports.client)), 6, 'uses the same port');
   });
 

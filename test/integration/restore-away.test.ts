@@ -23,7 +23,7 @@ test('without the node that is away: the others are the cluster, and the revisio
   away.pauseAgent();
   const refused = await world.restore();
   expect(refused.code, describeOutcome(refused)).toBe(6);
-  expect(refused.stderr).toMatch(/the agent of etcd2 cannot be reached/);
+  expect(refused.stderr).toMatch(/the agent on etcd2 cannot be reached/);
   const outcome = await world.restore('--without', 'etcd2');
   expect(outcome.code, describeOutcome(outcome)).toBe(3);
   expect(outcome.stderr).toMatch(/raised by 10000000\d\d/);
@@ -44,7 +44,7 @@ test('its etcd is stopped when its agent sees the others, and not started when i
   for (const node of others) node.pauseAgent();
   mark = newestEvent(away);
   await away.startAgent();
-  const waits = /^waiting fence generation \d+ of another cluster was seen: waiting for the coordinator$/;
+  const waits = /^waiting fence a peer reported .* generation \d+: waiting for the coordinator$/;
   await waitFor('why it waits', () => eventLines(away, mark).some((line) => waits.test(line)));
   expect(away.etcdPids()).toEqual([]);
   for (const node of others) node.resumeAgent();
@@ -69,13 +69,13 @@ test('taken back, all nodes have the data of before, above every revision that c
   expect(cut.signal).toBe('SIGKILL');
   const outcome = await world.undo();
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
-  expect(outcome.stderr).not.toMatch(/went back|to take this back/);
+  expect(outcome.stderr).not.toMatch(/moved backward|to roll back/);
   await world.settled();
   expect(await world.keys()).toMatch(/changed\nlater\n.*later\/b\nlater\n$/s);
   expect(await world.revision()).toBeGreaterThan(seen);
   const again = await world.undo();
   expect(again.code, describeOutcome(again)).toBe(6);
-  expect(again.stderr).toMatch(/there was no restore/);
+  expect(again.stderr).toMatch(/no restore was run/);
 });
 
 test('the same snapshot once more goes on above that, and only what was written is lost; clients that watch hold nothing up', async () => {
@@ -88,7 +88,7 @@ test('the same snapshot once more goes on above that, and only what was written 
   for (const watch of watches) watch.kill('SIGKILL');
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
   expect(shutdowns(), 'etcd is killed: a graceful shutdown would wait for the watchers').toEqual(before);
-  expect(outcome.stderr).toMatch(/: the \d{1,3} newest revisions are lost/);
+  expect(outcome.stderr).toMatch(/: the \d{1,3} newest revisions will be lost/);
   await world.settled();
   expect(await world.revision()).toBeGreaterThan(seen);
 });
@@ -98,7 +98,7 @@ test("an older version's snapshot of another cluster is told apart, and restored
   const file = await foreignSnapshot('3.4.23', world.cluster.dir, keys, { full: true });
   const outcome = await world.restoreOf(file);
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
-  expect(outcome.stderr).toMatch(/warning: .* the snapshot is of another cluster/);
+  expect(outcome.stderr).toMatch(/warning: .* the snapshot is from another cluster/);
   await world.settled();
   expect(await world.keys()).toBe('foreign/a\nof 3.4\nforeign/b\ntoo\n');
   await world.put('after/a', 'is taken');

@@ -32,7 +32,7 @@ test('one agent killed at every phase in turn: each time an error that names it,
       expect([1, 3, 4, 5], describeOutcome(outcome)).toContain(outcome.code);
     }
     expect(outcome.stderr, 'a closed link is noticed without a request timeout').not.toMatch(
-      new RegExp(`${victim.name}.* was not answered within`),
+      new RegExp(`${victim.name}.* \\w+\\.\\w+ timed out after`),
     );
     await victim.startAgent();
     const record = cluster.record();
@@ -65,8 +65,8 @@ test('an agent that does not run is named, with exit code 5; once it runs, the s
   await cluster.giveTokens();
   await cluster.nodes[0]!.startAgent();
   const outcome = await cluster.bootstrap();
-  expectEnd(outcome, 5, 'the agent of etcd1 cannot be reached', 'etcd-agent is not running there', 'next:');
-  expect(outcome.stderr).not.toContain('agent of etcd0');
+  expectEnd(outcome, 5, 'the agent on etcd1 cannot be reached', 'etcd-agent is not running', 'next:');
+  expect(outcome.stderr).not.toContain('agent on etcd0');
   expect(cluster.record(), 'nothing has begun').toBeUndefined();
   await cluster.nodes[1]!.startAgent();
   await expectWhole(cluster, await cluster.bootstrap());
@@ -83,7 +83,7 @@ test('an etcd killed right after its start is started again, on its own WAL, and
   });
   await expectWhole(cluster, outcome);
   expect(victim.etcdPid()).not.toBe(first);
-  expect(victim.agentLog()).toContain('etcd ended; it is started again');
+  expect(victim.agentLog()).toContain('etcd exited; restarting');
 });
 
 // These wait for deadlines rather than for work: they can share the machine.
@@ -96,7 +96,7 @@ describe.concurrent('an agent that hangs', () => {
       cluster.nodes[1]!.pauseAgent();
       const outcome = await cluster.bootstrap();
       expectEnd(outcome, 5, 'etcd1', 'next:');
-      expect(outcome.stderr).toContain('the handshake was not over after 10000 ms');
+      expect(outcome.stderr).toContain('the handshake timed out after 10000 ms');
       cluster.nodes[1]!.resumeAgent();
       await expectWhole(cluster, await cluster.bootstrap());
     },
@@ -115,7 +115,7 @@ describe.concurrent('an agent that hangs', () => {
       expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
       expectEnd(outcome, outcome.code ?? 0, 'etcd1', 'next:');
       // Either the request times out, or missed pings close the link first.
-      expect(outcome.stderr).toMatch(/was not answered within \d+ ms|the link was closed/);
+      expect(outcome.stderr).toMatch(/\w+\.\w+ timed out after \d+ ms|the link was closed/);
       expect(outcome.signal).toBeNull();
       const node = cluster.nodes[1]!;
       node.resumeAgent();

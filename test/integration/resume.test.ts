@@ -84,7 +84,9 @@ describe('killed at moments', () => {
 test('Ctrl-C ends with 130 and says what to run; run again, it is healthy', async (context) => {
   const cluster = await clusterOf(context, { nodes: 1 });
   await cluster.prepare();
-  const { outcome } = await strikeAt(cluster, 'Certify ', 'begin', ({ kill }) => kill('SIGINT'));
+  const { outcome } = await strikeAt(cluster, 'Issue certificates for ', 'begin', ({ kill }) =>
+    kill('SIGINT'),
+  );
   expectEnd(outcome, 130, 'run the same command again');
   await expectWhole(cluster, await cluster.bootstrap());
   expect(existsSync(join(cluster.nodes[0]!.runDir, 'may-start-empty'))).toBe(false);

@@ -77,7 +77,7 @@ describe('three members', () => {
     const pids = [second.etcdPid(), third.etcdPid()];
     await world.round(async () => {
       const { stderr } = await apply(3, withSettings('snapshotCount: 7777'), '--canary', first.name);
-      expect(stderr).toContain('etcd0 failed with the change and was rolled back');
+      expect(stderr).toContain('etcd0 failed after the change and was rolled back');
       expect(stderr).not.toContain('nothing was changed');
       expect([second.etcdPid(), third.etcdPid()]).toEqual(pids);
       await second.killEtcd();
@@ -201,7 +201,7 @@ describe('three members', () => {
   test('the only member is rolled back when it runs but serves no write', async () => {
     sabotage('SNAPSHOT_COUNT=8888', 'ETCD_MAX_REQUEST_BYTES=32');
     const { stderr } = await apply(3, withSettings('snapshotCount: 8888'));
-    expect(stderr).toContain('has served no write');
+    expect(stderr).toContain('has not served a write');
     await etcdctl(world.cluster, world.nodes[0]!, ['put', 'after', 'rollback']);
   });
 });

@@ -49,7 +49,7 @@ describe('a running cluster of three', () => {
       });
       const outcome = await running.ended;
       expect(outcome.code, describeOutcome(outcome)).toBe(130);
-      expect(outcome.stderr).toMatch(/interrupted between two members; still to restart: \w+, \w+/);
+      expect(outcome.stderr).toMatch(/interrupted; members left to restart: \w+, \w+/);
       expect(world.nodes.filter((node) => node.confValue('ETCD_SNAPSHOT_COUNT') !== undefined)).toHaveLength(
         1,
       );
@@ -95,7 +95,7 @@ describe('a running cluster of three', () => {
     disk.fill();
     const refused = await world.cluster.coordinator(['apply', '-f', file, '--yes']);
     expect(refused.code, describeOutcome(refused)).toBe(1);
-    expect(refused.stderr).toMatch(/etcd1 failed: .*ENOSPC[\s\S]*next: +make room/);
+    expect(refused.stderr).toMatch(/etcd1 failed: .*ENOSPC[\s\S]*next: +free up disk space/);
     expect(world.cluster.etcdPids()).toEqual(pids);
     disk.empty();
     expectEnd(await world.cluster.coordinator(['apply', '-f', file, '--yes']), 0);
@@ -119,7 +119,7 @@ describe('a running cluster of three', () => {
     await leader.killEtcd();
     const outcome = await running.ended;
     expect(outcome.code, describeOutcome(outcome)).toBe(6);
-    expect(outcome.stderr).toMatch(/still to restart: .*etcd\d[\s\S]*next: /);
+    expect(outcome.stderr).toMatch(/left to restart: .*etcd\d[\s\S]*next: /);
     for (const node of world.nodes) expect(node.etcdPids()).toHaveLength(node === leader ? 0 : 1);
     await leader.startAgent();
     await world.whole(60_000);

@@ -77,7 +77,7 @@ test('clients that know the former CA, both, or only the next one write all the 
   expectEnd(await cluster.coordinator(['status']), 0);
   // The daily timer has nothing to do, and nobody waits for another restart.
   expect((await cluster.must(['certs', 'renew', '--due'])).stdout).toContain('no certificate was renewed');
-  expect((await cluster.must(['restart', '--pending'])).stdout).toContain('no member waits');
+  expect((await cluster.must(['restart', '--pending'])).stdout).toContain('no member has a pending restart');
   expect(await isTaken(app)).toEqual([true, true, true]);
 });
 

@@ -34,7 +34,7 @@ test.each(thorough ? here : [])('$name', (scenario) => runScenario(world, scenar
 test('two intact disks of repaired members are to be started; no recovery that loses writes is offered', async () => {
   const [lost, ...intact] = world.nodes;
   for (const node of intact) await world.round(() => wipe(node, 'killed'), { repaired: [node] });
-  if (version === '3.5.16') await world.explains(intact[0]!, 'install etcd 3.5.32 or newer');
+  if (version === '3.5.16') await world.explains(intact[0]!, 'install etcd 3.5.32 or a later');
   await Promise.all(world.nodes.map(powerOff));
   await wipe(lost!, 'running');
   for (const node of world.nodes) {

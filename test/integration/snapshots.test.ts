@@ -108,7 +108,7 @@ describe.each([
     const before = readFileSync(file);
     const refused = await saving.cluster.coordinator(['snapshot', 'save', file]);
     expectEnd(refused, 6);
-    expect(refused.stderr).toMatch(/is there already/);
+    expect(refused.stderr).toMatch(/already exists/);
     expect(readFileSync(file)).toEqual(before);
   });
 
@@ -123,9 +123,7 @@ describe.each([
       writeFileSync(named(name), bytes);
       const outcome = await saving.cluster.coordinator(['snapshot', 'verify', named(name)]);
       expectEnd(outcome, 1);
-      expect(outcome.stderr, name).toMatch(
-        /no snapshot that can be used[\s\S]*bytes have changed, or are missing/,
-      );
+      expect(outcome.stderr, name).toMatch(/not a valid snapshot[\s\S]*checksum does not match/);
     }
   });
 
@@ -135,7 +133,7 @@ describe.each([
       writeFileSync(named('copy.db'), readFileSync(file).subarray(0, -32));
       const outcome = await saving.cluster.coordinator(['snapshot', 'verify', named('copy.db')]);
       expectEnd(outcome, 0);
-      expect(outcome.stderr).toMatch(/nothing vouches for its bytes/);
+      expect(outcome.stderr).toMatch(/it has no checksum/);
     },
   );
 
@@ -215,7 +213,7 @@ describe.each([
       const verified = await json(['snapshot', 'verify', `${kept!.node}:${kept!.name}`]);
       expect(verified).toMatchObject({ sha256: kept!.sha256, origin: 'scheduled', on: kept!.node });
       const told = (await cluster.must(['events'])).stdout;
-      expect(told).toMatch(/take a snapshot: there is none yet/);
+      expect(told).toMatch(/take a snapshot: no snapshot exists yet/);
       expect(told).toMatch(/revision \d+, \d+ keys/);
     },
   );
@@ -225,7 +223,7 @@ describe.each([
     try {
       const outcome = await saving.cluster.coordinator(['snapshot', 'save', named('unlisted.db')]);
       expectEnd(outcome, 0);
-      expect(outcome.stderr).toMatch(/the file is whole, and .* does not have it: another coordinator/);
+      expect(outcome.stderr).toMatch(/saved but will not appear in .* snapshot list: another coordinator/);
       expect(existsSync(named('unlisted.db'))).toBe(true);
     } finally {
       await lock.release();
@@ -238,7 +236,7 @@ describe.each([
       disk.fill();
       const outcome = await saving.cluster.coordinator(['snapshot', 'save', join(disk.path, 'x.db')]);
       expectEnd(outcome, 1);
-      expect(outcome.stderr).toMatch(/the disk of \S+ (has \d+ free|is full)/);
+      expect(outcome.stderr).toMatch(/(only \d+ bytes are free|no disk space left) in \S+/);
       expect(readdirSync(disk.path)).toEqual(['filler']);
     } finally {
       disk.unmount();

@@ -87,7 +87,7 @@ async function check(
 
 async function expectRefused(
   why: RegExp,
-  message = /^the agent of \S+ refused the enrolment$/,
+  message = /^the agent on \S+ refused the enrolment$/,
 ): Promise<void> {
   const { outcome, result, message: found, next } = await check(node.name);
   expect(outcome.code, describeOutcome(outcome)).toBe(7);
@@ -121,7 +121,7 @@ describe('a token', () => {
     const text = await tokenFor(node.name);
     await putToken(encodeToken({ ...read(text), secret: Buffer.alloc(16, 7).toString('base64url') }));
     await node.startAgent();
-    await expectRefused(/does not know the secret of the token, or relays somebody who does/);
+    await expectRefused(/the caller does not have the token secret/);
     await putToken(text);
     await expectEnrolled();
   });
@@ -130,14 +130,14 @@ describe('a token', () => {
     await tokenFor(node.name);
     await putToken(await tokenFor(other.name));
     await node.startAgent();
-    await expectRefused(/the caller means node etcd\d, the token etcd\d/);
+    await expectRefused(/requested node etcd\d, but the token is for etcd\d/);
   });
 
   it('that was replaced by a later one enrols nobody', async () => {
     await putToken(await tokenFor(node.name));
     await tokenFor(node.name);
     await node.startAgent();
-    await expectRefused(/the caller means another token than the one on this host/);
+    await expectRefused(/does not match the token on this host/);
   });
 
   it('made by another coordinator of the same cluster name enrols nobody', async () => {
@@ -146,7 +146,7 @@ describe('a token', () => {
     await cluster.must(['init', '-f', cluster.topologyFile], { stateDir: elsewhere });
     await putToken((await cluster.must(['token', node.name], { stateDir: elsewhere })).stdout);
     await node.startAgent();
-    await expectRefused(/the caller means another token|agent CA is not the one the token pins/);
+    await expectRefused(/does not match the (token on this host|CA pinned in the token)/);
   });
 
   it('that has expired is refused on the host, and on the coordinator where it was installed in time', async () => {
@@ -161,7 +161,7 @@ describe('a token', () => {
     expect(late.stderr).toContain(`next: coordinator token ${node.name}`);
     const { outcome, message, next } = await check(node.name);
     expect(outcome.code, describeOutcome(outcome)).toBe(7);
-    expect(message).toMatch(/^the join token of etcd\d expired at 20\S+Z$/);
+    expect(message).toMatch(/^the join token for etcd\d expired at 20\S+Z$/);
     expect(next).toBe(tokenAdvice());
   });
 
@@ -177,9 +177,7 @@ describe('a token', () => {
     await node.startAgent();
     const { outcome, message, next } = await check(node.name);
     expect(outcome.code, describeOutcome(outcome)).toBe(7);
-    expect(message).toMatch(
-      /^what answers for etcd\d shows a certificate that is not of this cluster's agent CA/,
-    );
+    expect(message).toMatch(/^etcd\d presented a certificate .* not issued by this cluster's agent CA/);
     expect(next).toBe(tokenAdvice());
     expect(existsSync(join(node.stateDir, 'identity.json'))).toBe(false);
   });
@@ -210,13 +208,13 @@ describe('a token', () => {
     await node.startAgent();
     const { outcome, message, next } = await check(node.name);
     expect(outcome.code, describeOutcome(outcome)).toBe(7);
-    expect(message).toBe(`${node.name} was not enrolled: the token was already used by another key`);
+    expect(message).toBe(`${node.name} was not enrolled: the token was already used with a different key`);
     expect(next).toBe(tokenAdvice());
     expect(audit()).toContainEqual(
       expect.objectContaining({
         action: 'enrol',
         outcome: 'refused',
-        detail: expect.objectContaining({ why: expect.stringContaining('another key') }),
+        detail: expect.objectContaining({ why: expect.stringContaining('different key') }),
       }),
     );
     // A new token puts it right.
@@ -234,8 +232,8 @@ describe('a token', () => {
     ]) {
       const outcome = await node.agentCommand(['enrol', '--token-file', '-'], { stdin: broken });
       expect(outcome.code, describeOutcome(outcome)).toBe(1);
-      expect(outcome.stderr).toMatch(/^etcd-agent: standard input holds no join token: /);
-      expect(outcome.stderr).toContain('next: coordinator token NODE, on the coordinator, makes one');
+      expect(outcome.stderr).toMatch(/^etcd-agent: standard input does not contain a valid join token: /);
+      expect(outcome.stderr).toContain('next: run coordinator token NODE');
       expect(outcome.stderr).not.toContain(text.slice(20, 60));
     }
     expect(existsSync(join(node.stateDir, 'join-token'))).toBe(false);
@@ -285,7 +283,7 @@ describe('a man in the middle', () => {
   // The strongest there is: it has stolen the coordinator's link key and relays a coordinator that holds the token.
   it("with the coordinator's own papers fails over the proof, which is of one connection only", async () => {
     const frames = await throughRelay(papersOfCoordinator(cluster));
-    await expectRefused(/does not know the secret of the token, or relays somebody who does/);
+    await expectRefused(/the caller does not have the token secret/);
     expect(frames.some((text) => text.includes('"enrolment.prove"'))).toBe(true);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
     await afterwardsItEnrols();
@@ -312,7 +310,7 @@ describe('somebody who answers as the agent without knowing the token', () => {
     const { outcome, message, next } = await check(node.name);
     expect(outcome.code, describeOutcome(outcome)).toBe(7);
     expect(message).toBe(
-      `${node.name} was not enrolled: it does not know the secret of the token, or somebody relays the connection`,
+      `${node.name} was not enrolled: the agent does not have the token secret, or the connection is being intercepted`,
     );
     expect(next).toBe(tokenAdvice());
     expect(heard.some((frame) => frame.includes('enrolment.install'))).toBe(false);
@@ -340,7 +338,7 @@ describe('a node that was enrolled before', () => {
 });
 
 const tokenAdvice = () =>
-  `coordinator --state ${cluster.stateDir} token ${node.name} > F, copy F to that host, then there: etcd-agent enrol --token-file F`;
+  `coordinator --state ${cluster.stateDir} token ${node.name} > F, copy F to that host, then run there: etcd-agent enrol --token-file F`;
 
 async function requestOf(CN: string): Promise<{ request: string; publicKeySha256: string }> {
   const key = await generateKey({ algo: 'ecdsa', size: 256 });

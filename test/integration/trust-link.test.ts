@@ -129,7 +129,7 @@ describe("another agent's certificate", () => {
     });
     expect(error).toMatchObject({
       code: faultCodes.refused,
-      message: 'the agent refused the enrolment; its log says why',
+      message: 'the agent refused the enrolment; see its log for the reason',
     });
     await waitFor('the reason in the log', () =>
       target.agentLog().includes('there is no join token on this host'),
@@ -141,7 +141,9 @@ describe('a certificate of somebody else', () => {
   it('that nobody vouches for is turned away with the reason', async () => {
     expect(await refusal(await throwAwayPapers())).toEqual({
       status: 401,
-      message: expect.stringMatching(/^the client certificate is not of this cluster's agent CA \(.+\)$/),
+      message: expect.stringMatching(
+        /^the client certificate was not issued by this cluster's agent CA \(.+\)$/,
+      ),
     });
   });
 
@@ -199,7 +201,7 @@ describe('a message', () => {
     for (const method of ['exec', 'node.exec', 'constructor', '__proto__', 'toString', 'enrolment.prove']) {
       expect((await ask(link, method, {})).error, method).toMatchObject({
         code: faultCodes.unknownMethod,
-        message: `there is no method ${method}`,
+        message: `unknown method ${method}`,
       });
     }
     expect(await ask(link, 'peer.whoami', {})).toHaveProperty('result');
@@ -220,7 +222,7 @@ describe('a message', () => {
       const link = await dial(papersOfCoordinator(cluster));
       const { error } = await ask(link, method, params);
       expect(error?.code).toBe(faultCodes.invalidParams);
-      expect(error?.message).toMatch(new RegExp(`^parameters of ${method.replace('.', '\\.')}: `));
+      expect(error?.message).toMatch(new RegExp(`^invalid parameters for ${method.replace('.', '\\.')}: `));
       link.close(1000, '');
       expect(target.etcdPid()).toBeUndefined();
     },

@@ -59,7 +59,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     const refused = await upgrade();
     expect(refused.code, describeOutcome(refused)).toBe(6);
-    expect(refused.stderr).toMatch(/etcd0: from 3\.\d\.\d+ etcd goes to 3\.\d first/);
+    expect(refused.stderr).toMatch(/etcd0: cannot skip .* from etcd 3\.\d\.\d+ to 3\.\d first/);
     expect(await versions()).toEqual([path[0], path[0], path[0]]);
   });
 
@@ -71,7 +71,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
       await world.round(async () => {
         const outcome = await upgrade('--snapshot', `${cluster.dir}/broken.db`);
         expect(outcome.code, describeOutcome(outcome)).toBe(3);
-        expect(outcome.stderr).toMatch(/etcd\d failed with the change and was rolled back/);
+        expect(outcome.stderr).toMatch(/etcd\d failed after the change and was rolled back/);
       });
       expect(await versions()).toEqual([path[0], path[0], path[0]]);
     },
@@ -100,7 +100,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
       // The directory stays when its last key goes, and etcd 3.6 would not start with it.
       const refused = await upgrade();
       expect(refused.code, describeOutcome(refused)).toBe(6);
-      expect(refused.stderr).toContain('etcd0: clients keep 1 key in the etcd v2 API');
+      expect(refused.stderr).toContain('etcd0: found 1 key in the etcd v2 API, which 3.4 does not serve');
       expect(await ask('DELETE', path)).toBe(200);
     }
   });
@@ -117,7 +117,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     const refused = await upgrade();
     expect(refused.code, describeOutcome(refused)).toBe(6);
-    expect(refused.stderr).toContain(`does not go back to ${path[1].slice(0, 3)}`);
+    expect(refused.stderr).toContain(`cannot downgrade from etcd ${path[2]} to ${path[1].slice(0, 3)}`);
   });
 
   // Each time from the version after it.

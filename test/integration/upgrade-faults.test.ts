@@ -40,7 +40,7 @@ describe.runIf(has('3.4.23', '3.5.36'))('from etcd 3.4 to 3.5', () => {
     expectEnd(
       await run('upgrade', '--dry-run', '--snapshot', `${world.cluster.dir}/missing/x.db`),
       2,
-      'no directory',
+      'no such directory',
     );
   });
 

@@ -40,7 +40,7 @@ describe('a cluster that began with etcd 3.4', () => {
     await refusesToRestart(first, version);
     await upgrade(first, version);
     const midway = await cluster.coordinator(['check']);
-    expect(midway.stderr).toMatch(/an upgrade of etcd is under way/);
+    expect(midway.stderr).toMatch(/an etcd upgrade is in progress/);
     await verified(`midway-${version}.db`);
     for (const node of others) await upgrade(node, version);
     const outcome = await cluster.coordinator(['check']);
@@ -68,11 +68,11 @@ describe('a cluster that began with etcd 3.4', () => {
     ]) {
       const refused = await cluster.coordinator([...command, '--yes']);
       expect(refused.code, describeOutcome(refused)).toBe(6);
-      expect(refused.stderr).toContain(`would start again as ${version}`);
+      expect(refused.stderr).toContain(`would restart with ${version}`);
       expect(refused.stderr).toMatch(/next: .* upgrade$/m);
     }
     const { stdout, stderr } = await cluster.coordinator(['status']);
-    expect(stdout).toContain(`${node.name} waits for a restart: `);
+    expect(stdout).toContain(`${node.name} has a pending restart: `);
     expect(stderr).toMatch(/next: .* upgrade$/m);
     expect(stderr).not.toContain('restart --pending');
   }
@@ -120,7 +120,7 @@ test.skipIf(!all.every((version) => etcdVersions.includes(version)))(
       expect(outcome.code, describeOutcome(outcome)).toBe(0);
       expect((cluster.record() as unknown as { etcdVersion: string }).etcdVersion).toBe(version);
       // It is in the log until etcd 3.6 has to read that.
-      expect(outcome.stderr.includes('Shorten the logs')).toBe(version === '3.6.17');
+      expect(outcome.stderr.includes('Truncate the raft logs')).toBe(version === '3.6.17');
     }
   },
 );

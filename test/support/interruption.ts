@@ -5,10 +5,10 @@ import type { TestCluster } from './test-cluster.js';
 
 /** How the lines begin that a first bootstrap writes to stderr, in order. */
 export const bootstrapPhases = [
-  'Look at the nodes',
+  'Inspect the nodes',
   'Enrol',
   'Check ',
-  'Certify ',
+  'Issue certificates for ',
   'Configure ',
   'Start etcd on ',
   'Wait until all members are healthy',
