@@ -35,7 +35,7 @@ test('what a member has received is removed by its id only, and what was moved a
     stillFresh() {},
   } as unknown as HealStepContext;
   const remove = (id: MemberId) => healExecutors.removeReceived(act, { kind: 'removeReceived', id });
-  await expect(remove('8e9e05c52164694d' as MemberId)).rejects.toThrow(/left alone/);
+  await expect(remove('8e9e05c52164694d' as MemberId)).rejects.toThrow(/refusing to delete/);
   expect(existsSync(at('member', 'snap', 'db'))).toBe(true);
   await remove(itsMember);
   expect(existsSync(at('member'))).toBe(false);

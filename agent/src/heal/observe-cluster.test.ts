@@ -29,8 +29,8 @@ test('an etcd that answers slowly is not taken for a silent one after its start'
     const { endpoints } = await observeCluster({} as AgentHost, { ...options, ownRuns });
     return endpoints[0]!;
   };
-  expect((await observation(false)).why).toBe('etcd does not run');
-  expect((await observation(true)).why).toBe('it was started a moment ago');
+  expect((await observation(false)).why).toBe('etcd is not running');
+  expect((await observation(true)).why).toBe('etcd has only just started');
   await woken;
   expect((await observation(true)).status).toEqual({ memberId: 'a1' });
 });

@@ -11,7 +11,7 @@ import { ServedVersion } from './served-version.js';
 const spec = (clusterId = 'c1') => ({ cluster: { clusterId } }) as MemberSpec;
 
 it.each([
-  ['3.4.23', '3.6.17', /3\.6\.17 is installed, and etcd 3\.4\.23 ran here last/],
+  ['3.4.23', '3.6.17', /3\.6\.17 is installed.*last ran etcd 3\.4\.23/],
   ['3.5.30', '3.6.17', undefined],
   ['3.5.30', '3.5.36', undefined],
   ['3.5.30', undefined, undefined],

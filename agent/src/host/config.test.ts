@@ -110,7 +110,7 @@ describe('a wrong configuration', () => {
       '/agent.yaml:3: runDir',
       'environment ETCD_AGENT_LOG_LEVEL: "loud" Invalid option',
       'environment ETCD_AGENT_STATEDIR: is not a known setting',
-      'flag --listen: "localhost" is not ADDRESS:PORT, such as 0.0.0.0:2400',
+      'flag --listen: "localhost" must be ADDRESS:PORT, such as 0.0.0.0:2400',
       'flag --service-manager: "upstart" Invalid option',
     ]);
   });
@@ -140,7 +140,7 @@ describe('a wrong configuration', () => {
     'https://0.0.0.0:2400',
   ])('names the listen address %j', (listen) => {
     expect(problemsOf(() => load('', { flags: { listen } }))).toEqual([
-      expect.stringMatching(/^flag --listen: .*(is not ADDRESS:PORT|has no port)/),
+      expect.stringMatching(/^flag --listen: .*(must be ADDRESS:PORT|1 and 65535)/),
     ]);
   });
 

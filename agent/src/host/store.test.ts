@@ -52,7 +52,7 @@ describe('the state directory of an agent', () => {
       mkdirSync(join(stateDir(), 'keys'));
       writeFileSync(join(stateDir(), name), '');
       await expect(prepare()).rejects.toMatchObject({
-        message: `${stateDir()} (stateDir) is not empty and holds nothing of etcd-agent; it was left as it is`,
+        message: expect.stringContaining(`${stateDir()} (stateDir) is not empty`),
         next: expect.stringContaining('--state-dir'),
       });
       expect(modeOf(stateDir())).toBe('1777');

@@ -153,7 +153,7 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
     host.answer = 'doesNotEnd';
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'failed',
-      message: expect.stringContaining('may still be at work'),
+      message: expect.stringContaining('may still be running'),
     });
     expect(host.masked).toBe(true);
     // The package manager eventually finishes.

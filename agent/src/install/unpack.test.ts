@@ -86,16 +86,16 @@ describe('an archive of etcd', () => {
 
 describe('a hostile or wrong file', () => {
   it.each<[string, Entry[], RegExp]>([
-    ['climbs out', [[{ name: '../../usr/bin/etcd' }, 'x']], /an entry called "\.\.\/\.\.\/usr/],
-    ['climbs out in the middle', [[{ name: 'a/../../etcd' }, 'x']], /an entry called/],
-    ['names an absolute path', [[{ name: '/usr/bin/etcd' }, 'x']], /an entry called "\/usr/],
+    ['climbs out', [[{ name: '../../usr/bin/etcd' }, 'x']], /unsafe path "\.\.\/\.\.\/usr/],
+    ['climbs out in the middle', [[{ name: 'a/../../etcd' }, 'x']], /unsafe path/],
+    ['names an absolute path', [[{ name: '/usr/bin/etcd' }, 'x']], /unsafe path "\/usr/],
     [
       'climbs out with what is passed over',
       [
         [{ name: 'etcd' }, 'x'],
         [{ name: '../README' }, 'x'],
       ],
-      /called/,
+      /unsafe path "\.\.\/README"/,
     ],
     [
       'has a symbolic link for etcd',
@@ -111,19 +111,17 @@ describe('a hostile or wrong file', () => {
         [{ name: 'a/etcd' }, 'x'],
         [{ name: 'b/etcd' }, 'y'],
       ],
-      /two programs called etcd/,
+      /two binaries named etcd/,
     ],
-    ['has no etcd', [[{ name: 'etcdctl' }, 'x']], /there is no etcd in it/],
-    ['is empty', [], /there is no etcd in it/],
+    ['has no etcd', [[{ name: 'etcdctl' }, 'x']], /no etcd binary/],
+    ['is empty', [], /no etcd binary/],
   ])('that %s is refused', async (_what, entries, why) => {
     expect(await refusal(await archive(...entries))).toMatch(why);
   });
 
   it('with a program above the bound is refused by its header, before a byte of it is written', async () => {
     const path = await archive([{ name: 'etcd' }, 'x'.repeat(2_000)]);
-    expect(await refusal(path, { ...unpackLimits, programBytesMax: 1_999 })).toMatch(
-      /has 2000 bytes, more than/,
-    );
+    expect(await refusal(path, { ...unpackLimits, programBytesMax: 1_999 })).toMatch(/2000 bytes.*1999/);
     expect(readdirSync(into)).toEqual([]);
   });
 
@@ -148,7 +146,7 @@ describe('a hostile or wrong file', () => {
     ['a zip', 'PK\u0003\u0004 something'],
     ['a script', '#!/bin/sh\nexit 0\n'],
   ])('that is %s is refused', async (_what, text) => {
-    expect(await refusal(file(Buffer.from(text)))).toMatch(/neither a \.tar\.gz nor a program/);
+    expect(await refusal(file(Buffer.from(text)))).toMatch(/neither a \.tar\.gz nor a Linux binary/);
   });
 
   it('cut anywhere, or with a byte changed, is refused or gives the programs as they were', async () => {

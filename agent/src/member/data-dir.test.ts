@@ -102,7 +102,7 @@ describe('whose a data dir is', () => {
     const stat: typeof linuxFiles.stat = async (path) =>
       path.endsWith('/wal') ? { kind: 'denied', code: 'EACCES' } : linuxFiles.stat(path);
     await expect(readWal({ ...linuxFiles, stat }, join(dataDir(), 'member', 'wal'))).rejects.toThrow(
-      /no access/,
+      /permission denied/,
     );
   });
 
@@ -149,7 +149,7 @@ describe('claiming', () => {
   it('refuses a directory with anything in it, and leaves that alone', async () => {
     mkdirSync(dataDir());
     writeFileSync(join(dataDir(), 'precious'), 'kept');
-    await expect(claimDataDir(host, spec(), undefined)).rejects.toThrow(/not empty and not ours/);
+    await expect(claimDataDir(host, spec(), undefined)).rejects.toThrow(/not empty.*precious/);
     expect(readFileSync(join(dataDir(), 'precious'), 'utf8')).toBe('kept');
     expect(await host.store.dataDirRecord()).toBeUndefined();
   });
@@ -161,16 +161,18 @@ describe('starting', () => {
     await claimDataDir(host, spec(), undefined);
     const record = (await host.store.dataDirRecord())!;
     await host.store.saveDataDirRecord({ ...record, stage: 'begun' });
-    await expect(startEtcd(host, bootstrapId)).rejects.toThrow(/empty start would forget/);
+    await expect(startEtcd(host, bootstrapId)).rejects.toThrow(/lose acknowledged writes/);
     rmSync(dataDir(), { recursive: true });
-    await expect(startEtcd(host, bootstrapId)).rejects.toThrow(/empty start would forget/);
+    await expect(startEtcd(host, bootstrapId)).rejects.toThrow(/lose acknowledged writes/);
     expect(started).toBe(0);
     expect(await linuxFiles.exists(host.paths.firstStartPermit)).toBe(false);
   });
 
   it('is refused for another bootstrap than the one of the spec', async () => {
     await host.store.saveSpec(spec());
-    await expect(startEtcd(host, otherBootstrapId)).rejects.toThrow(/no spec of bootstrap/);
+    await expect(startEtcd(host, otherBootstrapId)).rejects.toThrow(
+      `no spec for bootstrap ${otherBootstrapId}`,
+    );
     expect(started).toBe(0);
   });
 
@@ -214,9 +216,9 @@ describe('moving aside', () => {
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
     await quarantine(host, bootstrapId);
-    await expect(startEtcd(host, bootstrapId)).rejects.toThrow(/empty start would forget/);
+    await expect(startEtcd(host, bootstrapId)).rejects.toThrow(/lose acknowledged writes/);
     await quarantine(host, bootstrapId);
-    await expect(startEtcd(host, bootstrapId)).rejects.toThrow(/empty start would forget/);
+    await expect(startEtcd(host, bootstrapId)).rejects.toThrow(/lose acknowledged writes/);
     expect(started).toBe(0);
   });
 

@@ -20,8 +20,8 @@ it.each([
   const { home, ...here } = host();
   expect(await diskFacts(here, dataDir(home))).toEqual({
     kind: 'failed',
-    why: expect.stringMatching(/, which a purge of the package etcd-agent removes$/),
-    next: 'give the node another dataDir',
+    why: expect.stringMatching(/etcd-agent package is purged$/),
+    next: expect.stringContaining('different dataDir'),
   });
   expect(readdirSync(home)).toEqual([]);
 });

@@ -51,8 +51,10 @@ it.each([
     [
       'operator',
       'replaceMember',
-      expect.stringContaining(`${what} for ann: quorum: 1 other voters of 3 healthy, 2 needed`),
-      expect.objectContaining({ by: 'ann', quorum: '1 other voters of 3 healthy, 2 needed' }),
+      expect.stringContaining(
+        `${what} (requested by ann): quorum: 1 of 3 voters healthy without this member, 2 needed`,
+      ),
+      expect.objectContaining({ by: 'ann', quorum: '1 of 3 voters healthy without this member, 2 needed' }),
     ],
   ]);
 });
@@ -61,35 +63,45 @@ it('a replacement that the guards allow is one event, and a dry run of it none',
   const seen = observed({ cluster: cluster([0, 1, 2], [0, 1, 2]) });
   expect((await call('member.replace', { dryRun: true, by: 'ann' }, seen)).events).toEqual([]);
   const { events } = await call('member.replace', { dryRun: false, by: 'ann' }, seen);
-  expect(events).toEqual([['operator', 'replaceMember', 'asked for by ann']]);
+  expect(events).toEqual([['operator', 'replaceMember', 'requested by ann']]);
 });
 
 it.each<[Method, object, string, string]>([
-  ['member.replace', { dryRun: false, by: 'ann' }, 'replaceMember', 'refused for ann: this node has no'],
+  [
+    'member.replace',
+    { dryRun: false, by: 'ann' },
+    'replaceMember',
+    'refused a request from ann: this node has no',
+  ],
   [
     'member.remove',
     { memberId: 'a'.repeat(16), dryRun: false, by: 'ann' },
     'removeMember',
-    'refused for ann: ',
+    'refused a request from ann: ',
   ],
-  ['disk.accept', { by: 'ann' }, 'acceptDisk', 'refused for ann: this node has no member spec yet'],
+  [
+    'disk.accept',
+    { by: 'ann' },
+    'acceptDisk',
+    'refused a request from ann: this node has no member spec yet',
+  ],
   [
     'heal.pause',
     { until: '2025-01-01T00:00:00.000Z', by: 'ann', reason: 'r' },
     'pause',
-    'refused for ann: a pause until 2025-01-01T00:00:00.000Z is over already',
+    'refused a request from ann: cannot pause until 2025-01-01T00:00:00.000Z',
   ],
   [
     'etcd.start',
     { bootstrapId: 'x' },
     'etcd.start',
-    'refused for coordinator: this node has no spec of bootstrap x',
+    'refused a request from coordinator: this node has no spec for bootstrap x',
   ],
 ])('%s that is refused with a fault', async (method, params, rule, text) => {
   const { answer, events } = await call(method, params, undefined);
   expect(answer).toMatchObject({ kind: 'refused' });
   expect(events).toEqual([
-    ['operator', rule, expect.stringContaining(text), { by: text.split(' ')[2]!.replace(':', '') }],
+    ['operator', rule, expect.stringContaining(text), { by: 'by' in params ? params.by : 'coordinator' }],
   ]);
 });
 

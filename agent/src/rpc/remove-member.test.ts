@@ -77,7 +77,7 @@ function world({ answers = [], holders = [], looks = [whole], sleepsAfter }: Wor
 it('it is removed, and that is written down', async () => {
   const { run, told, seen } = world({});
   expect(await run()).toMatchObject({ removed: true, guards: [{ guard: 'quorum', ok: true }] });
-  expect(told).toEqual([`operator removeMember: member ${id(1)} removed for ann`]);
+  expect(told).toEqual([`operator removeMember: member ${id(1)} removed by ann`]);
   expect(seen()).toEqual({ sent: 1, nowMs: 0 });
 });
 
@@ -95,8 +95,10 @@ it.each([
 ])('what the first guard refuses is written down, with the numbers (dry run: %s)', async (dryRun, what) => {
   const { run, told, evidences } = world({ looks: [cluster([0, 1, 2], [0])] });
   await run(dryRun);
-  const reason = '1 other voters of 3 healthy, 2 needed';
-  expect(told).toEqual([`operator removeMember: member ${id(1)} ${what} for ann: quorum: ${reason}`]);
+  const reason = '1 of 3 voters healthy without this member, 2 needed';
+  expect(told).toEqual([
+    `operator removeMember: member ${id(1)} ${what} (requested by ann): quorum: ${reason}`,
+  ]);
   expect(evidences).toEqual([{ by: 'ann', quorum: reason }]);
 });
 
@@ -115,7 +117,9 @@ it('for some seconds, and then etcd is quoted', async () => {
   ]);
   expect(seen().nowMs).toBe(8_000);
   expect(told).toEqual([
-    expect.stringMatching(/^operator removeMember: member .* not removed for ann: etcd: .*unhealthy cluster/),
+    expect.stringMatching(
+      /^operator removeMember: member .* not removed \(requested by ann\): etcd: .*unhealthy cluster/,
+    ),
   ]);
 });
 
@@ -151,7 +155,7 @@ it('nothing is sent by what was seen before the agent slept', async () => {
 });
 
 it('what is not in the list, or not to be read, is refused before anything', async () => {
-  await expect(world({ looks: [without] }).run()).rejects.toThrow('is not in the list');
+  await expect(world({ looks: [without] }).run()).rejects.toThrow(`${id(1)} is not in the member list`);
   const unread: ClusterFacts = { kind: 'unknown', why: 'no leader', answering: 1 };
-  await expect(world({ looks: [unread] }).run()).rejects.toThrow('cannot be read: no leader');
+  await expect(world({ looks: [unread] }).run()).rejects.toThrow('member list: no leader');
 });

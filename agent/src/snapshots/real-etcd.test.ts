@@ -254,7 +254,7 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
       ['cut in a block', bytes.subarray(0, bytes.length - 100)],
     ] as const) {
       writeFileSync(damaged, wrong);
-      await expect(store.verify(damaged), what).rejects.toThrow(/damaged or cut short/);
+      await expect(store.verify(damaged), what).rejects.toThrow(/damaged or truncated/);
       await expect(testRestore(host, trial(damaged)), what).rejects.toThrow(/cannot be restored/);
       expect(
         readdirSync(home).filter((name) => name.startsWith('trial')),
@@ -282,10 +282,10 @@ describe.each(versions)('a snapshot of etcd %s', (version) => {
     await restoreSnapshot(host, order);
     expect(readdirSync(join(dataDir, 'member')).sort()).toEqual(['snap', 'wal']);
     expect(existsSync(`${dataDir}.part`)).toBe(false);
-    await expect(restoreSnapshot(host, order)).rejects.toThrow(/nothing is restored over it/);
+    await expect(restoreSnapshot(host, order)).rejects.toThrow(/refusing to overwrite/);
     const raised = restoreSnapshot(host, { ...order, dataDir: `${dataDir}-2`, bumpRevision: 1_000 });
     if (version >= '3.5') await raised;
-    else await expect(raised).rejects.toThrow(/cannot raise the revision/);
+    else await expect(raised).rejects.toThrow(/cannot bump the revision/);
   });
 
   it('whose trial was cut short by the end of the agent is cleared away, its etcd with it', async () => {

@@ -83,7 +83,7 @@ test('a loop that does not come round ends the pings, with the reason in status 
   const last = pings().at(-1)!;
   expect(last).toBeGreaterThan(5 + 2 * 90);
   expect(last).toBeLessThanOrEqual(5 + 3 * 90);
-  expect(said.at(-1)![1]).toEqual({ STATUS: expect.stringContaining('the watchdog restarts this agent') });
+  expect(said.at(-1)![1]).toEqual({ STATUS: expect.stringContaining('watchdog will restart') });
   expect(logged).toHaveLength(1);
 });
 
@@ -105,7 +105,7 @@ test('a loop that waits for a disk does not: another agent would wait for it as 
   state.disk = 'libuv-worker';
   await seconds(600);
   expect(pings().at(-1)).toBeGreaterThan(565);
-  expect(said.at(-1)![1].STATUS).toContain('waits for a disk');
+  expect(said.at(-1)![1].STATUS).toContain('blocked on disk I/O');
 });
 
 test('STOPPING is said last, once', async () => {

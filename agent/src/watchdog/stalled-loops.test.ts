@@ -14,7 +14,7 @@ test('loops that come round stand for an agent that works, however the disk is',
 test('one loop that does not is enough, and is named', () => {
   expect(findStall(turns(999, 400), 1_000, 500, calm)).toEqual({
     kind: 'hangs',
-    why: expect.stringContaining('over healing has'),
+    why: expect.stringContaining('from the healing loop for'),
   });
   expect(findStall(turns(0, 0), 1_000, 500, calm)).toMatchObject({
     kind: 'hangs',
@@ -25,6 +25,6 @@ test('one loop that does not is enough, and is named', () => {
 test('a wait that the kernel does not end is not a hang', () => {
   expect(findStall(turns(0, 999), 1_000, 500, () => 'libuv-worker')).toEqual({
     kind: 'waitsForDisk',
-    why: expect.stringContaining('libuv-worker waits for a disk'),
+    why: expect.stringContaining('libuv-worker is blocked on disk I/O'),
   });
 });

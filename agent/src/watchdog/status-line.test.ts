@@ -32,7 +32,7 @@ const line = (change: Partial<StatusInputs['observed']>, plan: Partial<StatusInp
 test('before a cluster is there it says what it waits for', () => {
   expect(statusLine({ identity: undefined, seen: undefined, waiting: [] })).toContain('join token');
   expect(statusLine({ identity, seen: undefined, waiting: [] })).toMatch(
-    /^etcd1 of etcd-cluster: waits for a coordinator/,
+    /^etcd1 of etcd-cluster: waiting for a coordinator/,
   );
 });
 
@@ -48,9 +48,9 @@ test('a repair: how far it is, and by which rule', () => {
 test('a node that waits: for what, with the rule to ask about', () => {
   const waiting = [{ rule: 'startEtcd', reason: 'no other agent answers' }];
   expect(line({ own: { kind: 'notAsked' }, service: { kind: 'inactive' } }, { waiting })).toBe(
-    'etcd1 of etcd-cluster, generation 3: etcd is inactive; waits for startEtcd: no other agent answers',
+    'etcd1 of etcd-cluster, generation 3: etcd is inactive; waiting on startEtcd: no other agent answers',
   );
-  expect(line({ own: { kind: 'silent', why: 'no answer' } })).toContain('etcd is active and does not answer');
+  expect(line({ own: { kind: 'silent', why: 'no answer' } })).toContain('etcd is active but not responding');
 });
 
 test('a pause is said, since nothing heals meanwhile', () => {

@@ -105,10 +105,10 @@ describe('a bbolt file', () => {
     newer[4096 + 16 + 30]! ^= 1;
     // The older meta page in this file points to an invalid page.
     await expect(everything(await BoltFile.open(readAtOf(newer)))).rejects.toThrow(
-      /is no page of a tree|another/,
+      /not a branch or leaf page|another/,
     );
     newer[16 + 30]! ^= 1;
-    await expect(BoltFile.open(readAtOf(newer))).rejects.toThrow('neither of its two heads is sound');
+    await expect(BoltFile.open(readAtOf(newer))).rejects.toThrow('both meta pages are invalid');
     await expect(BoltFile.open(readAtOf(Buffer.alloc(0)))).rejects.toThrow(BoltError);
   });
 });

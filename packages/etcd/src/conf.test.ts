@@ -149,18 +149,22 @@ describe('etcd.conf', () => {
       { listenClientURLs: ['https://10.0.0.1:2379', 'http://localhost:2379'] },
       /plaintext/,
     ],
-    ['a name to listen on', { listenPeerURLs: ['https://etcd0.example:2380'] }, /does not listen on names/],
-    ['an impossible address', { listenPeerURLs: ['https://999.1.1.1:2380'] }, /no valid address/],
-    ['port 0', { listenPeerURLs: ['https://10.0.0.1:0'] }, /no valid port/],
+    [
+      'a name to listen on',
+      { listenPeerURLs: ['https://etcd0.example:2380'] },
+      /cannot listen on a host name/,
+    ],
+    ['an impossible address', { listenPeerURLs: ['https://999.1.1.1:2380'] }, /invalid IP address/],
+    ['port 0', { listenPeerURLs: ['https://10.0.0.1:0'] }, /invalid port/],
     [
       'an unspecific address to advertise',
       { advertiseClientURLs: ['https://0.0.0.0:2379'] },
-      /cannot be reached/,
+      /wildcard address/,
     ],
-    ['a URL with a path', { advertiseClientURLs: ['https://10.0.0.1:2379/'] }, /not https:\/\/host:port/],
+    ['a URL with a path', { advertiseClientURLs: ['https://10.0.0.1:2379/'] }, /form https:\/\/host:port/],
     ['nothing to listen on', { listenClientURLs: [] }, /listenClientURLs is empty/],
     ['a relative data directory', { dataDir: 'etcd' }, /not an absolute path/],
-    ['a name with a separator', { name: 'a,b' }, /holds a blank/],
+    ['a name with a separator', { name: 'a,b' }, /name "a,b" is empty or contains/],
     ['an empty token', { initialClusterToken: '' }, /initialClusterToken/],
     ['an election shorter than five heartbeats', { heartbeatInterval: 501 }, /less than 5 heartbeats/],
     ['an election beyond 50 s', { electionTimeout: 50_001 }, /more than 50000 ms/],
@@ -168,12 +172,12 @@ describe('etcd.conf', () => {
     [
       'a cluster without this member',
       { initialCluster: etcd0.initialCluster.slice(1) },
-      /does not name etcd0/,
+      /does not include etcd0/,
     ],
     [
       'other peer URLs in the cluster',
       { initialAdvertisePeerURLs: ['https://10.9.9.9:2380'] },
-      /other peer URLs/,
+      /do not match initialAdvertisePeerURLs/,
     ],
     [
       'a URL that two members share',
@@ -183,9 +187,9 @@ describe('etcd.conf', () => {
           { name: 'etcd3', peerURLs: ['https://192.168.124.23:2380'] },
         ],
       },
-      /has https:\/\/192\.168\.124\.23:2380 twice/,
+      /lists https:\/\/192\.168\.124\.23:2380 twice/,
     ],
-    ['a retention without its mode', { autoCompactionRetention: '1h' }, /go together/],
+    ['a retention without its mode', { autoCompactionRetention: '1h' }, /set together/],
     ['a newline in a path', { dataDir: '/var/lib/\netcd' }, /ETCD_DATA_DIR.*U\+000A/],
     ['a quote in a path', { walDir: '/var/lib/"etcd' }, /ETCD_WAL_DIR.*the character "/],
   ])('is not written with %s', (_, change, problem) => {
@@ -212,7 +216,7 @@ describe('etcd.conf', () => {
       .replace('ETCD_CLIENT_CERT_AUTH="true"', 'ETCD_CLIENT_CERT_AUTH="false"');
     const parsed = parseEtcdConf(damaged);
     expect(parsed.kind === 'problems' && parsed.problems.join('\n')).toMatch(
-      /line \d+: no "="[\s\S]*ETCD_NAME is missing[\s\S]*newish[\s\S]*5x[\s\S]*CLIENT_CERT_AUTH is not true/,
+      /line \d+: missing "="[\s\S]*ETCD_NAME is missing[\s\S]*newish[\s\S]*5x[\s\S]*CLIENT_CERT_AUTH is not true/,
     );
   });
 });
@@ -306,13 +310,13 @@ describe('options of a user', () => {
   });
 
   it.each([
-    ['ETCD_TRUSTED_CA_FILE', '/x', /lock members and clients out/],
-    ['ETCD_PEER_AUTO_TLS', 'true', /lock members and clients out/],
-    ['ETCD_INITIAL_CLUSTER', 'x', /set by this program/],
+    ['ETCD_TRUSTED_CA_FILE', '/x', /lock out/],
+    ['ETCD_PEER_AUTO_TLS', 'true', /lock out/],
+    ['ETCD_INITIAL_CLUSTER', 'x', /managed by etcd-agent/],
     ['ETCD_UNSAFE_NO_FSYNC', 'true', /acknowledged writes/],
     ['ETCD_SNAPSHOT_COUNT', '5', /etcd\.snapshotCount/],
-    ['ETCD_FEATURE_GATES', 'InitialCorruptCheck=true', /agents compare members/],
-    ['PATH', '/x', /no variable of etcd/],
+    ['ETCD_FEATURE_GATES', 'InitialCorruptCheck=true', /diverged member/],
+    ['PATH', '/x', /not an etcd variable/],
   ])('%s=%s is refused', (name, value, why) => {
     expect(checkSettings(withOptions({ [name]: value }))).toEqual([expect.stringMatching(why)]);
   });

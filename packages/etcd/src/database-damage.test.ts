@@ -20,8 +20,8 @@ function damaged(): Buffer {
 
 test('a database whose pages contradict themselves is damaged; one that is sound is not', async () => {
   expect(await databaseDamage(readAtOf(sound), never)).toBeUndefined();
-  expect(await databaseDamage(readAtOf(damaged()), never)).toBe('an entry goes beyond page 5');
-  expect(await databaseDamage(readAtOf(sound.subarray(0, 5 * 4096)), never)).toMatch(/the file ends before/);
+  expect(await databaseDamage(readAtOf(damaged()), never)).toBe('an entry extends past the end of page 5');
+  expect(await databaseDamage(readAtOf(sound.subarray(0, 5 * 4096)), never)).toMatch(/truncated before/);
 });
 
 test('a file that is not understood, that changes while it is read, or that takes too long is not called damaged', async () => {

@@ -52,11 +52,11 @@ describe('environment files', () => {
   });
 
   it.each([
-    ['A=1\nexport B=2\n', 2, /not a variable name/],
-    ['A=1\n\nB\n', 3, /no "="/],
-    ['="\nA=1\n', 1, /no "="/],
-    ['A="1\nB=2\n', 1, /never closed/],
-    ['A=1\nA=2\n', 2, /assigned again/],
+    ['A=1\nexport B=2\n', 2, /not a valid variable name/],
+    ['A=1\n\nB\n', 3, /missing "="/],
+    ['="\nA=1\n', 1, /missing "="/],
+    ['A="1\nB=2\n', 1, /missing closing quote/],
+    ['A=1\nA=2\n', 2, /more than once/],
     ['# see C:\\\nA=1\n', 1, /backslash/],
     ['A=\0\n', 1, /NUL/],
   ])('%j: line %d is reported', (text, line, message) => {
@@ -93,7 +93,7 @@ describe('environment files', () => {
     '$HOME',
     '`id`',
   ])('%j is never written', (value) => {
-    expect(() => quoteEnvValue(value)).toThrow(/never written/);
+    expect(() => quoteEnvValue(value)).toThrow(/not allowed in etcd\.conf/);
   });
 
   it('replacing a value leaves every other byte as it was', () => {

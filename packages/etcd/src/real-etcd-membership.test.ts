@@ -135,7 +135,7 @@ describe.each(presentVersions('3.3.25', '3.4.23', '3.5.16', '3.5.30', '3.6.17', 
     });
 
     it.runIf(!learners)('is not given a voter by a server that was asked for a learner', async () => {
-      await expectKind(admin(0).memberAdd([nobody], 'learner'), 'other', /has no learners/);
+      await expectKind(admin(0).memberAdd([nobody], 'learner'), 'other', /does not support learners/);
       expect(await admin(0).memberList({ linearizable: true })).toHaveLength(3);
     });
 

@@ -211,7 +211,7 @@ describe('the unfinished end of a WAL', () => {
     const tail = read([segment.subarray(0, segment.length - 3), next]);
     expect(tail).toMatchObject({
       kind: 'corrupt',
-      why: expect.stringMatching(/cut off, and a later segment/),
+      why: expect.stringMatching(/truncated, and a later segment/),
     });
   });
 });
@@ -251,7 +251,7 @@ describe('a damaged WAL', () => {
     const before = positionOf(position);
     expect(read([flipped])).toEqual({
       kind: 'corrupt',
-      why: expect.stringMatching(/checksum is wrong/),
+      why: expect.stringMatching(/checksum mismatch/),
       before,
     });
   });
@@ -261,11 +261,11 @@ describe('a damaged WAL', () => {
     const third = new SegmentWriter(new SegmentWriter(first).entry(3, 22));
     expect(read([first.done(), third.done()])).toMatchObject({
       kind: 'corrupt',
-      why: expect.stringMatching(/does not continue/),
+      why: expect.stringMatching(/chain is broken/),
     });
     expect(read([first.done(), second.done()])).toMatchObject({
       kind: 'corrupt',
-      why: expect.stringMatching(/does not continue/),
+      why: expect.stringMatching(/chain is broken/),
     });
     expect(read([first.done().subarray(first.ends[0]!.at)])).toEqual({
       kind: 'corrupt',
@@ -276,7 +276,7 @@ describe('a damaged WAL', () => {
   it('is corrupt when a record is of no known type, or belongs to another member', () => {
     const { at } = writer.ends[8]!;
     for (const [type, why] of [
-      [7, /unknown type 7/],
+      [7, /unknown record type 7/],
       [1, /metadata/],
     ] as const) {
       const retyped = Buffer.from(segment);

@@ -50,7 +50,7 @@ describe('the head of a WAL segment', () => {
     wrongSeed[at + 1] = 1;
     expect(readWalMetadata(wrongSeed)).toEqual({
       kind: 'corrupt',
-      why: 'the checksum of the metadata is wrong',
+      why: 'metadata checksum mismatch',
     });
   });
 

@@ -36,7 +36,7 @@ describe('a certificate that does not read back as asked never leaves the packag
     ['notBefore', ({ validity }) => ({ validity: { ...validity, notBefore: new Date(0) } })],
     ['notAfter', ({ validity }) => ({ validity: { ...validity, notAfter: new Date(0) } })],
     ['DNS names', ({ altNames }) => ({ altNames: { ...altNames, dns: ['a.example', 'b.example'] } })],
-    ['mail addresses', ({ altNames }) => ({ altNames: { ...altNames, emails: [] } })],
+    ['email addresses', ({ altNames }) => ({ altNames: { ...altNames, emails: [] } })],
     ['IP addresses', ({ altNames }) => ({ altNames: { ...altNames, ips: ['10.0.0.2'] } })],
     ['URIs', ({ altNames }) => ({ altNames: { ...altNames, uris: ['etcd-agent://c/coordinator/n'] } })],
     ['key usage', ({ usages }) => ({ usages: { ...usages, keyUsageBits: [0] } })],

@@ -84,7 +84,7 @@ describe('a certificate request', () => {
       '-----BEGIN CERTIFICATE REQUEST-----\n!!\n-----END CERTIFICATE REQUEST-----',
       'base64',
     ],
-    ['no end', '-----BEGIN CERTIFICATE REQUEST-----\nMAA=', 'cut short'],
+    ['no end', '-----BEGIN CERTIFICATE REQUEST-----\nMAA=', 'truncated'],
     ['an empty sequence', encodePem('CERTIFICATE REQUEST', Buffer.from([0x30, 0])), 'is damaged'],
     ['lengths without end', encodePem('CERTIFICATE REQUEST', Buffer.from([0x30, 0x80, 0, 0])), 'is damaged'],
     ['a hundred nested parts', encodePem('CERTIFICATE REQUEST', Buffer.alloc(100, 0x30)), 'is damaged'],
@@ -95,12 +95,12 @@ describe('a certificate request', () => {
   test('with bytes after its end is refused', async () => {
     const der = derOf((await sampleRequest()).pem);
     const longer = encodePem('CERTIFICATE REQUEST', Buffer.concat([der, Buffer.of(0)]));
-    await expect(readRequest(longer)).rejects.toThrow('left over');
+    await expect(readRequest(longer)).rejects.toThrow('trailing bytes');
   });
 
   test('two in one text are refused: it would not be clear which one is meant', async () => {
     const { pem } = await sampleRequest();
-    await expect(readRequest(pem + pem)).rejects.toThrow('holds 2 PEM blocks');
+    await expect(readRequest(pem + pem)).rejects.toThrow('2 PEM blocks');
   });
 
   test('for a private key that is none fails without showing a byte of it', async () => {

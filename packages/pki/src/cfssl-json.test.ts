@@ -82,27 +82,27 @@ describe('a request file', () => {
     const problems = problemsOf(() => readCsrJson(text, 'csr.json'));
     expect(problems).toEqual({
       '$.CN': 'is missing',
-      '$.cn': expect.stringContaining('write it "CN"'),
+      '$.cn': expect.stringContaining('did you mean "CN"'),
       '$.names[0].C': expect.stringContaining('two-letter'),
       '$.names[0].ST': expect.stringContaining('U+200B'),
-      '$.names[0].X': expect.stringContaining('unknown key'),
+      '$.names[0].X': expect.stringContaining('unknown or misplaced key'),
       '$.names[1]': expect.stringContaining('expected object'),
-      '$.hosts[1]': expect.stringContaining('looks like an IP address'),
+      '$.hosts[1]': expect.stringContaining('not a valid IP address'),
       '$.hosts[2]': expect.stringContaining('expected string'),
       '$.key': expect.stringContaining('rsa 1024 is not supported'),
       '$.ca.expiry': expect.stringContaining('8760h'),
       '$.ca.pathlen': expect.stringContaining('int'),
       '$["odd key"]': expect.stringContaining('cfssl would silently ignore it'),
-      '$.serialnumber': expect.stringContaining('cfssl has this key'),
+      '$.serialnumber': expect.stringContaining('does not support'),
     });
     expect(() => readCsrJson(text, 'csr.json')).toThrow(/^csr\.json:\n {2}\$/);
   });
 
   test('that is not JSON is refused with its line and column', () => {
     expect(() => readCsrJson('{\n  "CN": "x",\n}', 'csr.json')).toThrow(
-      /^csr\.json: line 3, column 1: is not JSON/,
+      /^csr\.json: line 3, column 1: invalid JSON/,
     );
-    expect(() => readCsrJson('', 'csr.json')).toThrow(/^csr\.json: is not JSON/);
+    expect(() => readCsrJson('', 'csr.json')).toThrow(/^csr\.json: invalid JSON/);
     expect(() => readCsrJson('[]', 'csr.json')).toThrow('csr.json: $: ');
     expect(() => readCsrJson(`"${'x'.repeat(2 ** 20)}"`, 'csr.json')).toThrow('larger than');
   });
@@ -129,10 +129,12 @@ describe('a signing configuration', () => {
       auth_keys: {},
     });
     expect(problemsOf(() => readConfigJson(text, 'f'))).toEqual({
-      '$.auth_keys': expect.stringContaining('cfssl has this key'),
-      '$.signing.default.usages[1]': expect.stringContaining('"sever auth" is unknown; known are: signing'),
+      '$.auth_keys': expect.stringContaining('does not support'),
+      '$.signing.default.usages[1]': expect.stringContaining(
+        '"sever auth" is unknown; valid usages: signing',
+      ),
       '$.signing.default.expiry': expect.stringContaining('bad expiry ""'),
-      '$.signing.default.crl_url': expect.stringContaining('cfssl has this key'),
+      '$.signing.default.crl_url': expect.stringContaining('does not support'),
       '$.signing.profiles.p.expiry': 'is missing',
       '$.signing.profiles.p.usages': expect.any(String),
     });

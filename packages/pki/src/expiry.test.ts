@@ -30,7 +30,7 @@ describe('parseExpiry', () => {
   });
 
   test('refuses a negative expiry, which cfssl turns into a certificate that ends before it begins', () => {
-    expect(() => parseExpiry('-1h')).toThrow('without a sign');
+    expect(() => parseExpiry('-1h')).toThrow('no sign');
   });
 
   test('refuses what is longer than cfssl can hold', () => {
@@ -75,7 +75,7 @@ describe('validityFor', () => {
 
   test('refuses an expiry so short that the certificate would be over at once', () => {
     expect(() => validityFor({ expiry: '4m', now: new Date('2026-01-01T10:00:00Z') })).toThrow(
-      'over already',
+      'already be expired',
     );
   });
 

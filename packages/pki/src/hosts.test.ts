@@ -46,7 +46,7 @@ describe('hosts', () => {
   ])('refuse %s, which looks like an IP address and is none', (text) => {
     expect(readHost(text)).toMatchObject({
       kind: 'bad',
-      message: expect.stringContaining('looks like an IP address'),
+      message: expect.stringContaining('not a valid IP address'),
     });
   });
 
@@ -72,7 +72,7 @@ describe('hosts', () => {
     [`${'a.'.repeat(130)}example`, 'longer than 253'],
     ['a@b@c', 'neither a DNS name'],
     ['@example.com', 'neither a DNS name'],
-    ['x@10.0.0.1', 'is not a mail address'],
+    ['x@10.0.0.1', 'not a valid email address'],
   ])('refuse %j and say why', (text, why) => {
     expect(readHost(text)).toMatchObject({ kind: 'bad', message: expect.stringContaining(why) });
   });

@@ -261,7 +261,7 @@ describe('before openssl', () => {
     ['SHA-1', 'not ecdsa with SHA-2', 'ec -pkeyopt ec_paramgen_curve:P-256 -sha1'],
     [
       'a curve spelt out',
-      'unusual encoding',
+      'unsupported key encoding',
       'ec -pkeyopt ec_paramgen_curve:P-256 -pkeyopt ec_param_enc:explicit',
     ],
   ])('its request with %s is refused', async (_what, why, options) => {
@@ -273,7 +273,7 @@ describe('before openssl', () => {
     openssl(...words('ecparam -name prime256v1 -genkey -noout -out plain.pem'));
     openssl(...words('ec -in plain.pem -conv_form compressed -out k.pem'));
     openssl(...words('req -new -key k.pem -out r.pem -subj /CN=x'));
-    await expect(readRequest(readFile('r.pem'))).rejects.toThrow('unusual encoding');
+    await expect(readRequest(readFile('r.pem'))).rejects.toThrow('unsupported key encoding');
   });
 });
 

@@ -101,9 +101,9 @@ describe('a leaf certificate', () => {
   test('is not issued from damaged CA files', async () => {
     const authority = await sampleAuthority();
     const cut = { ...authority, certificate: authority.certificate.slice(0, 300) };
-    await expect(sampleLeaf(cut)).rejects.toThrow('the CA certificate is cut short');
+    await expect(sampleLeaf(cut)).rejects.toThrow('the CA certificate is truncated');
     const swapped = { certificate: authority.key, key: authority.certificate };
-    await expect(sampleLeaf(swapped)).rejects.toThrow('the CA certificate is a PEM block "PRIVATE KEY"');
+    await expect(sampleLeaf(swapped)).rejects.toThrow('the CA certificate has the PEM label "PRIVATE KEY"');
     await expect(sampleLeaf({ ...authority, key: 'nothing' })).rejects.toMatchObject({ code: 'badKey' });
   });
 

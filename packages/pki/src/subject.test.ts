@@ -27,7 +27,9 @@ describe('a subject', () => {
       { path: 'names[0].ST', message: expect.stringContaining('U+200B') },
       { path: 'names[1].O', message: expect.stringContaining('U+202E') },
     ]);
-    expect(() => checkSubject(subject, 'the CA')).toThrow(/^bad subject of the CA:\n {2}names\[0\]\.ST: /);
+    expect(() => checkSubject(subject, 'the CA')).toThrow(
+      /^invalid subject for the CA:\n {2}names\[0\]\.ST: /,
+    );
   });
 
   test.each([

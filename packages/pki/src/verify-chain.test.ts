@@ -67,7 +67,7 @@ describe('verifyChain', () => {
     const foreign = await sampleLeaf(other);
     expect(verdict(forged.certificate, mine)).toMatchObject({
       kind: 'foreign',
-      message: expect.stringContaining('another key'),
+      message: expect.stringContaining('different key'),
     });
     expect(verdict(foreign.certificate, mine)).toMatchObject({
       kind: 'foreign',
@@ -233,12 +233,12 @@ describe('with several CAs', () => {
     });
     expect(verdict(certificate + cross, await later(root), { at: '2036-03-01T00:00:00Z' })).toMatchObject({
       kind: 'expired',
-      message: expect.stringContaining('the CA certificate between expired'),
+      message: expect.stringContaining('intermediate CA certificate expired'),
     });
     const single = await createAuthority({
       ...{ subject: { CN: 'single', names: [] }, key: p256, expiry: '87600h', now },
       pathLength: 0,
     });
-    await expect(crossCertify(single, next.certificate, now)).rejects.toThrow('allows no other CA below it');
+    await expect(crossCertify(single, next.certificate, now)).rejects.toThrow('path length 0');
   });
 });

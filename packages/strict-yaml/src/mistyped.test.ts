@@ -45,11 +45,11 @@ describe('bytes', () => {
   });
 
   it('of anything else are refused, with the line: what they mean would be a guess', () => {
-    expect(decodeText(utf16.subarray(2))).toMatchObject({ message: 'is no UTF-8 text: save it as UTF-8' });
+    expect(decodeText(utf16.subarray(2))).toMatchObject({ message: 'is not UTF-8 text: save it as UTF-8' });
     expect(decodeText(Buffer.from('name: a\nO: Müller\n', 'latin1'))).toEqual({
       kind: 'problem',
       line: 2,
-      message: 'has a character that is not UTF-8: save the file as UTF-8',
+      message: 'contains invalid UTF-8: save the file as UTF-8',
     });
   });
 });
@@ -64,26 +64,22 @@ describe('one slip has one message', () => {
     ],
     [1, 'name：c1', 'c:1 has ： (U+FF1A): type a plain colon and a space instead'],
     [3, '  – name: a', 'c:3 has – (U+2013): type a plain dash and a space instead'],
-    [4, '\taddress: 10.0.0.1', 'c:4 is indented by a tab: use spaces'],
+    [4, '\taddress: 10.0.0.1', 'c:4 is indented with a tab: use spaces'],
     [1, 'name:c1', 'c:1 needs a space after the colon'],
     [3, '  -name: a', 'c:3 needs a space after the dash'],
     [
       4,
       '   address: 10.0.0.1',
-      'c:4 begins in another column than what it belongs to: indent it like its neighbours',
+      'c:4 has inconsistent indentation: align it with the other entries in its block',
     ],
     [
       4,
       '      address: 10.0.0.1',
-      'c:4 is indented deeper than line 3, which has its value already: begin both in the same column',
+      'c:4 is indented deeper than line 3, which already has a value: align the two lines',
     ],
-    [
-      2,
-      ' nodes:',
-      'c:2 is indented deeper than line 1, which has its value already: begin both in the same column',
-    ],
-    [5, ' - name: b', 'c:5 begins in another column than what it belongs to: indent it like its neighbours'],
-    [1, 'name: "c1', 'c:1 has a " that is not closed'],
+    [2, ' nodes:', 'c:2 is indented deeper than line 1, which already has a value: align the two lines'],
+    [5, ' - name: b', 'c:5 has inconsistent indentation: align it with the other entries in its block'],
+    [1, 'name: "c1', 'c:1 has an unclosed "'],
   ])('line %i: %j', (at, line, message) => {
     expect(withLine(at, line)).toEqual([message]);
   });

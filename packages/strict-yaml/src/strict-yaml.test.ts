@@ -31,7 +31,7 @@ it('says that a missing key is required, at its parent', () => {
 it('names the line of a syntax error and of a key given twice', () => {
   expect(readStrictYaml('name: [\n', schema, 'c.yaml')).toMatchObject({ kind: 'problems' });
   const twice = readStrictYaml('name: a\nname: b\n', schema, 'c.yaml');
-  expect(twice).toMatchObject({ problems: [{ where: 'c.yaml:2', message: 'the key name is there twice' }] });
+  expect(twice).toMatchObject({ problems: [{ where: 'c.yaml:2', message: 'duplicate key name' }] });
 });
 
 it('locates a good value for later checks', () => {
@@ -46,7 +46,7 @@ it('refuses aliases and a file that is too large', () => {
       {
         where: 'c.yaml:2',
         path: '',
-        message: 'has a YAML alias (*name), which is not taken here: write the value out',
+        message: 'has a YAML alias (*name), which is not supported: replace it with the value',
       },
     ],
   });

@@ -17,7 +17,7 @@ describe("while etcd's access control refuses this agent", () => {
 
   it('no repair begins that would end at the removal of the old member', () => {
     expect(stepOf(wiped())).toMatchObject({ kind: 'beginRepair' });
-    waits(wiped({ access }), /access: .* refuses the user etcd/);
+    waits(wiped({ access }), /access: .* denies access.*user etcd/);
     // Peers must not rely on a rejoin that cannot happen.
     expect(planHeal(wiped({ access })).intent).toBe('none');
   });
@@ -30,7 +30,7 @@ describe("while etcd's access control refuses this agent", () => {
       observed({ durations: { ownLearner: 600_000 }, own: { ...observed().own, isLearner: true } as never }),
     ]) {
       expect(stepOf(seen)).toBeDefined();
-      waits({ ...seen, access }, /refuses the user etcd/);
+      waits({ ...seen, access }, /denies access.*user etcd/);
     }
   });
 

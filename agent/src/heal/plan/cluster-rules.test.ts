@@ -21,7 +21,7 @@ describe('what is only reported', () => {
     [
       'a silent host',
       { cluster: cluster([0, 1, 2], [0, 2]), peers: [peer(0), silent(1)] },
-      /etcd1 \(60 s\).*not removed for being silent/,
+      /etcd1 \(60 s\).*not removed automatically/,
     ],
     [
       'a lost quorum',
@@ -29,7 +29,7 @@ describe('what is only reported', () => {
         own: { kind: 'answers', ...(observed().own as object), healthy: false } as ObservedState['own'],
         cluster: { kind: 'unknown', why: 'no leader', answering: 1 },
       },
-      /no linearizable read succeeds/,
+      /quorumLost: .*no leader/,
     ],
   ])('%s', (_, change, reason) => {
     waits(observed(change), reason);

@@ -49,7 +49,10 @@ describe('a repair under way', () => {
     } as const;
     const tried = journal({ rule: 'replaceMember', stage: 'removing' });
     expect(stepOf(repairing({ ...refused, journal: tried }))).toEqual({ kind: 'abandonRepair' });
-    waits(repairing({ ...refused, journal: journal({ rule: 'replaceMember' }) }), /refuses the user etcd/);
+    waits(
+      repairing({ ...refused, journal: journal({ rule: 'replaceMember' }) }),
+      /accessDenied: .*user etcd/,
+    );
   });
 
   it('that is paused after its stop starts an etcd again whose data is whole', () => {
@@ -62,7 +65,7 @@ describe('a repair under way', () => {
   });
 
   it("waits where the address is no more this host's: it may run on a clone", () => {
-    waits(repairing({ me: me({ addressHere: false }) }), /no address of this host/);
+    waits(repairing({ me: me({ addressHere: false }) }), /wrongAddress: .*10\.0\.0\.2/);
   });
 
   it('stops etcd, then removes the old entry, and not before', () => {
@@ -73,7 +76,7 @@ describe('a repair under way', () => {
   });
 
   it('does not remove while too few others are healthy', () => {
-    waits(repairing({ cluster: cluster([0, 1, 2], [1]) }), /1 other voters of 3 healthy/);
+    waits(repairing({ cluster: cluster([0, 1, 2], [1]) }), /quorum: 1 of 3/);
   });
 
   it('is given up when the data is there again before anything was removed', () => {
@@ -100,7 +103,7 @@ describe('a repair under way', () => {
     const other = data({ wal: { kind: 'none' }, dir: { dev: 1, ino: 99 } });
     waits(
       repairing({ data: other, cluster: cluster([0, 1], [0, 1]) }),
-      /not the directory that was condemned/,
+      /not the directory that was marked for quarantine/,
     );
   });
 
@@ -213,7 +216,7 @@ describe('a repair under way', () => {
       const stale = [everywhere[0]!, { node: 'etcd1', ids: [id(0), id(1), id(2)] }];
       waits(
         joining({ cluster: cluster([0, 1], [0, 1], { members: list, local: stale }) }),
-        /etcd1 does not list the new entry yet/,
+        /waiting for etcd1 to list/,
       );
     });
 
@@ -281,7 +284,7 @@ describe('a repair under way', () => {
       const all = cluster([0, 1], [0, 1], { members, local: everywhere });
       expect(stepOf(joining({ cluster: all }))).toEqual({ kind: 'takeBack', id: id(9) });
       expect(stepOf(joining({ cluster: all, service: observed().service }))).toEqual({ kind: 'stopEtcd' });
-      waits(joining({ cluster: { ...all, healthy: [id(1)] } }), /its data is gone again; quorum: 1 other/);
+      waits(joining({ cluster: { ...all, healthy: [id(1)] } }), /lost its data.*quorum: 1 of 3/);
     });
 
     it('is not started a second time on an empty dir: the entry is taken back for another', () => {

@@ -37,7 +37,7 @@ describe('a start that the host asks for', () => {
     expect(stepOf(observed({ files, pause }))).toBeUndefined();
     // Later rules are still reported.
     const lost = { kind: 'unknown', why: 'no leader', answering: 1 } as const;
-    waits(observed({ files, pause, cluster: lost }), /restoreFiles: would do.*quorumLost: /s);
+    waits(observed({ files, pause, cluster: lost }), /restoreFiles: would run.*quorumLost: /s);
   });
 });
 
@@ -67,7 +67,7 @@ describe('a member that keeps another from being added again', () => {
 
   it('is named with a command for each that can be run', () => {
     expect(guardForecast(observed(), five, id(2)).reason).toBe(
-      'this etcd adds no member while etcd3, etcd4 is not connected; if it does not come back: coordinator member remove etcd3; coordinator member remove etcd4',
+      'this etcd version cannot add a member while etcd3, etcd4 are not connected; if the outage is permanent, run: coordinator member remove etcd3; coordinator member remove etcd4',
     );
   });
 

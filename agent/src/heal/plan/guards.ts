@@ -203,7 +203,7 @@ export function guardForecast(
     obstacles.length === 0,
     obstacles.length === 0
       ? 'the member can be added back'
-      : `this etcd version cannot add a member while ${names} is not connected; if the outage is permanent, run: ${commands.join('; ')}`,
+      : `this etcd version cannot add a member while ${names} ${obstacles.length === 1 ? 'is' : 'are'} not connected; if the outage is permanent, run: ${commands.join('; ')}`,
   );
 }
 

@@ -40,7 +40,7 @@ describe('an operation over the whole cluster', () => {
     for (const seen of [observed(), wiped(), observed({ ...stopped(), journal: journal() })])
       waits(
         { ...seen, me: me({ underOperation }) },
-        /operation: operation 0c3f.*coordinator restore --resume/,
+        /operation: .*operation 0c3f.*coordinator restore --resume/,
       );
   });
 
@@ -99,6 +99,9 @@ describe('data of a cluster that the spec names as a former one', () => {
   it('of any other cluster is left alone', () => {
     const other = away({ me: me({ former: ['e000000000000000' as typeof former] }) });
     waits(other, /foreignData: /);
-    waits({ ...other, journal: journal({ rule: 'rejoinFormer', oldId: id(7) }) }, /it is not moved/);
+    waits(
+      { ...other, journal: journal({ rule: 'rejoinFormer', oldId: id(7) }) },
+      /refusing to move.*cluster f000/,
+    );
   });
 });

@@ -46,7 +46,7 @@ describe('etcd down with its data intact', () => {
     const hidden = data({ kind: 'unknown', why: 'no access', wal: { kind: 'none' } });
     waits(
       observed({ ...stopped(), data: hidden, durations: { dataGone: 60_000 } }),
-      /does not mean that it is empty/,
+      /may still contain data/,
     );
     expect(conditions(observed({ data: hidden }))).not.toContain('dataGone');
     const plan = planHeal(observed({ data: hidden }));
@@ -66,19 +66,19 @@ describe('etcd down with its data intact', () => {
     const started = { step: { kind: 'startEtcd' }, why: expect.stringContaining('no other agent') };
 
     it('is started after five seconds where the others have a quorum', () => {
-      waits(alone(4_900), /asking the other agents.*none answers/);
+      waits(alone(4_900), /asking the other agents.*no agent is responding/);
       expect(planHeal(alone(5_000)).decision).toMatchObject(started);
     });
 
     it('waits five minutes where they have none: on an older disk it could take back what was acknowledged', () => {
-      waits(alone(299_000, { cluster: lost }), /none answers.*started all the same in 1 s/);
+      waits(alone(299_000, { cluster: lost }), /no agent is responding.*starting anyway in 1 s/);
       expect(planHeal(alone(300_000, { cluster: lost })).decision).toMatchObject(started);
     });
 
     it('says of each why it does not answer', () => {
       const { waiting } = planHeal(alone(1, { cluster: lost }));
       expect(waiting.at(-1)).toMatchObject({
-        reason: expect.stringContaining('no quorum is seen'),
+        reason: expect.stringContaining('no quorum is reachable'),
         evidence: { etcd0: expect.any(String), etcd1: expect.any(String) },
       });
     });
@@ -105,17 +105,17 @@ describe('etcd down with its data intact', () => {
     it('waits a minute where the silent ones may have been a quorum with it, while those that answer were away', () => {
       waits(
         some({ unasked: 59_000, someUnasked: 59_000 }, one),
-        /this node with etcd0, not heard yet; started all the same in 1 s/,
+        /waiting for etcd0, which.*starting anyway in 1 s/,
       );
       expect(planHeal(some({ unasked: 60_000, someUnasked: 60_000 }, one)).decision).toMatchObject({
         step: { kind: 'startEtcd' },
-        why: expect.stringContaining('etcd0 could not be asked for 60 s'),
+        why: expect.stringContaining('etcd0 could not be reached for 60 s'),
       });
     });
 
     it('waits that minute from the first answer on, and five in all', () => {
-      waits(some({ unasked: 240_000, someUnasked: 1_000 }, one), /all the same in 59 s/);
-      waits(some({ unasked: 299_000, someUnasked: 1_000 }, one), /all the same in 1 s/);
+      waits(some({ unasked: 240_000, someUnasked: 1_000 }, one), /anyway in 59 s/);
+      waits(some({ unasked: 299_000, someUnasked: 1_000 }, one), /anyway in 1 s/);
       expect(stepOf(some({ unasked: 300_000, someUnasked: 1_000 }, one))).toEqual({ kind: 'startEtcd' });
     });
 
@@ -123,7 +123,7 @@ describe('etcd down with its data intact', () => {
       expect(stepOf(some({}, [peer(0), peer(1)]))).toEqual({ kind: 'startEtcd' });
       const three = [peer(0), peer(1), peer(3), silent(4)];
       expect(stepOf(some({}, three))).toEqual({ kind: 'startEtcd' });
-      waits(some({}, [peer(0), peer(1), silent(3), silent(4)]), /this node with etcd3, etcd4, not heard/);
+      waits(some({}, [peer(0), peer(1), silent(3), silent(4)]), /waiting for etcd3, etcd4, which/);
     });
 
     it('does not count nodes that were removed for good', () => {
@@ -144,7 +144,7 @@ describe('etcd down with its data intact', () => {
     });
     waits(
       observed({ ...stopped(), disk, cluster: lost, peers: [] }),
-      /etcd would forget the rest.*a person must choose/,
+      /rejoinCorrupt: .*would discard.*operator must decide/,
     );
     expect(stepOf(observed({ ...stopped(), disk: checked({ damaged: true }) }))).toEqual({
       kind: 'startEtcd',
@@ -156,7 +156,7 @@ describe('etcd down with its data intact', () => {
     expect(stepOf(observed({ ...stopped(), disk }))).toEqual({ kind: 'beginRepair', oldId: id(2) });
     waits(
       observed({ ...stopped(), disk, cluster: { kind: 'unknown', why: 'no leader', answering: 1 } }),
-      /rolled back.*a person must choose/,
+      /rolled back.*operator must decide/,
     );
     // The operator may attach the correct disk in the meantime.
     const old = { ...disk, forMs: 61_000 };
@@ -167,17 +167,17 @@ describe('etcd down with its data intact', () => {
     [
       'stopped by hand a moment ago',
       { kind: 'inactive', stoppedCleanly: true, forMs: 10_000 },
-      /stopped by hand; started again in 50 s/,
+      /stopped manually.*again in 50 s/,
     ],
     ['disabled', { kind: 'inactive', enabled: 'no' }, /disabled/],
     ['masked', { kind: 'masked' }, /masked/],
-    ['started twice in vain', { failedStarts: 3, forMs: 1_000 }, /start 4 in 3 s/],
+    ['started twice in vain', { failedStarts: 3, forMs: 1_000 }, /attempt 4 in 3 s/],
   ])('%s is waited for', (_, service, reason) => {
     waits(observed({ ...stopped(service), disk: checked() }), reason);
   });
 
   it('on a host without the address of the cluster is not started', () => {
-    waits(observed({ ...stopped(), me: me({ addressHere: false }) }), /no address of this host/);
+    waits(observed({ ...stopped(), me: me({ addressHere: false }) }), /wrongAddress: .*10\.0\.0\.2/);
   });
 
   it('is not started by an etcd that skips a minor version', () => {
@@ -194,7 +194,7 @@ describe('etcd down with its data intact', () => {
       clusterId: 'dddddddddddddddd',
       memberId: id(2),
     } as unknown as ObservedState['data']['wal'];
-    waits(observed({ ...stopped(), data: data({ wal }) }), /of cluster dddd/);
+    waits(observed({ ...stopped(), data: data({ wal }) }), /foreignData: .*cluster dddd/);
   });
 
   it('that is a copy of another node is not started', () => {
@@ -219,7 +219,7 @@ describe('etcd that ends again and again', () => {
   const dying = stopped({ kind: 'restarting' });
 
   it('in a message of damaged data, three times, is replaced', () => {
-    waits(observed({ ...dying, exits: ends(2, 'walCrc') }), /2 of 3 starts ended/);
+    waits(observed({ ...dying, exits: ends(2, 'walCrc') }), /2 of 3 starts failed/);
     expect(stepOf(observed({ ...dying, exits: ends(3, 'walCrc') }))).toEqual({
       kind: 'beginRepair',
       oldId: id(2),
@@ -229,7 +229,7 @@ describe('etcd that ends again and again', () => {
   it('in words that nobody knows is replaced where its files were read and are damaged', () => {
     expect(planHeal(observed({ ...dying, exits: ends(3, 'foundDamaged') })).decision).toMatchObject({
       rule: 'rejoinCorrupt',
-      why: expect.stringContaining('words that are not known'),
+      why: expect.stringContaining('unrecognized error'),
     });
   });
 
@@ -253,19 +253,19 @@ describe('etcd that runs and does not answer', () => {
   it('is restarted after ten seconds, where the others have a quorum', () => {
     waits(observed(silentFor(5_000)), /restarted after 10 s/);
     expect(stepOf(observed(silentFor(11_000)))).toEqual({ kind: 'restartEtcd' });
-    waits(observed({ ...silentFor(11_000), cluster: cluster([0, 1, 2], [0]) }), /1 other voters/);
+    waits(observed({ ...silentFor(11_000), cluster: cluster([0, 1, 2], [0]) }), /1 of 3 voters/);
   });
 
   it('is not, while a peer sees it healthy: then the way to it is what is wrong', () => {
     const sights = [{ node: 'etcd2', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 }] as const;
     waits(
       observed({ ...silentFor(11_000), peers: [peer(0, { sights: [...sights] }), peer(1)] }),
-      /etcd0 sees it healthy/,
+      /etcd0 reports it as healthy/,
     );
   });
 
   it('is not, while it defragments', () => {
-    waits(observed({ ...silentFor(11_000), data: data({ busy: 'db.tmp.123' }) }), /at work on its database/);
+    waits(observed({ ...silentFor(11_000), data: data({ busy: 'db.tmp.123' }) }), /busy \(db\.tmp\.123\)/);
   });
 
   it('is given twice as long after each restart that was in vain: it may be reading a long log', () => {
@@ -275,7 +275,7 @@ describe('etcd that runs and does not answer', () => {
         service: { ...observed().service, vainRestarts, failedStarts: 9, upMs },
       });
     expect(stepOf(started(0, 61_000))).toEqual({ kind: 'restartEtcd' });
-    waits(started(1, 100_000), /left alone until it has run for 2 min/);
+    waits(started(1, 100_000), /until etcd has run for 2 min/);
     expect(stepOf(started(1, 121_000))).toEqual({ kind: 'restartEtcd' });
     waits(started(2, 121_000), /run for 4 min/);
     waits(started(20, 1_900_000), /run for 32 min/);
@@ -286,7 +286,7 @@ describe('etcd that runs and does not answer', () => {
     expect(
       stepOf(observed({ ...silentFor(11_000), service: { ...observed().service, upMs: 20_000 } })),
     ).toBeUndefined();
-    waits(observed({ ...silentFor(11_000), me: me({ ioPressure: 80 }) }), /waited for 80 %/);
+    waits(observed({ ...silentFor(11_000), me: me({ ioPressure: 80 }) }), /disk I\/O 80%/);
   });
 });
 
@@ -320,7 +320,7 @@ describe('an etcd that keeps crashing for a cause outside of its data', () => {
   ])('%s is told as %s, with its last words and the next start', (code, cause, text) => {
     const wait = waitOf(crashing({ exits: { corruptInARow: 0, code, text } }));
     expect(wait).toMatchObject({ rule: 'etcdCrashes', cause });
-    expect(wait?.reason).toBe(`etcd has ended 4 times in a row; next start in 8 s; its last words: ${text}`);
+    expect(wait?.reason).toBe(`etcd exited 4 times in a row; next start in 8 s; last log line: ${text}`);
   });
 
   it('and writes to a file, is told with the command that shows it', () => {

@@ -36,7 +36,7 @@ describe('data gone', () => {
   });
 
   it('that was seen a moment ago is watched first', () => {
-    waits(wiped({ durations: { dataGone: 300 } }), /no WAL for 0.3 s/);
+    waits(wiped({ durations: { dataGone: 300 } }), /missing for 0.3 s/);
   });
 
   it('on another file system waits for a person: it may be an unmounted volume', () => {
@@ -56,7 +56,7 @@ describe('data gone', () => {
       /paused until .* by ann: disk swap/,
     ],
     ['told to watch only', { policy: { ...observed().policy, mode: 'watch' } }, /mode is watch/],
-    ['just started', { watchedMs: 1_000 }, /watched for 1 s of 5 s/],
+    ['just started', { watchedMs: 1_000 }, /watched: .* 1 s \(5 s/],
     [
       'without a valid certificate',
       { me: me({ certificate: { usable: false, why: 'expired' } }) },
@@ -73,12 +73,8 @@ describe('data gone', () => {
       },
       /etcd3 \(learner\) is joining/,
     ],
-    [
-      'with one healthy voter left',
-      { cluster: cluster([0, 1, 2], [0]) },
-      /1 other voters of 3 healthy, 2 needed/,
-    ],
-    ['of two voters', { cluster: cluster([0, 2], [0]) }, /fewer than three/],
+    ['with one healthy voter left', { cluster: cluster([0, 1, 2], [0]) }, /quorum: 1 of 3 .* 2 needed/],
+    ['of two voters', { cluster: cluster([0, 2], [0]) }, /quorum: at least three/],
     [
       'after a repair that did not hold',
       {
@@ -90,7 +86,7 @@ describe('data gone', () => {
           },
         ],
       },
-      /did not hold; the next one in 40 s/,
+      /notFlapping: .*next repair in 40 s/,
     ],
   ])('on a node that is %s waits and says so', (_, change, reason) => {
     waits(wiped(change), reason);
@@ -103,7 +99,10 @@ describe('data gone', () => {
       startedMs: now - (minutes - 1) * 60_000 - 120_000,
       endedMs: now - (minutes - 1) * 60_000,
     }));
-    waits(wiped({ history, policy: { ...observed().policy, holdMs: 20 * 60_000 } }), /a person must look/);
+    waits(
+      wiped({ history, policy: { ...observed().policy, holdMs: 20 * 60_000 } }),
+      /notFlapping: .*operator must investigate/,
+    );
   });
 
   it('on five nodes, with one silent, is not removed where that one would keep it from being added again', () => {
@@ -125,7 +124,7 @@ describe('data gone', () => {
       vainRestarts: 0,
       hasAnswered: false,
     } as const;
-    waits(wiped({ service: byHand }), /stopped by hand, and its WAL is gone/);
+    waits(wiped({ service: byHand }), /stopped manually and its WAL is missing/);
   });
 
   it('held back by more than the cluster does not tell others that it is about to rejoin', () => {
@@ -158,7 +157,7 @@ describe('removed by other hands', () => {
   it('stays out where an operator wanted it, and its etcd is stopped', () => {
     const unwanted = { me: me({ unwantedBy: 'generation 9 does not want this node' }) };
     expect(stepOf(gone(unwanted))).toEqual({ kind: 'stopEtcd' });
-    waits(gone({ ...unwanted, service: stopped().service }), /that is wanted: generation 9/);
+    waits(gone({ ...unwanted, service: stopped().service }), /removed intentionally: generation 9/);
   });
 
   it('stays stopped without access to etcd once its peers have dropped it from the topology', () => {
@@ -168,7 +167,7 @@ describe('removed by other hands', () => {
       peers: [peer(0, { unwanted: [me({}).node] })],
     };
     expect(stepOf(observed(dropped))).toEqual({ kind: 'stopEtcd' });
-    waits(observed({ ...dropped, service: stopped().service }), /that is wanted/);
+    waits(observed({ ...dropped, service: stopped().service }), /removed intentionally/);
   });
 });
 
@@ -211,11 +210,11 @@ describe('keys that differ without an alarm', () => {
 
   it('replace the member that differs alone, and no other', () => {
     expect(stepOf(differing([2]))).toEqual({ kind: 'beginRepair', oldId: id(2) });
-    waits(differing([1]), /corruptAlarm: the keys of .*1 differ/);
+    waits(differing([1]), /corruptAlarm: the keys on .*1 differ/);
   });
 
   it('replace nobody without the others, or where no entry could be added again', () => {
-    waits(differing([2], { cluster: cluster([0, 1, 2], [0, 2]) }), /quorum: 1 other voters of 3 healthy/);
+    waits(differing([2], { cluster: cluster([0, 1, 2], [0, 2]) }), /quorum: 1 of 3/);
     const five = cluster([0, 1, 2, 3, 4], [0, 1, 2, 3]);
     waits(
       differing([2], { cluster: five, peers: [peer(0), peer(1), peer(3), silent(4)] }),
@@ -237,7 +236,7 @@ describe('a reinstalled host', () => {
     });
 
   it('takes the place of its former member once nobody sees that one alive', () => {
-    waits(fresh(3_000), /two hosts under one name/);
+    waits(fresh(3_000), /two hosts with the same name/);
     expect(stepOf(fresh(11_000))).toEqual({ kind: 'beginRepair', oldId: id(2) });
   });
 });

@@ -38,7 +38,7 @@ describe('the package manager of a host', () => {
     const choice = packageChoice({ osRelease: 'ID=debian\n', programs: packagePrograms, systemd: false });
     expect(choice).toMatchObject({
       kind: 'unavailable',
-      why: expect.stringContaining('systemd does not run'),
+      why: expect.stringContaining('needs systemd'),
     });
   });
 });
@@ -69,22 +69,22 @@ describe('the command lines', () => {
 
 describe('what a package manager complains of', () => {
   it.each([
-    ['E: Unable to locate package etcd-server', /repositories of this host have no etcd/],
-    ['Error: Unable to find a match: etcd', /repositories of this host have no etcd/],
-    ['No match for argument: etcd', /repositories of this host have no etcd/],
-    ['E: Failed to fetch http://x/y  Temporary failure resolving', /does not reach its repositories/],
-    ['Curl error (6): Could not resolve hostname', /does not reach its repositories/],
-    ["E: dpkg was interrupted, you must manually run 'dpkg --configure -a'", /cut short/],
+    ['E: Unable to locate package etcd-server', /no etcd package/],
+    ['Error: Unable to find a match: etcd', /no etcd package/],
+    ['No match for argument: etcd', /no etcd package/],
+    ['E: Failed to fetch http://x/y  Temporary failure resolving', /cannot reach its repositories/],
+    ['Curl error (6): Could not resolve hostname', /cannot reach its repositories/],
+    ["E: dpkg was interrupted, you must manually run 'dpkg --configure -a'", /interrupted/],
     ['E: Could not get lock /var/lib/dpkg/lock-frontend', /another package manager/],
     [
       'Public key for etcd-3.4.23-1.x86_64.rpm is not installed\nError: GPG check FAILED',
-      /does not have the key/,
+      /signing key is missing/,
     ],
     [
       'E: There were unauthenticated packages and -y was used without --allow-unauthenticated',
-      /does not have the key/,
+      /signing key is missing/,
     ],
-    ['Importing GPG key 0x1:\nCurl error (6): Could not resolve host', /does not reach its repositories/],
+    ['Importing GPG key 0x1:\nCurl error (6): Could not resolve host', /cannot reach its repositories/],
     // An excerpt from the repository settings that dnf prints when the signing key is missing.
     ['Problem repository: [baseos]\nip_resolve: whatever\n', /the package manager failed/],
     ['something else', /failed/],

@@ -26,7 +26,7 @@ const full = observed({
 
 it.each<[string, Partial<TrialFacts>, RegExp]>([
   ['repeated exits', { observed: crashing(2) }, /bad value/],
-  ['a member that serves no write', { failingMs: 600_000 }, /no write/],
+  ['a member that serves no write', { failingMs: 600_000 }, /not served a write/],
   ['an alarm after the quota was lowered', { observed: full, lowersQuota: true }, /NOSPACE/],
 ])('rolls back for %s', (_name, change, reason) => {
   expect(planRollback(facts(change))).toMatch(reason);

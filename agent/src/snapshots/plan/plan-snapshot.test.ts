@@ -25,21 +25,21 @@ const situation = (me: Candidate, peers: Candidate[], more: Partial<SnapshotSitu
 
 it.each<[string, SnapshotSituation, RegExp]>([
   ['a younger one of a peer', situation(node('b', 30), [node('a', 2)]), /the next is due in 4 h/],
-  ['none at all', situation(node('a', null), [node('b', null)]), /^take: there is none yet/],
+  ['none at all', situation(node('a', null), [node('b', null)]), /^take: no snapshot exists/],
   [
     'none at all, and another is before it',
     situation(node('b', null), [node('a', null)], { watchedMs: 11_000 }),
-    /turn of a;/,
+    /waiting for a to/,
   ],
   [
     'the oldest of all here',
     situation(node('c', 12), [node('a', 6.01), node('b', 9)]),
-    /^take: the newest is/,
+    /^take: the latest snapshot is/,
   ],
   [
     'a follower before it',
     situation(node('a', 12, { leads: true }), [node('b', 6.01)]),
-    /turn of b; this node steps in/,
+    /waiting for b to.*takes over/,
   ],
   ['a follower that did nothing', situation(node('a', 12, { leads: true }), [node('b', 6.2)]), /^take/],
   [
@@ -48,22 +48,26 @@ it.each<[string, SnapshotSituation, RegExp]>([
     /^take/,
   ],
   ['no peer that answers', situation(node('b', 6.01), []), /^take/],
-  ['an etcd that has lost touch', situation(node('a', 12, { eligible: false }), []), /no linearizable read/],
+  [
+    'an etcd that has lost touch',
+    situation(node('a', 12, { eligible: false }), []),
+    /cannot serve linearizable reads/,
+  ],
   [
     'too little room',
     situation(node('a', 12), [], { freeBytes: 2 * 1024 ** 3 }),
-    /^notable: 2\.00 GiB are free/,
+    /^notable: .* 2\.00 GiB free/,
   ],
   [
     'a failure a moment ago',
     situation(node('a', 12), [], { failures: 2, failedAgoMs: 50_000 }),
-    /made 2 min after/,
+    /retry delay is 2 min/,
   ],
   ['a failure long ago', situation(node('a', 12), [], { failures: 20, failedAgoMs: hourMs }), /^take/],
   [
     'an agent that has just begun',
     situation(node('a', null), [], { watchedMs: 5_000 }),
-    /has watched for 5 s/,
+    /observed the cluster for 5 s/,
   ],
 ])('with %s', (_what, given, said) => {
   const decision = planSnapshot(given);

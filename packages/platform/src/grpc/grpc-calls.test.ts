@@ -67,7 +67,7 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   [
     'half a message is none',
     answering(message(Buffer.alloc(99)).subarray(0, 50), ok),
-    /^14 UNAVAILABLE: .*not one/,
+    /^14 UNAVAILABLE: .*not a single/,
   ],
   [
     'a message without a status is none',
@@ -77,7 +77,7 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   [
     'more than any answer has is not collected',
     answering(message(Buffer.alloc(5_000_000)), ok),
-    /more than 4194304 bytes/,
+    /larger than 4194304 bytes/,
   ],
   ['a lost connection is told', (stream) => stream.session!.destroy(), /^14 UNAVAILABLE/],
   [

@@ -87,7 +87,7 @@ describe('a transient unit', () => {
 
   it.each([
     ['ActiveState=failed\nResult=exit-code\nExecMainStatus=100', '/usr/bin/x exited with 100'],
-    ['ActiveState=failed\nResult=timeout', '/usr/bin/x did not end in time'],
+    ['ActiveState=failed\nResult=timeout', '/usr/bin/x did not finish in time'],
     ['ActiveState=inactive', '/usr/bin/x was stopped'],
   ])('that ends as %j fails with the end of what it printed', async (state, why) => {
     const { units, unit } = systemd(['', state]);

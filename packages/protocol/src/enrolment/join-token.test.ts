@@ -56,7 +56,7 @@ describe('a join token', () => {
       why: expect.stringContaining('does not begin with etcd-agent-join-v1.'),
     });
     const broken = `${line.slice(0, 40)}\n${line.slice(40)}`;
-    expect(decodeToken(broken)).toMatchObject({ why: expect.stringContaining('white space') });
+    expect(decodeToken(broken)).toMatchObject({ why: expect.stringContaining('whitespace') });
     for (const text of [broken, line.slice(0, -1), `x${line}`, `${line}x`]) {
       expect(JSON.stringify(decodeToken(text))).not.toContain(line.slice(30, 50));
     }

@@ -131,7 +131,10 @@ describe('a call', () => {
     const call = caller.call('etcd.stop', {});
     far.send(encodeMessage({ kind: 'result', id: 1, result: { leaked: 'secret value' } }));
     const error = await call.catch((each: unknown) => each as Fault);
-    expect(error).toMatchObject({ kind: 'internal', message: expect.stringContaining('does not fit') });
+    expect(error).toMatchObject({
+      kind: 'internal',
+      message: expect.stringContaining('invalid response to'),
+    });
     expect((error as Fault).message).not.toContain('secret value');
   });
 
