@@ -74,7 +74,9 @@ const walls: readonly Wall[] = [
       mentions(
         /\.(lock|whileLocked|writeJson)\(|\bStateDir\.create|\bstate\.(write|append|remove|move|makeDirectory)\(/,
       )(source) ??
-      mentions(/\b(keep[A-Z]\w*|publish\w*|(note|change)Saved|(make|burn)Token)\(/)(source),
+      mentions(
+        /\b((save|store)[A-Z]\w*|publish\w*|(update|tryUpdate)SnapshotIndex|(create|delete)JoinToken)\(/,
+      )(source),
   },
   {
     name: 'only the runner says that nothing was changed',
@@ -213,7 +215,7 @@ it('sees a breach of each wall', () => {
     ['coordinator/src/extras/x.ts', ''],
     ['coordinator/src/operations/data/x.ts', 'process.stderr.write(text);'],
     ['coordinator/src/cli/commands/x.ts', 'state.whileLocked(purpose, run);'],
-    ['coordinator/src/cli/commands/x.ts', 'keepRecord(state, record);'],
+    ['coordinator/src/cli/commands/x.ts', 'saveClusterRecord(state, record);'],
     ['coordinator/src/cli/commands/x.ts', `import { audit } from '../../store/audit/audit.js';`],
     ['coordinator/src/cli/output/x.ts', `const note = 'nothing was changed';`],
     ['coordinator/src/store/state/x.ts', `import type { A } from '../../cluster/core/a.js';`],

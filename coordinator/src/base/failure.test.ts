@@ -44,19 +44,19 @@ describe('an error on the way to a node', () => {
       /host is down/,
     ],
     ['a silent host', new DialError('timeout', 'Opening handshake has timed out'), 5, /host is down/],
-    ['a certificate of nobody here', new DialError('tls', 'self-signed certificate'), 7, /in between/],
-    ['another node at its address', new DialError('identity', 'it is agent n1'), 7, /in between/],
+    ['a certificate of nobody here', new DialError('tls', 'self-signed certificate'), 7, /intercepted/],
+    ['another node at its address', new DialError('identity', 'it is agent n1'), 7, /intercepted/],
     [
       'a door closed to us',
       new DialError('refused', 'not of this agent CA', 401),
       7,
-      /not the one the agent was enrolled/,
+      /different state directory/,
     ],
     [
       'a clock that is two years behind',
       new DialError('refused', 'CERT_NOT_YET_VALID', 401, undefined, -63_072_000_000),
       7,
-      /by its clock they are not valid yet/,
+      /clock.*not yet valid/,
     ],
     ['a link that broke', new LinkError('closed', 'the link was closed'), 5, /went down/],
     ['a refusal', new Fault('refused', 'data is still there', 'move it'), 6, undefined],
@@ -108,7 +108,7 @@ describe('an error as it is shown', () => {
     const { text, exitCode } = showFailure(new TypeError('x is undefined'));
     expect(exitCode).toBe(1);
     expect(text).toBe(
-      'error: x is undefined\n  next:  run again with COORDINATOR_DEBUG=1 for the stack, and report it\n',
+      'error: x is undefined\n  next:  run again with COORDINATOR_DEBUG=1 to get a stack trace, and report the bug\n',
     );
   });
 });

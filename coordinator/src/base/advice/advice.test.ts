@@ -117,8 +117,8 @@ describe('what an agent waits for', () => {
     const log = 'tail -n 100 /srv/agent/etcd.log';
     const says = (evidence: Evidence) =>
       adviceOnWait({ rule: 'etcdCrashes', cause: 'startsFail', evidence }, about)?.next[0];
-    expect(says({ log })).toBe(`what etcd says: on etcd1: ${log}`);
-    expect(says({})).toBe('what etcd says: on etcd1: journalctl -u etcd -n 50');
+    expect(says({ log })).toBe(`check the etcd log on etcd1: ${log}`);
+    expect(says({})).toBe('check the etcd log on etcd1: journalctl -u etcd -n 50');
   });
 });
 

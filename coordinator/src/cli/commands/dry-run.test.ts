@@ -31,13 +31,13 @@ it('restore FILE --dry-run', async () => {
   const snapshot = { sha256: 'a'.repeat(64), bytes: 1, bumpRevision: 0 };
   const context = await whileUnderWay({ kind: 'restore', snapshot });
   await expect(restore(context, 'a.db', flags)).rejects.toMatchObject({
-    parts: { exit: 'refused', what: expect.stringContaining('a restore has not ended') },
+    parts: { exit: 'refused', what: expect.stringContaining('a restore has not finished') },
   });
 });
 
 it('restore undo --dry-run', async () => {
   const context = await whileUnderWay({ kind: 'undo', of: randomUUID() });
   await expect(restoreUndo(context, flags)).rejects.toMatchObject({
-    parts: { exit: 'refused', what: expect.stringContaining('the undoing of a restore has not ended') },
+    parts: { exit: 'refused', what: expect.stringContaining('the rollback of a restore has not finished') },
   });
 });

@@ -9,7 +9,7 @@ const events: AgentEvent[] = [
 it('a node whose newest event is a wait waits only while its agent says so: that the reason has passed is no event', () => {
   const waiting = [{ rule: 'startEtcd', cause: 'masked', reason: 'etcd is masked' }];
   expect(waitingNotes('etcd1', { events, waiting })).toEqual([
-    expect.stringMatching(/^etcd1 waits: etcd.service is masked .*; next: coordinator explain etcd1$/),
+    expect.stringMatching(/^etcd1 is waiting: etcd.service is masked .*; next: coordinator explain etcd1$/),
   ]);
   expect(waitingNotes('etcd1', { events, waiting: [] })).toEqual([]);
 });

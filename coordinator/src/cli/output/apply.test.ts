@@ -3,10 +3,10 @@ import { expect, it } from 'vitest';
 import { quorumNotes } from './apply.js';
 
 it.each([
-  [3, 3, ['a'], ['while one member restarts, no other may fail']],
-  [5, 5, ['a'], ['while one member restarts, 1 other may fail']],
-  [3, 5, [], ['members: 3 -> 5; then 2 of them may fail']],
-  [1, 2, [], ['members: 1 -> 2; then none of them may fail']],
+  [3, 3, ['a'], ['additional member failures tolerated during each restart: 0']],
+  [5, 5, ['a'], ['additional member failures tolerated during each restart: 1']],
+  [3, 5, [], ['members: 3 -> 5; member failures tolerated afterwards: 2']],
+  [1, 2, [], ['members: 1 -> 2; member failures tolerated afterwards: 0']],
   [3, 3, [], []],
   [0, 0, [], []],
 ])('%s members, then %s, restarted %j', (before, after, restarts, notes) => {

@@ -7,6 +7,8 @@ const end = { deleted: 1, left: 2, transactions: 1, longestMs: 1, interrupted: t
 
 it('what stands behind a command is a comment: pasted with it, it names no more prefixes to delete', () => {
   const { notes } = deletedView([], saved, end, { command: 'coordinator data delete /x', seconds: 1 });
-  expect(notes?.[0]).toBe('next: coordinator data delete /x   # goes on with what is left');
-  expect(undoNotes(saved)[0]).toMatch(/^undo: coordinator restore '\/srv\/ann'\\''s\.db' {3}# all data /);
+  expect(notes?.[0]).toBe('next: coordinator data delete /x   # deletes the remaining keys');
+  expect(undoNotes(saved)[0]).toMatch(
+    /^undo: coordinator restore '\/srv\/ann'\\''s\.db' {3}# restores all data /,
+  );
 });

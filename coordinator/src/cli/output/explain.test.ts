@@ -59,15 +59,15 @@ describe('a node that waits to be repaired', () => {
   const shown = text({}, { waiting, seen, view: peerView('n2', { etcd: 'down', etcdForMs: 12_000 }) });
 
   it('tells what it sees and what the others see', () => {
-    expect(shown).toContain('etcd is down for 12s');
+    expect(shown).toContain('etcd state: down for 12s');
     expect(shown).toContain('no WAL in /var/lib/etcd');
     expect(shown).toContain('n1    etcd down 12s');
-    expect(shown).toContain('etcd of n2: down 12s, as everybody sees it');
+    expect(shown).toContain('etcd on n2: down for 12s according to all peers');
   });
 
   it('tells what it waits for, with the numbers', () => {
     expect(shown).toContain(
-      'waits (rejoinDataGone): no WAL; quorum: 1 of 3 voters healthy [healthy=1 needed=2]',
+      'waiting (rejoinDataGone): no WAL; quorum: 1 of 3 voters healthy [healthy=1 needed=2]',
     );
   });
 });
@@ -83,7 +83,7 @@ it('a repair under way is told with its stage, both ids and how long', () => {
   };
   const shown = text({}, { repair });
   expect(shown).toContain(
-    `repair under way (rejoinDataGone): joining ${'a'.repeat(16)} -> ${'b'.repeat(16)} for 45s`,
+    `repair in progress (rejoinDataGone): joining ${'a'.repeat(16)} -> ${'b'.repeat(16)} for 45s`,
   );
   expect(shown).toContain('coordinator events --node n2 --follow');
 });
@@ -93,15 +93,15 @@ describe('a node whose agent is silent', () => {
 
   it('is told from what the others see, and nothing is done to it for that', () => {
     const shown = text({ own: silent, views: others({ agent: 'silent', agentForMs: 40_000 }) });
-    expect(shown).toContain('no answer: connect ECONNREFUSED');
-    expect(shown).toContain('agent silent 40s');
-    expect(shown).toContain('no automatic action: the agent of this node is unreachable');
+    expect(shown).toContain('no response: connect ECONNREFUSED');
+    expect(shown).toContain('agent unreachable 40s');
+    expect(shown).toContain("no automatic action: this node's agent is unreachable");
     expect(shown).toContain('coordinator token n2 --replace');
     expect(shown).toContain('coordinator member remove n2');
   });
 
   it('and nobody else answers either, says so', () => {
-    expect(text({ own: silent, views: [] })).toContain('no other agent answers');
+    expect(text({ own: silent, views: [] })).toContain('no other agent is responding');
   });
 });
 
@@ -146,7 +146,7 @@ describe('what a person can do', () => {
       'where its repairs do not hold: the way out',
       {},
       { waiting: flapping },
-      'raise repairsPerDayMax, under healing: in the topology, then coordinator apply -f FILE',
+      'raise healing.repairsPerDayMax in the topology, then coordinator apply -f FILE',
     ],
   ])('%s', (_name, change, status, line) => {
     expect(text(change, status)).toContain(line);
@@ -176,7 +176,7 @@ describe('what a person can do', () => {
   it('is nothing where all is well', () => {
     const shown = text({ views: others({ etcd: 'healthy' }) });
     expect(shown).not.toContain('What you can do');
-    expect(shown).toContain('nothing is to be done');
+    expect(shown).toContain('no action needed');
   });
 
   it.each<[string, Partial<ExplainInputs>, Partial<HealStatus>]>([
@@ -184,14 +184,14 @@ describe('what a person can do', () => {
     ['others see its etcd silent', {}, {}],
   ])('is not "nothing" while %s', (_what, change, status) => {
     const shown = text(change, status);
-    expect(shown).not.toContain('nothing is to be done');
-    expect(shown).toContain('nothing by its agent, which sees a healthy etcd');
+    expect(shown).not.toContain('no action needed');
+    expect(shown).toContain('agent reports that etcd is healthy');
   });
 
   it('is never "nothing" while etcd does not serve', () => {
     const shown = text({}, { view: peerView('n2', { etcd: 'down', etcdForMs: 3_000 }) });
-    expect(shown).not.toContain('nothing is to be done');
-    expect(shown).toContain('nothing yet: etcd is down for 3s');
+    expect(shown).not.toContain('no action needed');
+    expect(shown).toContain('no action yet: etcd has been down for 3s');
   });
 });
 
@@ -217,11 +217,11 @@ it('the table of all nodes has a row for those that do not answer, and a line fo
     ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKED BY'],
     ['n0', 'heal', 'healthy', 'until 2026-01-01T01:00:00.000Z', '-', '1', '0'],
     ['n1', 'heal', 'healthy', '-', '-', '0', '1'],
-    ['n2', 'no answer', '-', '-', '-', '-', '-'],
+    ['n2', 'no response', '-', '-', '-', '-', '-'],
   ]);
   expect(shown.slice(5)).toEqual([
     'n0 is paused by ann@admin1: disk swap',
-    'n1 waits (rejoinDataGone): no WAL; quorum: 1 of 3 voters healthy [healthy=1 needed=2]',
+    'n1 waiting (rejoinDataGone): no WAL; quorum: 1 of 3 voters healthy [healthy=1 needed=2]',
   ]);
 });
 

@@ -23,9 +23,9 @@ test('the etcd of a node that was removed on purpose is no trouble', () => {
       failedWrites: [],
       trust: { tlsFailures: [], stale: [] },
     } as unknown as ClusterStatus);
-  expect(page([])).toContain('etcd of n2: down 60s');
-  expect(page(['n2'])).not.toContain('etcd of n2');
-  expect(page(['n2'])).toContain('removed on purpose: n2');
+  expect(page([])).toContain('etcd on n2: down for 60s');
+  expect(page(['n2'])).not.toContain('etcd on n2');
+  expect(page(['n2'])).toContain('removed by an operator: n2');
 });
 
 test.each([

@@ -8,19 +8,19 @@ const words = (kind: AgentEvent['kind'], message: string) =>
 
 it('a decision is told with its reason, and its end not again', () => {
   expect(words('decided', 'beginRepair: the WAL that was in the data dir is gone')).toBe(
-    'takes its member out of the cluster and in again: the WAL that was in the data dir is gone',
+    'replacing the member: the WAL that was in the data dir is gone',
   );
   expect(words('done', 'beginRepair')).toBeUndefined();
 });
 
 it('a step of the repair is told when it is done, and not when it is decided', () => {
   expect(words('decided', 'removeMember: quorum: 2 other voters of 3 healthy, 2 needed')).toBeUndefined();
-  expect(words('done', 'removeMember')).toBe('the old entry is out of the member list');
+  expect(words('done', 'removeMember')).toBe('removed the old member entry');
 });
 
 it('what fails and what is waited for is told as it was written down', () => {
-  expect(words('failed', 'addMember: unhealthy cluster')).toBe('tries again: addMember: unhealthy cluster');
+  expect(words('failed', 'addMember: unhealthy cluster')).toBe('retrying: addMember: unhealthy cluster');
   expect(words('waiting', 'stopped by hand: started again in 9 s')).toBe(
-    'waits: stopped by hand: started again in 9 s',
+    'waiting: stopped by hand: started again in 9 s',
   );
 });

@@ -65,7 +65,7 @@ function withoutState(text: string): string[] {
   const spelled = new RegExp(`\\bcoordinator (${commandsUsingState.join('|')})\\b`);
   // Lock descriptions and stored commands are not meant to be pasted.
   const isOther =
-    /\.(?:lock|whileLocked)\(|StateDir\.create\(|(?:change|note)Saved\(|^export const \w+Command = |^\s*(\/\/|\/?\*)/;
+    /\.(?:lock|whileLocked)\(|StateDir\.create\(|(?:update|tryUpdate)SnapshotIndex\(|^export const \w+Command = |^\s*(\/\/|\/?\*)/;
   return text.split('\n').filter((line) => spelled.test(line) && !isOther.test(line));
 }
 

@@ -37,7 +37,7 @@ export async function collect(cluster: Cluster): Promise<Collected> {
   };
   const topology = (await cluster.state.text('cluster.yaml')) ?? '';
   const files: readonly BundledFile[] = [
-    { path: 'versions.json', what: 'coordinator and agent versions', text: json(versions) },
+    { path: 'versions.json', what: 'versions of the coordinator and agents', text: json(versions) },
     {
       path: 'status.json',
       what: 'health of the cluster, members, agents and certificates',

@@ -95,5 +95,5 @@ describe('the specs of any valid topology', () => {
 
 it('a node without a certificate stops the specs of all: nobody may be trusted unnamed', () => {
   const inputs = inputsOf({ name: 'c', nodes: [{ name: 'a', address: '10.0.0.1' }] });
-  expect(() => memberSpecs({ ...inputs, certificates: new Map() }, 1)).toThrow('no certificate of a');
+  expect(() => memberSpecs({ ...inputs, certificates: new Map() }, 1)).toThrow('no certificate for a');
 });

@@ -118,6 +118,6 @@ describe('following', () => {
       },
     });
     expect(seqs(printed)).toEqual([2, 3, 4]);
-    expect(remarks).toEqual(['n0 does not answer: the link closed', 'n0 answers again']);
+    expect(remarks).toEqual(['n0 is not responding: the link closed', 'n0 is responding again']);
   });
 });

@@ -20,7 +20,7 @@ it('an agent that does not know a parameter is to be upgraded', () => {
 
 it.each([
   [403, /^coordinator token n0/],
-  [401, /^use the state directory that it belongs to/],
+  [401, /^use the state directory that manages this cluster/],
 ])('status %i has its next step, whatever the agent says with it', (status, next) => {
   const { parts } = nodeFailure(nodeAddress!, new DialError('refused', 'in words of tomorrow', status));
   expect(parts).toMatchObject({ exit: 'identity', next: expect.stringMatching(next) });

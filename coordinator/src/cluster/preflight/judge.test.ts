@@ -114,8 +114,8 @@ describe('the preflight', () => {
       node: 'n1',
       check: 'etcd',
       result: 'fail',
-      message: 'there is no /opt/etcd',
-      next: 'install etcd there, or put etcd: { install: ... } into your copy of the topology (coordinator template shows how), then coordinator apply -f FILE',
+      message: '/opt/etcd does not exist',
+      next: expect.stringMatching(/etcd: \{ install: .*coordinator apply -f FILE$/),
     });
   });
 
@@ -190,7 +190,7 @@ describe('the preflight', () => {
       ['n0', 'n2'].map((node) => [
         node,
         'warn',
-        'an upgrade of etcd is under way: when all members are healthy, 3.5.30 there too',
+        'an etcd upgrade is in progress: once all members are healthy, upgrade this node to 3.5.30 too',
       ]),
     );
   });
@@ -209,7 +209,7 @@ describe('the preflight', () => {
           node: 'n1',
           check: `port-${door}`,
           result: 'fail',
-          message: `10.0.0.11 port ${number} is taken by another program`,
+          message: `10.0.0.11 port ${number} is in use by another process`,
           next: `on n1: ss -ltnp sport = :${number}`,
         },
       ]);
@@ -271,7 +271,7 @@ describe('the preflight', () => {
     const disk = (freeBytes: number, fsyncMsMedian = 1) =>
       troubles({ facts: { disk: { kind: 'measured', freeBytes, fsyncMsMedian, fsyncMsMax: 50 } } });
     expect(disk(10 * 1024 ** 2)).toMatchObject([
-      { check: 'disk-free', result: 'fail', next: 'make room under /var/lib/etcd/default.etcd' },
+      { check: 'disk-free', result: 'fail', next: 'free up disk space for /var/lib/etcd/default.etcd' },
     ]);
     expect(disk(1024 ** 3)).toMatchObject([{ check: 'disk-free', result: 'warn' }]);
     expect(disk(50 * 1024 ** 3, 30)).toMatchObject([{ check: 'disk-fsync', result: 'warn' }]);
@@ -280,7 +280,7 @@ describe('the preflight', () => {
         check: 'disk-free',
         result: 'fail',
         message: 'no space left on device',
-        next: 'make room under /var/lib/etcd/default.etcd',
+        next: 'free up disk space for /var/lib/etcd/default.etcd',
       },
     ]);
     // Prefer the agent's advice if its own systemd unit blocks access to the directory.
@@ -308,7 +308,7 @@ describe('the preflight', () => {
     const [finding] = troubles({
       facts: { disk: { kind: 'measured', freeBytes: 10 * 1024 ** 2, fsyncMsMedian: 1, fsyncMsMax: 1 } },
     });
-    expect(finding!.message).toBe('10.0 MiB free: etcd needs at least 256 MiB to begin');
+    expect(finding!.message).toBe('10.0 MiB free: etcd needs at least 256 MiB to start');
   });
 
   it('fails a door that another node cannot reach, with the way it failed', () => {
@@ -324,7 +324,7 @@ describe('the preflight', () => {
         node: 'n1',
         check: 'reach-peer',
         result: 'fail',
-        message: 'does not reach n2 (10.0.0.12 port 2380): no answer in 3000 ms',
+        message: 'cannot reach n2 (10.0.0.12 port 2380): no answer in 3000 ms',
         next: 'open the port in the firewalls between the hosts',
       },
     ]);
@@ -339,7 +339,7 @@ describe('the preflight', () => {
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'n1', check: 'source-address', result: 'fail' });
     expect(finding!.message).toBe(
-      'n0 sees it come from 10.9.9.9; n2 sees it come from 10.9.9.9, but its certificate names 10.0.0.11',
+      "n0 sees this node connect from 10.9.9.9; n2 sees this node connect from 10.9.9.9, but the node's certificate only covers 10.0.0.11",
     );
   });
 
@@ -374,7 +374,7 @@ describe('the preflight', () => {
 
   it('fails a missing account of etcd', () => {
     expect(troubles({ facts: { account: { kind: 'missing', name: 'etcd' } } })).toMatchObject([
-      { check: 'account', result: 'fail', message: 'there is no user etcd' },
+      { check: 'account', result: 'fail', message: 'user etcd does not exist' },
     ]);
   });
 
@@ -449,7 +449,7 @@ it('keys that agents do not compare by themselves are warned of once, with the w
     expect.objectContaining({
       node: nodeAddresses[0]!.name,
       result: 'warn',
-      message: expect.stringContaining('its database has 3.0 GiB'),
+      message: expect.stringContaining('database is 3.0 GiB'),
       next: expect.stringContaining('hashkv'),
     }),
   ]);

@@ -59,7 +59,7 @@ describe('an etcd that is down', () => {
 
   it('is told as what everybody sees', () => {
     expect(reachabilityProblems(names, rows)).toEqual([
-      'etcd of n2: down 12s, as everybody sees it: look at n2',
+      'etcd on n2: down for 12s according to all peers; check n2',
     ]);
   });
 });
@@ -68,11 +68,11 @@ describe('a network that is broken one way', () => {
   it('is told as what only one node does not see', () => {
     const rows = reachabilityRows(views({ 'n0>n2': { ...down, agent: 'silent', agentForMs: 40_000 } }));
     expect(reachabilityTable(names, rows).split('\n')[1]).toBe(
-      'n0    ok  ok  etcd down 12s, agent silent 40s',
+      'n0    ok  ok  etcd down 12s, agent unreachable 40s',
     );
     expect(reachabilityProblems(names, rows)).toEqual([
-      'etcd of n2: down 12s, as only n0 sees it; n1 sees it well: look at the network between n0 and n2',
-      'agent of n2: silent 40s, as only n0 sees it; n1 sees it well: look at the network between n0 and n2',
+      'etcd on n2: down for 12s according to n0, but n1 reports it as healthy; check the network between n0 and n2',
+      'agent on n2: unreachable for 40s according to n0, but n1 reports it as healthy; check the network between n0 and n2',
     ]);
   });
 });
@@ -83,8 +83,8 @@ describe('a host that is gone', () => {
     const rows = reachabilityRows(views({ 'n0>n2': gone, 'n1>n2': gone }).slice(0, 2));
     expect(reachabilityTable(names, rows).split('\n').at(-1)).toBe('n2    -   -   -');
     expect(reachabilityProblems(names, rows)).toEqual([
-      'etcd of n2: down 12s, as everybody sees it: look at n2',
-      'agent of n2: silent 5m, as everybody sees it: look at n2',
+      'etcd on n2: down for 12s according to all peers; check n2',
+      'agent on n2: unreachable for 5m according to all peers; check n2',
     ]);
   });
 });

@@ -45,7 +45,7 @@ export function reachabilityProblems(names: readonly string[], rows: readonly Re
       .filter((row) => row.agent !== 'unknown')
       .map((row) => ({
         by: row.by,
-        trouble: row.agent === 'up' ? '' : 'silent',
+        trouble: row.agent === 'up' ? '' : 'unreachable',
         forMs: row.agentForMs,
       }));
     return [...disagreement(node, `etcd on ${node}`, etcd), ...disagreement(node, `agent on ${node}`, agent)];

@@ -50,7 +50,7 @@ describe('the members found', () => {
 
   it('may have another id once the cluster can have healed, and not in a first start', () => {
     expect(() => assertMembers(view(repaired), record)).not.toThrow();
-    expect(() => assertMembers(view(repaired), first)).toThrow('not the one that was to begin');
+    expect(() => assertMembers(view(repaired), first)).toThrow('does not match the cluster record');
   });
 
   it.each<[string, (members: Member[]) => Member[], RegExp]>([
@@ -59,7 +59,7 @@ describe('the members found', () => {
     [
       'one has not started',
       (all) => [{ ...all[0]!, name: '', started: false }, ...all.slice(1)],
-      /without a name https:\/\/10\.0\.0\.10:2380 \(unstarted\)/,
+      /unnamed https:\/\/10\.0\.0\.10:2380 \(unstarted\)/,
     ],
     [
       'one has other peer URLs',

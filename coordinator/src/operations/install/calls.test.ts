@@ -65,7 +65,7 @@ it.each([
   '\\',
   '',
 ])('a word that a shell would read something into is not sent: %j', (word) => {
-  expect(() => checkedRemoteArgs(['echo', word])).toThrow('plain word');
+  expect(() => checkedRemoteArgs(['echo', word])).toThrow('unsafe argument');
 });
 
 it('every call asks nobody, and the options of the operator come before ours', () => {

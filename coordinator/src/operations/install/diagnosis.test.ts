@@ -9,8 +9,8 @@ const nodeAddress = nodeAddressesOf(parseTopology(threeNodes, 'c.yaml', () => ''
 
 it('a unit that does not run, with the last of its log', () => {
   const { parts } = diagnose(nodeAddress, 'unit failed\nlog the configuration has problems\n', true);
-  expect(parts).toMatchObject({ exit: 'unreachable', what: expect.stringContaining('its unit is failed') });
-  expect(parts.where).toContain('its log: the configuration has problems');
+  expect(parts).toMatchObject({ exit: 'unreachable', what: expect.stringContaining('unit state is failed') });
+  expect(parts.where).toContain('agent log: the configuration has problems');
 });
 
 it('a firewall on the host, with its own command for the three ports', () => {

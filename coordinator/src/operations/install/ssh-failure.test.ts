@@ -9,47 +9,47 @@ it.each([
   [
     'No ED25519 host key is known for 10.0.0.1 and you have requested strict checking.\nHost key verification failed.\n',
     'identity',
-    'not known here',
+    'host key of n0 is unknown',
     'fingerprint',
   ],
   [
     '@ WARNING: REMOTE HOST IDENTIFICATION HAS CHANGED! @\nHost key verification failed.\n',
     'identity',
-    'not the known one',
+    'host key of n0 has changed',
     'ssh-keygen -R',
   ],
   [
     'ann@10.0.0.1: Permission denied (publickey,password).\n',
     'identity',
-    'does not let this account in',
+    'authentication to n0 failed',
     'ssh-add',
   ],
   [
     'ssh: connect to host 10.0.0.1 port 22: Connection refused\n',
     'unreachable',
-    'cannot be reached by ssh',
-    'is sshd running',
+    'unreachable over ssh',
+    'sshd is running',
   ],
   [
     'ssh: connect to host 10.0.0.1 port 22: Connection timed out\n',
     'unreachable',
-    'cannot be reached by ssh',
+    'unreachable over ssh',
     'ssh -F f 10.0.0.1',
   ],
   [
     'ssh: Could not resolve hostname n0: Name or service not known\n',
     'unreachable',
-    'is not known',
+    'cannot resolve',
     '--host n0=',
   ],
-  ['Connection to 10.0.0.1 closed by remote host.\n', 'unreachable', 'was cut', 'again'],
+  ['Connection to 10.0.0.1 closed by remote host.\n', 'unreachable', 'was lost', 'again'],
   [
     'channel 0: open failed: connect failed: Connection refused\nstdio forwarding failed\nConnection closed by UNKNOWN port 65535\n',
     'unreachable',
-    'cannot be reached by ssh',
+    'unreachable over ssh',
     'sshd',
   ],
-  ['Timeout, server 10.0.0.1 not responding.\n', 'unreachable', 'was cut', 'again'],
+  ['Timeout, server 10.0.0.1 not responding.\n', 'unreachable', 'was lost', 'again'],
 ])('%s', (stderr, exit, what, next) => {
   const failure = sshFailure(n0, 'ssh', said(stderr));
   expect(failure?.parts).toMatchObject({
@@ -60,9 +60,9 @@ it.each([
 });
 
 it.each([
-  ['scp: Connection closed\n', 'unreachable', 'was cut'],
-  ['scp: write remote "/var/tmp/x": Failure\n', 'failed', 'cannot be written'],
-  ['scp: Received message too long 1416392805\n', 'failed', 'does not take files'],
+  ['scp: Connection closed\n', 'unreachable', 'was lost'],
+  ['scp: write remote "/var/tmp/x": Failure\n', 'failed', 'cannot write'],
+  ['scp: Received message too long 1416392805\n', 'failed', 'cannot copy files'],
 ])('scp: %s', (stderr, exit, what) => {
   const failure = sshFailure(n0, 'scp', said(stderr, 1));
   expect(failure?.parts).toMatchObject({ exit, what: expect.stringContaining(what) });
@@ -82,5 +82,5 @@ it('a machine without ssh is told what to install, and the way without it', () =
     stderr: '',
   });
   expect(failure?.parts.next).toContain('openssh-client');
-  expect(failure?.parts.next).toContain('the same command with --manual');
+  expect(failure?.parts.next).toContain('rerun with --manual');
 });

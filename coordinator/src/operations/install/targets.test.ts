@@ -29,7 +29,7 @@ it('an unknown node is named', () => {
 it('host keys cannot be left unchecked', () => {
   expect(checkedSshOptions(['Port=2222', 'StrictHostKeyChecking=accept-new'])).toHaveLength(2);
   for (const option of ['StrictHostKeyChecking=no', 'stricthostkeychecking off']) {
-    expect(() => checkedSshOptions([option])).toThrow('always checked');
+    expect(() => checkedSshOptions([option])).toThrow('cannot be disabled');
   }
   expect(() => checkedSshOptions(['Port'])).toThrow('KEY=VALUE');
 });

@@ -70,7 +70,7 @@ describe('a repair', () => {
   it('that never begins has failed after half a minute, with what it waits for', async () => {
     const waiting = [{ rule: 'replaceMember', reason: 'paused', evidence: { healthy: 1 } }];
     const { end, seconds } = await after([status({ waiting })]);
-    expect(end).toEqual({ kind: 'failed', why: 'waits (replaceMember): paused [healthy=1]' });
+    expect(end).toEqual({ kind: 'failed', why: 'waiting (replaceMember): paused [healthy=1]' });
     expect(seconds).toBe(30);
   });
 

@@ -140,7 +140,7 @@ describe('where the link broke after the removal was asked for', () => {
     expect(await unwanted()).toEqual(['n2']);
     const { table, notes, exit } = removalView(outcome);
     expect([table?.split('\n')[0], exit]).toEqual([
-      expect.stringMatching(/^whether member .* of n2 is removed is not known$/),
+      expect.stringMatching(/^cannot determine whether member .* of n2 was removed$/),
       'failed',
     ]);
     expect(notes?.at(-1)).toMatch(/^next: coordinator member list; .*coordinator member remove n2/);

@@ -54,13 +54,13 @@ async function replace(answers: Parameters<typeof fakeLink>[1], unwanted: string
 }
 
 it('marks a removed node as wanted before it requests the repair', async () => {
-  const steps = [{ step: 'mark the node as wanted again' }, { step: 'request the repair' }];
+  const steps = [{ step: 'allow the removed node to rejoin' }, { step: 'request the repair' }];
   expect(await replace({})).toMatchObject([{ nodes: ['n2'], outcome: 'ok', steps }]);
 });
 
 it('fails if the node cannot be notified', async () => {
   expect(await replace({ 'spec.apply': broken })).toMatchObject([
-    { outcome: 'failed', why: expect.stringContaining('n2 was not told') },
+    { outcome: 'failed', why: expect.stringContaining('cannot notify n2') },
   ]);
 });
 

@@ -46,7 +46,7 @@ it('one look is enough where a voter is well', async () => {
 it('an election is waited for, and that is said', async () => {
   const { healthy, looks, notes } = await seen([[], [], ['n1']]);
   expect([healthy, looks]).toEqual([['n1'], 3]);
-  expect(notes[0]).toMatch(/no voter answers .* up to 10 s/);
+  expect(notes[0]).toMatch(/no voter .* up to 10 s/);
 });
 
 it('the member that is to be changed is nobody to ask', async () => {

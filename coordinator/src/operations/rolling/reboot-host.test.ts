@@ -41,14 +41,14 @@ test('a host is back when its agent has started anew and its member is healthy',
 });
 
 test.each([
-  ['never goes down', [[0, 'first']], /has not gone down/, 182],
+  ['never goes down', [[0, 'first']], /did not shut down/, 182],
   [
     'never comes back',
     [
       [0, 'first'],
       [20, undefined],
     ],
-    /its agent does not answer/,
+    /agent is not responding/,
     1_200,
   ],
   [

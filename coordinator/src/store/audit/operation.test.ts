@@ -58,7 +58,7 @@ it('one that was cut short is unfinished and names the command that goes on; the
   const list = await auditList(context, noFlags);
   expect(list.table).toContain('unfinished');
   expect(list.notes!.join('\n')).toMatch(
-    /restore \([0-9a-f]{8}\) was begun and did not end; next: coordinator restore --resume/,
+    /restore \([0-9a-f]{8}\) has not finished; next: coordinator restore --resume/,
   );
   const second = await beginOperation(state, { ...begin, id: first.id, before: { revision: '1' } });
   await second.step('place n0', async () => {});
@@ -114,5 +114,5 @@ it('a torn line is named and left out; the next one is read', async () => {
 
 it('an id that is not there, or the beginning of several, is not guessed', async () => {
   const { context } = await setUp();
-  await expect(auditShow(context, '99999')).rejects.toThrow('no operation 99999 is recorded');
+  await expect(auditShow(context, '99999')).rejects.toThrow('no operation 99999');
 });

@@ -147,7 +147,7 @@ describe('a CA in the state', () => {
 
   it('with the key of another CA is not used', async () => {
     await state.write(original.get('peer-ca-key.pem')!, 'ca', 'etcd-root-ca-key.pem');
-    await expectFailure(/key and certificate do not belong together/);
+    await expectFailure(/key does not match the certificate/);
   });
 
   it('that is a leaf is not used', async () => {
@@ -165,7 +165,7 @@ describe('a CA in the state', () => {
     });
     await state.write(leaf, 'ca', 'etcd-root-ca.pem');
     await state.write(key, 'ca', 'etcd-root-ca-key.pem');
-    await expectFailure(/is no CA certificate/);
+    await expectFailure(/is not a CA certificate/);
   });
 
   it('that has expired says when, and that the clock may be wrong', async () => {
@@ -175,7 +175,7 @@ describe('a CA in the state', () => {
   });
 
   it('that is not valid yet blames the clock', async () => {
-    await expectFailure(/it is valid from /, new Date(now.getTime() - yearMs));
+    await expectFailure(/not valid until /, new Date(now.getTime() - yearMs));
   });
 });
 

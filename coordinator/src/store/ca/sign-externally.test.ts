@@ -43,13 +43,13 @@ it('a program that hangs is ended with everything that it has started', async ()
   await expect.poll(pid, { timeout: 60_000 }).toBeGreaterThan(0);
   vi.advanceTimersByTime(timeoutMs);
   vi.useRealTimers();
-  await expect(signing).rejects.toThrow('no certificate etcd0-server: sh has not answered within 300 s');
+  await expect(signing).rejects.toThrow('etcd0-server: sh timed out after 300 s');
   await expect.poll(() => processIdentity(pid()), { timeout: 60_000 }).toMatchObject({ kind: 'gone' });
 });
 
 it('one that is not there, or says nothing, is named', async () => {
   await expect(answer(['/no/such/program'])).rejects.toThrow('/no/such/program cannot be run');
-  await expect(answer(['true'])).rejects.toThrow('true answers with another certificate');
+  await expect(answer(['true'])).rejects.toThrow('true returned an unusable certificate');
 });
 
 const dayMs = 24 * 3_600_000;
@@ -107,7 +107,7 @@ it('says that the cert file lacks the intermediate', async () => {
 it.each([
   ['issued by "Previous"', () => signedBy(previous)],
   ['issued by "Retired"', () => signedBy(retired)],
-  ['for another key', async () => signedBy(current, {}, await newRequest())],
+  ['for a different key', async () => signedBy(current, {}, await newRequest())],
   ['due for renewal', () => signedBy(current, { now: earlier })],
   ['still includes localhost', () => signedBy(current, { hosts: ['localhost'] })],
 ])('requests again if the stored answer is stale: %s', async (why, stale) => {
@@ -119,5 +119,5 @@ it.each([
 
 it('fails if the answer to the current request is wrong', async () => {
   const { directory } = signers(await signedBy(current, { usages: ['server auth'] }));
-  await expect(signExternally(directory, rotating, asked)).rejects.toThrow('not for "client auth"');
+  await expect(signExternally(directory, rotating, asked)).rejects.toThrow('not valid for "client auth"');
 });

@@ -49,7 +49,7 @@ describe('a sealed state', () => {
     const { exitCode, parts } = await failure(unseal(sealed, `${passphrase} `, 'f'));
     expect(exitCode).toBe(7);
     expect(parts).toMatchObject({
-      what: 'f cannot be opened',
+      what: 'f cannot be decrypted',
       cause: 'the passphrase is wrong, or the file was altered',
     });
     expect(parts.next).toBeDefined();
@@ -79,7 +79,7 @@ describe('a sealed state', () => {
     for (const text of ['', '{}', 'PK\u0003\u0004', sealed.slice(0, 200)]) {
       const { exitCode, parts } = await failure(unseal(text, passphrase, 'f'));
       expect(exitCode).toBe(2);
-      expect(parts.what).toBe('f is no exported state');
+      expect(parts.what).toBe('f is not a state export');
       expect(parts.next).toBeDefined();
     }
   });

@@ -65,7 +65,7 @@ describe('a state directory', () => {
     await writeFile(join(dir, 'cluster.yaml'), 'name: c1\n');
     await mkdir(join(dir, 'ca'));
     const { exitCode, parts } = await failure(StateDir.create(dir, 'test'));
-    expect([exitCode, parts.what]).toEqual([6, `${dir} already holds the state of a cluster`]);
+    expect([exitCode, parts.what]).toEqual([6, `${dir} already contains cluster state`]);
   });
 
   it('that is a file is refused', async () => {

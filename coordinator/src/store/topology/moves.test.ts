@@ -39,8 +39,8 @@ it('another address moves etcd, another name only takes a certificate, another a
 it('two nodes do not swap their places, and a free one is nobody’s', () => {
   const swapped = before.replace('10.0.0.1', 'x').replace('10.0.0.2', '10.0.0.1').replace('x', '10.0.0.2');
   expect(moveAddressConflicts(addresses(before), moved(swapped))).toEqual([
-    'a would get a place that b has now',
-    'b would get a place that a has now',
+    'a would move to an address and port that b currently uses',
+    'b would move to an address and port that a currently uses',
   ]);
   expect(moveAddressConflicts(addresses(before), moved(before.replace('10.0.0.1', '10.0.0.9')))).toEqual([]);
 });

@@ -67,17 +67,17 @@ describe('a topology', () => {
     [
       'an address that is no host',
       nodes('{ name: a, address: 0.0.0.0 }'),
-      'c.yaml:3: nodes[0].address "0.0.0.0" is no address of one host',
+      'c.yaml:3: nodes[0].address "0.0.0.0" is not a unicast address',
     ],
     [
       'an unseen character in a subject',
       `${threeNodes.split('pki:')[0]}pki: { names: [{ C: DE, O: Grö\u200bße }] }\n`,
-      'c.yaml:6: pki.names[0].O "Grö\\u200bße" has the character U+200B, which cannot be seen: delete it and type the text around it again',
+      'c.yaml:6: pki.names[0].O "Grö\\u200bße" contains the invisible character U+200B; delete the value and retype it',
     ],
-    ['no nodes in the list', 'name: c1\nnodes: []\n', 'c.yaml:2: nodes names no node'],
+    ['no nodes in the list', 'name: c1\nnodes: []\n', 'c.yaml:2: nodes must list at least one node'],
     ['nodes without a value', 'name: c1\nnodes:\n', 'c.yaml:2: nodes must be a list, not null'],
     ['no nodes at all', 'name: c1\n', 'c.yaml:1: nodes is required'],
-    ['a key twice', 'name: c1\nname: c2\n', 'c.yaml:2: the key name is there twice'],
+    ['a key twice', 'name: c1\nname: c2\n', 'c.yaml:2: duplicate key name'],
     [
       'a name twice',
       nodes(
@@ -126,7 +126,7 @@ describe('a topology', () => {
       '{ name: b, address: 10.0.0.1, agentPort: 3400, clientPort: 3379, peerPort: 3380 }',
     );
     expect(problems(text)).toEqual([
-      'c.yaml:4: nodes[1] has the data dir of a on the same host: give it a dataDir',
+      'c.yaml:4: nodes[1] uses the same data directory as a on the same host: set a different dataDir',
     ]);
   });
 
@@ -163,7 +163,7 @@ describe('a topology', () => {
       {
         where: 'c.yaml:2',
         path: 'nodes',
-        message: '2 voters tolerate 0 failures, as 1 would: use an odd number',
+        message: '2 voters tolerate 0 failures, the same as 1: use an odd number',
       },
     ]);
   });
@@ -184,18 +184,18 @@ describe('a topology', () => {
     const { text, exitCode } = showFailure(caught(() => readTopology('/nowhere/c.yaml')));
     expect(exitCode).toBe(2);
     expect(text).toBe(
-      'error: cannot read /nowhere/c.yaml: there is no such file\n' +
+      'error: cannot read /nowhere/c.yaml: no such file\n' +
         '  next:  coordinator template > cluster.yaml, then edit it\n',
     );
   });
 
-  it("as the template prints it is valid, and has the runbook's certificates", () => {
+  it('as the template prints it is valid, and has the documented CA settings', () => {
     const { topology, warnings } = parse(topologyTemplate);
     expect(warnings).toEqual([]);
     expect(topology.pkiSettings.ca).toEqual({
       subject: {
         CN: 'etcd-root-ca',
-        names: [{ C: 'CN', ST: 'Beijing', L: 'Beijing', O: 'etcd', OU: 'etcd Security' }],
+        names: [{ O: 'etcd' }],
       },
       key: { algo: 'rsa', size: 4096 },
       // Twice the certificate lifetime.
@@ -227,7 +227,7 @@ describe('cfssl files that a topology names', () => {
 
   it('are not silently joined with keys that say something else', () => {
     expect(problems(named('{ csr: a.json, key: { algo: ecdsa, size: 256 } }'), { 'a.json': csr })).toEqual([
-      'c.yaml:6: pki.key is also in the cfssl files named here: keep one of the two',
+      'c.yaml:6: pki.key is also set by the referenced cfssl files: use one or the other',
     ]);
   });
 
@@ -235,7 +235,7 @@ describe('cfssl files that a topology names', () => {
     const { warnings, topology } = parse(named('{ csr: a.json }'), { 'a.json': csr });
     expect(topology.pkiSettings.leaf.names).toEqual([{ C: 'DE', O: 'x' }]);
     expect(warnings.map(({ message }) => message)).toEqual([
-      'hosts of a.json that no node has are not certified: elsewhere.example (add names to the dns of a node, and addresses to its ips)',
+      "hosts in a.json that do not belong to any node are ignored: elsewhere.example (to include them, add them to a node's dns or ips)",
     ]);
   });
 
@@ -251,7 +251,7 @@ describe('cfssl files that a topology names', () => {
       default: { expiry: '8760h' },
       profiles: { kubernetes: { expiry: '87600h', usages: both } },
     };
-    const said = 'certificates are made by its profile kubernetes';
+    const said = 'certificates are issued with profile kubernetes';
     expect(profiled('{ config: p.json }', one)).toEqual(['87600h', said]);
     expect(profiled('{ config: p.json }', { profiles: one.profiles })).toEqual(['87600h', said]);
   });
@@ -264,7 +264,7 @@ describe('cfssl files that a topology names', () => {
     };
     expect(profiled('{ config: p.json }', { default: { expiry: '168h' }, profiles })).toEqual([
       '3h',
-      'certificates are made by its profile peer',
+      'certificates are issued with profile peer',
     ]);
   });
 
@@ -278,17 +278,17 @@ describe('cfssl files that a topology names', () => {
     const signing = { default: { expiry: '8760h' }, profiles };
     const told = (pki: string) => problems(named(pki), policy(signing));
     expect(told('{ config: p.json }')).toEqual([
-      'c.yaml:6: pki.config has 3 profiles: choose one for etcd with profile: peer or www',
+      'c.yaml:6: pki.config has 3 profiles: set pki.profile to peer or www',
     ]);
     expect(told('{ config: p.json, profile: server }')).toEqual([
       'c.yaml:6: pki.profile server lacks "client auth": etcd needs both',
     ]);
     expect(told('{ config: p.json, profile: peeer }')).toEqual([
-      'c.yaml:6: pki.profile peeer is no profile of that file, which has default, server, peer, www',
+      'c.yaml:6: pki.profile peeer is not a profile in pki.config (available: default, server, peer, www)',
     ]);
     expect(profiled('{ config: p.json, profile: peer }', signing)).toEqual(['2h']);
     expect(problems(named('{ profile: peer }'))).toEqual([
-      'c.yaml:6: pki.profile names a profile of the file under config, and there is none',
+      'c.yaml:6: pki.profile requires pki.config to be set',
     ]);
   });
 
@@ -298,7 +298,7 @@ describe('cfssl files that a topology names', () => {
     for (const profiles of [{ server }, { server, peer }])
       expect(profiled('{ config: p.json }', { profiles })).toEqual([
         '8760h',
-        expect.stringContaining("by cfssl's own default"),
+        expect.stringContaining("cfssl's default lifetime of 8760h"),
       ]);
     expect(profiled('{ config: p.json, profile: peer }', { profiles: { server, peer } })).toEqual(['2h']);
   });
@@ -310,7 +310,7 @@ describe('cfssl files that a topology names', () => {
     expect([long.topology.pkiSettings.ca.expiry, long.warnings]).toEqual(['876000h', []]);
     expect(parse(text, ca('')).topology.pkiSettings.ca.expiry).toBe('175200h');
     expect(parse(text, ca('43800h')).warnings.map(({ message }) => message)).toEqual([
-      'ca.expiry of ca.json is 43800h, shorter than the 87600h of what the CA signs: certificates end with their CA',
+      'ca.expiry in ca.json is 43800h, shorter than the certificate lifetime of 87600h: certificates will expire with their CA',
     ]);
   });
 
@@ -319,7 +319,7 @@ describe('cfssl files that a topology names', () => {
       signing: { default: { expiry: '8760h', usages: ['signing', 'server auth'] } },
     });
     expect(problems(named('{ config: p.json }'), { 'p.json': config })).toEqual([
-      'c.yaml:6: pki.config its default profile lacks "client auth": etcd needs both',
+      'c.yaml:6: pki.config default profile lacks "client auth": etcd needs both',
     ]);
   });
 });

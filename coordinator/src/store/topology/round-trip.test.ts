@@ -62,7 +62,7 @@ const mutations: Readonly<Record<string, Mutation>> = {
     },
   },
   'a relative data dir': {
-    path: /\.dataDir "etcd" is no path here/,
+    path: /\.dataDir "etcd" is not a valid path/,
     change: ({ nodes }, pick) => {
       nodes[pick % nodes.length]!.dataDir = 'etcd';
     },
@@ -92,7 +92,7 @@ const mutations: Readonly<Record<string, Mutation>> = {
     },
   },
   'a wait without a unit': {
-    path: /healing\.orphan "900" is no duration such as/,
+    path: /healing\.orphan "900" is not a valid duration/,
     change: (topology) => {
       topology.healing = { orphan: '900' };
     },
@@ -110,7 +110,7 @@ const mutations: Readonly<Record<string, Mutation>> = {
     },
   },
   'an unseen character in a subject': {
-    path: /pki\.names\[0\]\.O .* cannot be seen/,
+    path: /pki\.names\[0\]\.O .* invisible character/,
     change: (topology) => {
       topology.pki = { names: [{ O: '北京\u200b' }] };
     },

@@ -15,7 +15,7 @@ export const hostRefusals = {
   noSystemd: () => ({ next: 'on hosts without systemd, start the agent manually: etcd-agent run' }),
   hostTooOld: () => ({ next: 'upgrade the host' }),
   noPackageManager: () => ({
-    next: "install the agent manually: see install.md in /usr/share/doc/etcd-coordinator or the source tree's docs directory",
+    next: "install the agent manually: see install.md in the source tree's docs directory or in /usr/share/doc/etcd-coordinator",
   }),
   noPackages: () => ({
     next: `${coordinator()} install --package FILE.deb --package FILE.rpm, or use --repo if the hosts have a repository that provides etcd-agent`,

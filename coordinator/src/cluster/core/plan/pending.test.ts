@@ -6,8 +6,8 @@ const nothing = { settings: [], trust: false, program: false };
 
 it('what waits is named', () => {
   const all = { settings: ['ETCD_SNAPSHOT_COUNT'], trust: true, program: true };
-  expect(pendingText(all)).toBe('ETCD_SNAPSHOT_COUNT, another CA, another etcd program');
-  expect(pendingText({ ...nothing, program: true, etcd: '3.5.30' })).toBe('another etcd program (3.5.30)');
+  expect(pendingText(all)).toBe('ETCD_SNAPSHOT_COUNT, the updated CA bundle, the new etcd binary');
+  expect(pendingText({ ...nothing, program: true, etcd: '3.5.30' })).toBe('the new etcd binary (3.5.30)');
 });
 
 it('another minor version is an upgrade, a patch release is none, and what nobody tells is none', () => {

@@ -305,7 +305,7 @@ it('a finished cluster whose node has lost its data is left to the agent there',
   );
   const plan = planBootstrap(healthy(3, { nodes }));
   expect(plan.kind === 'refuse' && plan.refusals.map(({ next }) => next)).toEqual([
-    'its agent repairs it, without a bootstrap; what it waits for: coordinator explain n2',
+    expect.stringMatching(/without a bootstrap.*coordinator explain n2$/),
   ]);
 });
 
@@ -426,7 +426,7 @@ describe('a bootstrap of', () => {
       linked(snapshotOf(nodeAddress, record, index === 2 ? {} : fresh), nodeAddress),
     );
     expect(refusals(situation(nodes, { record: undefined }))).toEqual([
-      'n2 has a member spec (generation 3) of a bootstrap that this state does not know',
+      'n2 has a member spec (generation 3) from a bootstrap that is not recorded in this state directory',
     ]);
   });
 
@@ -434,7 +434,7 @@ describe('a bootstrap of', () => {
     const record = recordOf(nodeAddresses(4).slice(1), false);
     const [only, ...more] = refusals(healthy(3, { record }));
     expect(more).toEqual([]);
-    expect(only).toContain('the topology has other members or peer URLs');
+    expect(only).toContain('members or peer URLs in the topology differ');
   });
 
   it('an unfinished one given up moves its data aside and begins with a new token', () => {
@@ -462,6 +462,6 @@ describe('a bootstrap of', () => {
   });
 
   it('a finished one refuses to be given up, and says what that would do', () => {
-    expect(refusals(healthy(3, { reset: true }))[0]).toContain('would take a living cluster apart');
+    expect(refusals(healthy(3, { reset: true }))[0]).toContain('would destroy a live cluster');
   });
 });

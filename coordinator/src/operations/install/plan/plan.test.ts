@@ -128,12 +128,12 @@ describe('the token', () => {
 });
 
 it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
-  ['another processor', { machine: 'riscv64' }, /is a riscv64.*for x86_64/, /--package/],
+  ['another processor', { machine: 'riscv64' }, /is riscv64.*for x86_64/, /--package/],
   ['no systemd', { systemd: undefined }, /PID 1/, /etcd-agent run/],
-  ['an old systemd', { systemd: 219 }, /systemd 219; 239/, /upgrade/],
+  ['an old systemd', { systemd: 219 }, /systemd 219; version 239/, /upgrade/],
   ['an old glibc', { glibc: '2.17' }, /glibc 2\.17.*2\.28/, /upgrade/],
   ['another C library', { glibc: undefined }, /no glibc/, /upgrade/],
-  ['no package manager', { programs: ['rpm'] }, /neither apt-get nor dnf nor yum/, /by hand/],
+  ['no package manager', { programs: ['rpm'] }, /no supported package manager/, /manually/],
   [
     'no package of its kind',
     { ...rocky, programs: ['dpkg', 'apt-get'], os: rocky.os, machine: 'aarch64' },
@@ -143,13 +143,13 @@ it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
   [
     'no sudo',
     { root: { kind: 'none', user: 'ann', said: '' } },
-    /ann is not root there.*no sudo/,
-    /--user root, .*the same command with --manual/,
+    /ann is not root.*sudo is not installed/,
+    /--user root, .*--manual/,
   ],
   [
     'a sudo that wants a password',
     { root: { kind: 'none', user: 'ann', said: 'sudo: a password is required' } },
-    /password of ann/,
+    /password for ann/,
     /NOPASSWD/,
   ],
   [
@@ -167,13 +167,13 @@ it.each<[string, Partial<HostProbe>, RegExp, RegExp]>([
   [
     'an agent of another cluster',
     { status: { kind: 'known', identity: { cluster: 'other', node: 'n0' }, joinToken: undefined } },
-    /n0 of cluster other/,
+    /n0 in cluster other/,
     /right host/,
   ],
   [
     'another node',
     { status: { kind: 'known', identity: { cluster: 'c', node: 'n1' }, joinToken: undefined } },
-    /n1 of cluster c/,
+    /n1 in cluster c/,
     /right host/,
   ],
 ])('refuses a host with %s, and says what to do', (_, probe, what, next) => {

@@ -78,9 +78,9 @@ it('why sudo refuses is kept in its own words', () => {
 });
 
 it.each([
-  ['', 'no shell'],
-  ['This account is not available.\n', 'no shell'],
-  [printed.slice(0, printed.indexOf('probe end')), 'cut short'],
+  ['', 'did not run'],
+  ['This account is not available.\n', 'did not run'],
+  [printed.slice(0, printed.indexOf('probe end')), 'truncated'],
 ])('what is no whole answer is not believed', (text, why) => {
   expect(parseProbe(text)).toMatchObject({ kind: 'unreadable', why: expect.stringContaining(why) });
 });

@@ -56,7 +56,7 @@ it.each<[string, ClusterState, RegExp]>([
   [
     'one joins',
     sight(three, { listed: [...whole.listed.slice(0, 2), { ...whole.listed[2]!, role: 'learner' }] }),
-    /etcd2 is joining/,
+    /etcd2 is still joining/,
   ],
   [
     'one has not started',
@@ -66,10 +66,10 @@ it.each<[string, ClusterState, RegExp]>([
   [
     'one is nobody of ours',
     sight(three, { listed: [...whole.listed, { ...whole.listed[0]!, id: memberId('9') }] }),
-    /no node of the topology/,
+    /not in the topology/,
   ],
   ['data may differ', sight(three, { alarms: [{ memberId: memberId('0'), type: 'CORRUPT' }] }), /CORRUPT/],
-  ['nobody leads', sight(three.map((each) => ({ ...each, isLeader: false }))), /no member leads/],
+  ['nobody leads', sight(three.map((each) => ({ ...each, isLeader: false }))), /no leader/],
   [
     'one lags',
     sight([three[0]!, three[1]!, member('etcd2', { appliedIndex: '90000' })]),
@@ -150,7 +150,7 @@ it('CORRUPT stays active while hashes differ, or one is not told', () => {
   expect(corruptReasons([hash('a', 1), hash('b', 2)])).toEqual([expect.stringContaining('differ')]);
   expect(corruptReasons([hash('a', 1), hash('b', 1, '6')])).toEqual([expect.stringContaining('differ')]);
   expect(corruptReasons([hash('a', 1), hash('b', undefined)])).toEqual([
-    expect.stringContaining('b tells no hash'),
+    expect.stringContaining('cannot get the keyspace hash from b'),
   ]);
   // Mixed versions, as during an upgrade.
   const newer = (value: number) => hash('c', value, '5', '3.6.17');
@@ -159,7 +159,7 @@ it('CORRUPT stays active while hashes differ, or one is not told', () => {
     expect.stringContaining('run etcd 3.5.30 and 3.6.17'),
   ]);
   expect(corruptReasons([hash('a', 1), hash('b', 2), newer(3)])).toEqual([
-    expect.stringContaining('the hashes of the keys differ'),
+    expect.stringContaining('hashes differ'),
   ]);
 });
 

@@ -59,7 +59,7 @@ it('an unreachable node that keeps its address is left out', () => {
 it.each<[string, ReaddressFacts]>([
   ['cannot reach etcd0', facts([silentNode(0), stopped(1), stopped(2)])],
   ['has a quorum', facts([node(0, 3, { healthy: true }), stopped(1), stopped(2)])],
-  ['no majority', facts([node(0, 3, 'wiped'), stopped(1), silentNode(2)])],
+  ['too few voters', facts([node(0, 3, 'wiped'), stopped(1), silentNode(2)])],
   ['cannot be rebuilt', facts(intact, 1_000)],
   ['other settings', { ...facts(intact), changes: [{ path: 'etcd.snapshotCount', before: 1, after: 2 }] }],
   [

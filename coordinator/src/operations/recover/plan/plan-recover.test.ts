@@ -145,7 +145,7 @@ describe('the recommended survivor', () => {
       ]),
     );
     expect(plan.recommended.survivor.node).toBe('etcd1');
-    expect(plan.reason).toContain('(95, etcd0 90)');
+    expect(plan.reason).toContain('(95, compared with 90 on etcd0)');
   });
 
   it('is one whose log goes further, by term first, and then one that runs, where all know as much', () => {
@@ -271,34 +271,34 @@ describe('the screen', () => {
       ),
     );
     expect(recoveryScreen('prod', plan)).toMatchInlineSnapshot(`
-      "Cluster prod has no quorum, and no majority of its 5 voters has its data.
+      "Cluster prod has no quorum, and too few of its 5 voters have data to form one.
 
       NODE   ETCD     REVISION  COMMITTED  LOG ENDS AT   LOG WRITTEN               COMPLETE UNTIL
       etcd0  runs     150       160        162 (term 2)  2026-01-31T10:00:00.000Z  2026-01-31T10:00:00.000Z
       etcd1  stopped  >= 146    158        158 (term 2)  2026-01-31T10:00:00.000Z  2026-01-31T10:00:00.000Z
       etcd2: there is no WAL in /var/lib/etcd
-      etcd3: given up: etcd3 (10.0.0.13:2400) does not answer
-      etcd4: given up: etcd4 (10.0.0.14:2400) does not answer; its etcd runs
+      etcd3: abandoned: etcd3 (10.0.0.13:2400) does not answer
+      etcd4: abandoned: etcd4 (10.0.0.14:2400) does not answer; etcd is still running
 
-      Recommended: etcd0: it knows of more committed entries than any other (160, etcd1 158), and so has all that they have.
+      Recommended: etcd0: it has the highest commit index (160, compared with 158 on etcd1), so it has all of the other survivors' committed entries.
 
-      Going on from etcd0:
-        - Everything acknowledged before 2026-01-31T10:00:00.000Z (clock of etcd0) is kept. Everything acknowledged after that may be lost; how much that is cannot be known.
-        - At least 10 entries of the log are lost: the agent of etcd0 has seen member a000000000000004 at entry 170, and etcd0 knows of 160.
-        - 2 entries at the end of its log were never confirmed to etcd0 and will not be kept, though some may have been acknowledged.
-        - etcd3, etcd4 cannot be a quorum; whoever reaches nothing else reads old data there, until its agent is back.
-        - etcd runs on etcd4: stop it first.
+      If you recover from etcd0:
+        - All writes acknowledged before 2026-01-31T10:00:00.000Z (etcd0's clock) are kept. An unknown number of later writes may be lost.
+        - At least 10 entries in the log will be lost: the agent on etcd0 saw member a000000000000004 at index 170, but etcd0 has only committed up to 160.
+        - 2 entries at the end of the log on etcd0 were never marked as committed and will be discarded. This may include acknowledged writes.
+        - etcd3, etcd4 cannot form a quorum, but clients that connect only there may read stale data until the agent is back.
+        - etcd is still running on etcd4: stop it first.
 
-      What will be done:
-        1. start etcd on etcd1, so that the end of its log is in what is saved
-        2. save a snapshot of etcd0, etcd1 to this host, each into a file of its own
-        3. try the one of etcd0 on every node that takes part
-        4. move all data of etcd0, etcd1, etcd2 aside; nothing is deleted
-        5. restore that snapshot on etcd0, etcd1, etcd2, as a cluster with a new id
-        6. start them, and compare them
-      Another survivor: --from etcd1
-      etcd3, etcd4: joins again by itself when its agent is back.
-      Members in the beginning: etcd0, etcd1, etcd2."
+      Steps:
+        1. start etcd on etcd1 so that the snapshot includes the latest log entries
+        2. save a snapshot of etcd0, etcd1 to this host, one file per node
+        3. test the snapshot of etcd0 on every participating node
+        4. move all data on etcd0, etcd1, etcd2 aside; nothing is deleted
+        5. restore that snapshot on etcd0, etcd1, etcd2 with a new cluster ID
+        6. start all members and compare their keys
+      To use another survivor: --from etcd1
+      etcd3, etcd4: will rejoin automatically once back online.
+      Initial members: etcd0, etcd1, etcd2."
     `);
   });
 });

@@ -46,21 +46,19 @@ describe('a restore', () => {
   });
 
   it('says what each member has beyond the snapshot, and of whom nobody knows', () => {
-    expect(restores(facts()).losses).toEqual(
-      [
-        'the snapshot has 7 keys at revision 100',
-        'etcd0 is at revision 120: the 20 newest revisions are lost',
-        'etcd1 is at revision 120: the 20 newest revisions are lost',
-        'etcd2 does not answer: what it has beyond the snapshot is not known, and is lost',
-      ].map((line) => line.replace('etcd2 does', 'etcd of etcd2 does')),
-    );
+    expect(restores(facts()).losses).toEqual([
+      'the snapshot has 7 keys at revision 100',
+      'etcd0 is at revision 120: the 20 newest revisions will be lost',
+      'etcd1 is at revision 120: the 20 newest revisions will be lost',
+      'etcd is not responding on etcd2: any changes there that are newer than the snapshot will be lost',
+    ]);
   });
 
   it('warns where members only have to be started, and not where data is gone, or a majority answers', () => {
     const down = linked('etcd1', { revision: undefined });
     const warns = (...nodes: NodeFacts[]) => restores(facts({ nodes })).warnings.join();
     const wiped = linked('etcd2', { revision: undefined, data: { kind: 'none' } });
-    expect(warns(linked('etcd0'), down, wiped)).toMatch(/^etcd1: the data is there.*recover --dry-run/);
+    expect(warns(linked('etcd0'), down, wiped)).toMatch(/^etcd1: .*data still exists.*recover --dry-run/);
     expect(warns(linked('etcd0', { revision: undefined, data: { kind: 'none' } }), down, wiped)).toBe('');
     expect(warns(linked('etcd0'), down, linked('etcd2'))).toBe('');
   });
@@ -70,14 +68,14 @@ describe('a restore', () => {
     expect(refuses(replaced(silent))).toMatch(/^no route to etcd2 -> .*--without etcd2/);
     const plan = restores(replaced(silent, { without: ['etcd2'] }));
     expect(plan.nodes).toEqual(['etcd0', 'etcd1']);
-    expect(plan.steps.at(-1)).toBe('etcd2 rejoins by itself when it is back');
-    expect(plan.warnings.join()).toMatch(/a cluster of 2 cannot lose a member/);
+    expect(plan.steps.at(-1)).toBe('etcd2 rejoins automatically when it is back online');
+    expect(plan.warnings.join()).toMatch(/2-member cluster cannot tolerate/);
   });
 
   it('warns that a majority which is left out may go on acknowledging writes', () => {
     const plan = restores(facts({ without: ['etcd1', 'etcd2'] }));
-    expect(plan.warnings.join()).toMatch(/are a majority: .*may go on acknowledging writes/);
-    expect(refuses(facts({ without: ['etcd0', 'etcd1', 'etcd2'] }))).toMatch(/no node is left/);
+    expect(plan.warnings.join()).toMatch(/are a majority: .*may keep acknowledging writes/);
+    expect(refuses(facts({ without: ['etcd0', 'etcd1', 'etcd2'] }))).toMatch(/all nodes are excluded/);
   });
 
   it('leaves out whom an operator has removed', () => {
@@ -95,19 +93,19 @@ describe('a restore', () => {
       linked('etcd2', { fileSystem: 'other' }),
       /unmounted volume -> .*accept-disk etcd2/s,
     ],
-    ['no room', linked('etcd2', { freeBytes: GiB }), /1\.00 GiB free .* takes 1\.13 GiB/],
+    ['no room', linked('etcd2', { freeBytes: GiB }), /1\.00 GiB free .* needs 1\.13 GiB/],
     [
       'an agent that was never told what to run',
       linked('etcd2', { generation: 0 }),
-      /no member spec -> coordinator bootstrap/,
+      /no member spec .* -> coordinator bootstrap/,
     ],
   ])('is refused over %s', (_what, node, words) => {
-    expect(refuses(replaced(node)).replace(' yet: it was enrolled and never configured', '')).toMatch(words);
+    expect(refuses(replaced(node))).toMatch(words);
   });
 
   it('of a bare copy of a database has to be asked for', () => {
     const snapshot = { ...facts().snapshot, seal: 'none' as const };
-    expect(refuses(facts({ snapshot }))).toMatch(/no SHA-256 at its end.*--skip-hash-check/);
+    expect(refuses(facts({ snapshot }))).toMatch(/no SHA-256 checksum.*--skip-hash-check/);
     expect(restores(facts({ snapshot, allowNoChecksum: true })).nodes).toHaveLength(3);
   });
 
@@ -118,16 +116,14 @@ describe('a restore', () => {
     expect(raised.warnings.join()).not.toMatch(/goes back/);
     expect(restores(facts({ snapshot, bumpRevision: 0 }))).toMatchObject({
       goesBack: true,
-      warnings: [
-        expect.stringMatching(/goes back from 120 to 100 \(leave --bump-revision out.*keys of Kubernetes/),
-      ],
+      warnings: [expect.stringMatching(/goes back from 120 to 100 \(omit --bump-revision.*Kubernetes data/)],
     });
     expect(restores(facts({ canBump: false }))).toMatchObject({
       bumpRevision: 0,
       goesBack: true,
-      warnings: [expect.stringMatching(/this etcd cannot raise it.*stop Kubernetes' API servers, Patroni/)],
+      warnings: [expect.stringMatching(/raising it requires etcd.*stop Kubernetes API servers, Patroni/)],
     });
-    expect(refuses(facts({ bumpRevision: 5, canBump: false }))).toMatch(/leave --bump-revision out/);
+    expect(refuses(facts({ bumpRevision: 5, canBump: false }))).toMatch(/omit --bump-revision/);
   });
 
   it('of an old snapshot once more loses what was written, and not what the first has skipped', () => {
@@ -135,7 +131,7 @@ describe('a restore', () => {
     const now = String(billion + 670);
     const revisions = { highest: now, raises: [{ from: '100', to: String(billion + 100) }] };
     const again = restores(replaced(linked('etcd2', { revision: now }), { revisions }));
-    expect(again.losses.at(-1)).toBe(`etcd2 is at revision ${now}: the 570 newest revisions are lost`);
+    expect(again.losses.at(-1)).toBe(`etcd2 is at revision ${now}: the 570 newest revisions will be lost`);
     expect(100 + again.bumpRevision).toBeGreaterThan(Number(now));
   });
 });

@@ -48,7 +48,9 @@ describe('taking a restore back', () => {
   it('is refused where what was moved aside is gone on too many nodes for a quorum', () => {
     const gone = [node('etcd1', { quarantined: null }), node('etcd2', { quarantined: null })];
     const plan = planUndo(facts([whole[0]!, ...gone]));
-    expect(plan.kind === 'refuse' && plan.refusals[0]!.what).toMatch(/on 1 of its 3 nodes, and 2 are needed/);
+    expect(plan.kind === 'refuse' && plan.refusals[0]!.what).toMatch(
+      /on 1 of its 3 nodes, but a quorum requires 2/,
+    );
   });
 
   it('does not count what a repair had begun, which may have no vote', () => {
@@ -56,7 +58,7 @@ describe('taking a restore back', () => {
     expect(planUndo(facts([begun, ...whole.slice(1)]))).toMatchObject({ kind: 'undo', dataNodes: names });
     const plan = planUndo(facts([begun, whole[1]!, node('etcd2', { quarantined: null })]));
     expect(plan.kind === 'refuse' && plan.refusals[0]!.what).toMatch(
-      /on 1 of its 3 nodes \(etcd0 was being repaired, and may have no vote\), and 2 are needed/,
+      /on 1 of its 3 nodes \(excluding etcd0, .*unfinished repair\), but a quorum requires 2/,
     );
   });
 
@@ -75,7 +77,7 @@ describe('taking a restore back', () => {
     it('restores the data whose log goes furthest, with its revision raised', () => {
       const plan = planUndo(facts(logged));
       expect(plan).toMatchObject({ source: 'etcd1', goesBack: false });
-      expect(plan.kind === 'undo' && plan.steps.join()).toMatch(/raised above all/);
+      expect(plan.kind === 'undo' && plan.steps.join()).toMatch(/raise the revision/);
     });
 
     it.each<[string, readonly UndoNode[], Partial<UndoFacts>]>([
