@@ -4,7 +4,7 @@ import { join, relative, resolve } from 'node:path';
 import { parseSync } from 'oxc-parser';
 import { expect, it } from 'vitest';
 
-// The walls of docs/dev/architecture.md, "Who may import whom", checked over every source file. A tree with a planted breach
+// The walls of docs/dev/architecture.md, "Import rules", checked over every source file. A tree with a planted breach
 // is checked too, at the end: a wall that nothing can hit proves nothing.
 
 const root = resolve(import.meta.dirname, '../..');

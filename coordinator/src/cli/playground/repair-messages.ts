@@ -38,7 +38,7 @@ export function describeRepairEvent({ kind, message }: AgentEvent): string | und
       // The disk check fails if data is deleted while being read. The next check detects the missing data.
       return step === 'checkDisk' ? undefined : `retrying: ${message}`;
     case 'waiting':
-      return `waiting: ${message}`;
+      return message.startsWith('waiting') ? message : `waiting: ${message}`;
     case 'operator':
       return message;
     case 'started':

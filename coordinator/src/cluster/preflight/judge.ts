@@ -29,7 +29,7 @@ export function judge(
             report.nodeAddress,
             'etcd',
             'ok',
-            `will be installed during bootstrap: ${toInstall.get(report.nodeAddress.name)}`,
+            `bootstrap will ${toInstall.get(report.nodeAddress.name)}`,
           ),
           unit(report),
         ]),

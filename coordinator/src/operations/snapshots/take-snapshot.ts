@@ -89,7 +89,7 @@ export async function snapshotTarget(
   { file, directory }: TakeSnapshotRequest,
 ): Promise<{ directory: string; nameOf: (revision: string) => string }> {
   const path = file === undefined ? undefined : resolve(file);
-  const [at, nodeAddress] = await Promise.all([
+  const [at, status] = await Promise.all([
     path === undefined ? undefined : statusOf(path),
     statusOf(path === undefined ? directory : dirname(path)),
   ]);
@@ -102,7 +102,7 @@ export async function snapshotTarget(
       what: `${path} already exists and was not overwritten`,
       ...refusals.fileExists(),
     });
-  if (nodeAddress?.isDirectory() !== true)
+  if (status?.isDirectory() !== true)
     throw new Failure({
       exit: 'usage',
       what: `no such directory: ${path === undefined ? directory : dirname(path)}`,
