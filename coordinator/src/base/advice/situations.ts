@@ -11,7 +11,7 @@ export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
     next: () => [`${coordinator()} bootstrap`],
   },
   tlsFailure: {
-    cause: 'its agent cannot read from etcd because a certificate has expired or is not trusted',
+    cause: "the node's agent cannot read from etcd because a certificate has expired or is not trusted",
     next: () => [`${coordinator()} certs renew`],
   },
   agentSilent: {
@@ -19,7 +19,7 @@ export const situationAdvice: Readonly<Record<ClusterSituation, Row>> = {
     next: ({ node }) => [
       `on ${node}: systemctl status etcd-agent`,
       bootstrapRefusals.hostReinstalled({ node }).next,
-      `if it does not come back: ${coordinator()} member remove ${node}`,
+      `if the host does not come back: ${coordinator()} member remove ${node}`,
     ],
   },
 };

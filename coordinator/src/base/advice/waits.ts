@@ -25,9 +25,9 @@ const restoreGoesOn = () => [
   `to roll back a restore: ${coordinator()} restore undo`,
 ];
 const lostQuorum = () => [
-  'if hosts or disks are offline, bring them back; the agents do the rest',
+  'if hosts or disks are offline, bring them back online; the agents then recover the cluster automatically',
   readdressAdvice(),
-  `if their data is lost: ${coordinator()} recover --dry-run   # shows what can be recovered without making changes`,
+  `if the data on those hosts is lost: ${coordinator()} recover --dry-run   # shows what can be recovered without making changes`,
 ];
 
 const accessCause =
@@ -51,7 +51,7 @@ const giveRole = ({ evidence }: AdviceContext) => {
 /** Advice by rule, used if the rule is specific enough or the agent reports no cause. */
 export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   fence: {
-    cause: 'this node was unreachable when the other nodes switched to a newer cluster',
+    cause: 'this node was unreachable when the cluster was rebuilt by a restore or recovery',
     next: () => [`to update this node: ${coordinator()} restore --resume`],
   },
   operation: {
@@ -87,17 +87,17 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     next: newCertificates,
   },
   rejoinFormer: {
-    cause: 'its data is from before a restore',
+    cause: "the member's data predates a cluster restore",
     next: watch,
   },
   rejoinMisled: { cause: 'etcd joined the wrong cluster when it first started', next: watch },
   rejoinReplaced: {
     cause: 'this host replaces a member that may still be running',
-    next: () => [`to see which member has its name: ${coordinator()} member list`],
+    next: () => [`to see which member is using this node's name: ${coordinator()} member list`],
   },
-  rejoinDataGone: { cause: 'its data is gone', next: watch },
+  rejoinDataGone: { cause: "the member's data is gone", next: watch },
   newDisk: {
-    cause: 'the data directory is empty and its file system has changed; the volume may not be mounted',
+    cause: 'the data directory is empty and is on a different file system than before; the volume may not be mounted',
     next: ({ node }) => [
       `if the volume is missing, mount it on ${node}`,
       `if the disk was replaced intentionally: ${coordinator()} node accept-disk ${node}`,
@@ -109,16 +109,16 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   rejoinRolledBack: {
     cause:
-      'its data is older than the other members last observed; the disk was restored from a VM snapshot or a copy',
+      "the member's raft log is behind the position that its peers last saw; the disk was restored from a VM snapshot or a copy",
     next: lostQuorum,
   },
   rejoinRemoved: {
-    cause: 'its member was removed from the cluster',
-    next: ({ node }) => [`to bring it back now: ${coordinator()} member replace ${node}`],
+    cause: "this node's member was removed from the cluster",
+    next: ({ node }) => [`to re-add the member now: ${coordinator()} member replace ${node}`],
   },
-  rejoinHashDiffers: { cause: 'its keys differ from those of the other members', next: watch },
+  rejoinHashDiffers: { cause: "this member's keys differ from those of the other members", next: watch },
   corruptAlarm: {
-    cause: "another member's keys differ from the majority; that member's agent will replace it",
+    cause: "another member's keys differ from those of the majority; that member will be replaced automatically",
     next: () => [`to watch progress: ${coordinator()} heal status`],
   },
   replaceMember: { cause: 'an operator requested replacement of this member', next: watch },
@@ -133,12 +133,12 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   promoteLearner: { cause: 'the member is still a learner', next: watch },
   disarmCorrupt: {
-    cause: 'a CORRUPT alarm is active, and not all members could be compared',
+    cause: 'a CORRUPT alarm is active, and the data could not be compared across all members',
     next: () => [`to find the unresponsive member: ${coordinator()} status`],
   },
   removeOrphan: {
-    cause: 'the member list has an entry for an unreachable node',
-    next: () => [`to identify the entry: ${coordinator()} member list`],
+    cause: 'the member list includes a member that never finished joining, and its node is unreachable',
+    next: () => [`to identify the member: ${coordinator()} member list`],
   },
   quorumLost: {
     cause: 'too few members are responding to form a quorum, so etcd cannot accept writes',
@@ -162,7 +162,7 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
     cause:
       'the copy of the member list in the etcd database is incorrect; etcd 3.6 would fail to start or would list removed members',
     next: () => [
-      `before upgrading to etcd 3.6, install etcd ${upgradeFloors['3.5']} or a later 3.5 release with ${coordinator()} upgrade; the agents then correct the list, which you can confirm with ${coordinator()} check`,
+      `before upgrading to etcd 3.6, install etcd ${upgradeFloors['3.5']} or a later 3.5 release with ${coordinator()} upgrade; the agents then correct the stored member list, which you can confirm with ${coordinator()} check`,
     ],
   },
 };
@@ -178,21 +178,21 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   },
   wanted: {
     cause: 'an operator removed this node from the cluster',
-    next: ({ node }) => [`to bring it back: ${coordinator()} member replace ${node}`],
+    next: ({ node }) => [`to re-add the node: ${coordinator()} member replace ${node}`],
   },
   watched: { cause: 'the agent has just started and is observing the cluster before acting', next: watch },
   notFlapping: {
     cause: 'the member keeps failing after each repair',
     next: ({ node }) => [
       `to find the cause: ${coordinator()} events --node ${node} --since 24h`,
-      `after fixing it: ${applied('lower healing.hold or raise healing.repairsPerDayMax')}; or wait 24 hours`,
+      `after fixing the cause: ${applied('lower healing.hold or raise healing.repairsPerDayMax')}; or wait 24 hours`,
     ],
   },
   coolDown: {
     cause: 'the member failed again after its last repair, so the next repair is delayed',
     next: watch,
   },
-  certificate: { cause: 'its certificates are missing, expired or not valid yet', next: newCertificates },
+  certificate: { cause: "the node's certificates are missing, expired or not valid yet", next: newCertificates },
   access: { cause: accessCause, next: giveRole },
   address: {
     cause: 'this host does not have the address listed in the topology',
@@ -201,8 +201,8 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   service: {
     cause: 'etcd.service is missing or masked',
     next: ({ node }) => [
-      `if it is masked, on ${node}: systemctl unmask etcd`,
-      `if it is missing: ${coordinator()} etcd install ${node}`,
+      `if the unit is masked, on ${node}: systemctl unmask etcd`,
+      `if the unit is missing: ${coordinator()} etcd install ${node}`,
     ],
   },
   files: {
@@ -218,7 +218,7 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     cause: 'there is not enough disk space for both the old and the new data',
     next: (about) => [
       `check disk usage on ${about.node}: df -h ${dirOf(about)}`,
-      `to shrink the database that it will receive: ${coordinator()} defrag --yes   # may block writes for several seconds`,
+      `to shrink the database before it is copied to this member: ${coordinator()} defrag --yes   # may block writes for several seconds`,
     ],
   },
   nothingInFlight: {
@@ -229,14 +229,14 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     cause: 'this etcd version cannot add a member while another member is down',
     next: () => [
       `to see which member is down: ${coordinator()} status`,
-      `if it does not come back: ${coordinator()} member remove NODE`,
+      `if that member does not come back: ${coordinator()} member remove NODE`,
     ],
   },
-  oldEntryGone: { cause: 'its old entry is still in the member list', next: watch },
+  oldEntryGone: { cause: "this node's previous member has not been removed from the member list yet", next: watch },
   turn: { cause: 'another member may be about to stop, and only one can stop at a time', next: watch },
   otherDisk: {
     cause:
-      "the data directory's file system has changed since the repair began; the volume may not be mounted",
+      'the data directory is on a different file system than when the repair began; the volume may not be mounted',
     next: ({ node }) => [
       `if the volume is missing, mount it on ${node}`,
       `if the disk was replaced intentionally: ${coordinator()} node accept-disk ${node}`,
@@ -251,8 +251,8 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     next: ({ node }) => [`to allow etcd to start, on ${node}: systemctl unmask etcd; systemctl enable etcd`],
   },
   versionSkipped: {
-    cause: 'the installed etcd skips a minor version, so the agent leaves it stopped',
-    next: ({ node }) => [`on ${node}: install the next minor version after the one that it last ran`],
+    cause: 'the installed etcd is more than one minor version newer than the one that last ran, so the agent will not start it',
+    next: ({ node }) => [`on ${node}: install an etcd release that is only one minor version newer than the one that last ran`],
   },
   noService: {
     cause: 'etcd is not installed on this host, or its service unit is missing',
@@ -264,8 +264,8 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   stoppedByHand: {
     cause: 'etcd was stopped manually; the agent will restart it after a delay',
     next: ({ node }) => [
-      `to start it now, on ${node}: systemctl start etcd`,
-      `to keep it stopped: ${coordinator()} heal pause --for 2h --reason TEXT`,
+      `to start etcd now, on ${node}: systemctl start etcd`,
+      `to keep etcd stopped: ${coordinator()} heal pause --for 2h --reason TEXT`,
     ],
   },
   dataDirUnseen: {
@@ -273,14 +273,14 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     next: onItsHost((dataDir) => `ls -la ${dataDir}; dmesg | tail`),
   },
   diskBehind: {
-    cause: 'its data is older than last recorded or its WAL is corrupt, so the agent will not start etcd',
+    cause: "the member's raft log is behind its last recorded position or its WAL is corrupt, so the agent will not start etcd",
     next: ({ node }) => [
       ...lostQuorum(),
       `if no other node has newer data, back up the data directory, then start etcd anyway on ${node}: echo >/run/etcd-agent/cleared && systemctl start etcd`,
     ],
   },
   askingOthers: {
-    cause: "the agent is waiting for the other agents to report this member's last known log position",
+    cause: "the agent is waiting for the other agents to report this member's last known raft log position",
     next: () => [`to see which agents are unreachable: ${coordinator()} status`],
   },
   diskFails: {
@@ -338,7 +338,7 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   },
   differs: {
     cause:
-      "its data differs from its peers' data, and etcd will not start until the correct copy is identified",
+      "the member's data differs from that of its peers, and etcd will not start until the correct copy is identified",
     next: () => [`to see the agents' findings: ${coordinator()} heal status`],
   },
   otherVersion: {
@@ -348,7 +348,7 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     ],
   },
   tooManyLearners: {
-    cause: 'its database still lists voters as learners, which etcd 3.6 rejects',
+    cause: "the member's database still lists voters as learners, which etcd 3.6 rejects",
     next: ({ node }) => [
       `reinstall etcd ${upgradeFloors['3.5']} or a later 3.5 release on ${node}, run two rolling restarts of all members, then upgrade`,
       `to see each node's version: ${coordinator()} check`,

@@ -34,7 +34,7 @@ export async function auditList({ stateDir }: CommandContext, flags: AuditListFl
     notes: [
       ...(shown.length === 0 ? ['no matching operations'] : []),
       ...(shown.length < wanted.length
-        ? [`${wanted.length - shown.length} older not shown; use --limit N to see more`]
+        ? [`${wanted.length - shown.length} older operations not shown; use --limit N to see more`]
         : []),
       ...unreadableNotes(state, log),
       ...(await openNotes(state, log.records)),

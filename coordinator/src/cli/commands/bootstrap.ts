@@ -94,13 +94,13 @@ function describe(step: BootstrapStep): string {
     case 'install':
       return `install etcd on ${nodes} if it is missing or does not match the topology`;
     case 'preflight':
-      return `check ${nodes} and rehearse the etcd settings; continue only if nothing fails`;
+      return `check ${nodes} and test the settings on a temporary etcd instance; stop if any check fails`;
     case 'certify':
       return `generate keys on ${nodes}, then issue and install certificates`;
     case 'record':
       return step.what === 'new'
-        ? 'record a new bootstrap with a fresh random token'
-        : 'record the next generation';
+        ? 'generate a new cluster token and record the bootstrap in the state directory'
+        : 'record the new cluster configuration in the state directory';
     case 'configure':
       return `write etcd.conf on ${nodes}`;
     case 'start':

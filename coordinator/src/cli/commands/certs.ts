@@ -58,7 +58,7 @@ export function renewalNotes({ missed, agentsWait, authorities }: Omit<Renewed, 
   const restarts = authorities.filter((name) => name !== 'agent');
   return [
     ...failedAgentNotes(missed, 'still has its previous certificates'),
-    ...(agentsWait === undefined ? [] : [`agent certificates were not renewed yet: ${agentsWait}`]),
+    ...(agentsWait === undefined ? [] : [`agent certificates have not been renewed yet: ${agentsWait}`]),
     ...(restarts.length === 0
       ? []
       : [

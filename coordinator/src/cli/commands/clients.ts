@@ -44,7 +44,7 @@ export async function certsClient(context: CommandContext, request: ClientReques
         .filter((old) => old !== serial)
         .map(
           (old) =>
-            `once it is deployed, revoke the previous certificate: ${coordinator()} certs revoke ${old}`,
+            `after deploying the new certificate, revoke the previous one: ${coordinator()} certs revoke ${old}`,
         ),
       `valid until ${notAfter.toISOString().slice(0, 10)}; to renew it: ${reissueCommand(issued)}`,
     ],

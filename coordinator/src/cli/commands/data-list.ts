@@ -58,7 +58,7 @@ function countsView(
       ...(beyond === 0
         ? []
         : [
-            `${beyond} more keys are outside the first ${rows.length} groups; lower --depth to get fewer groups`,
+            `${beyond} more keys are not shown because the output is limited to ${rows.length} groups; lower --depth to get fewer groups`,
           ]),
     ],
   };

@@ -52,7 +52,7 @@ function planView(nodes: readonly string[], members: readonly MemberState[], not
         node,
         size(fileBytes),
         size(usedBytes),
-        isLeader === true ? 'yes (transfers first)' : '',
+        isLeader === true ? 'yes (transfers leadership first)' : '',
       ]),
     ),
     notes: ['members are defragmented in this order, one at a time', ...notes, `next: ${sameCommand()}`],

@@ -33,7 +33,7 @@ export async function explain({ stateDir }: CommandContext, node: string): Promi
             kind: 'silent',
             why:
               silent.find((each) => each.nodeAddress === nodeAddress)?.failure.parts.what ??
-              'its agent was not queried',
+              "the node's agent was not queried",
           }
         : { kind: 'answers', status },
     views,

@@ -11,10 +11,10 @@ export async function init(context: CommandContext, file: string): Promise<View>
   const nodes = topology.nodes.map(({ name }) => name);
   return {
     document: { kind: 'Init', cluster: topology.name, state: stateDir, nodes, warnings },
-    table: `Cluster ${topology.name} initialized in ${stateDir}: 3 CAs, ${nodes.length} nodes. Back up the state: ${coordinator()} state export FILE`,
+    table: `Cluster ${topology.name} initialized in ${stateDir}: 3 CAs, ${nodes.length} nodes. Back up the state directory: ${coordinator()} state export FILE`,
     notes: [
       ...warnings.map(({ where, path, message }) => `warning: ${where}: ${path} ${message}`),
-      `next: for every node: ${coordinator()} token ${nodes[0]} > token, copy the file to the host, then run there: etcd-agent enrol --token-file token`,
+      `next: for every node: ${coordinator()} token ${nodes[0]} > token, copy the file to the host, then run on that host: etcd-agent enrol --token-file token`,
       `then: ${coordinator()} bootstrap`,
       `to change the topology, edit ${file}, then: ${coordinator()} apply -f ${shellWord(file)}`,
     ],

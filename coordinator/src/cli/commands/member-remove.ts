@@ -54,7 +54,7 @@ export function removalView(outcome: RemovalOutcome): View {
   const published = 'published' in outcome ? outcome.published : undefined;
   const nowId = outcome.kind === 'changed' ? outcome.nowId : undefined;
   const heads: Record<RemovalOutcome['kind'], string> = {
-    planned: `${named(facts)} would be removed ${voter ? `through ${voter}` : '(already absent from the member list)'}`,
+    planned: `${named(facts)} would be removed ${voter ? `by a request to ${voter}` : '(already absent from the member list)'}`,
     declined: `${named(facts)} was not removed`,
     refused: `${named(facts)} cannot be removed now`,
     removed: memberId === null ? `${node} is not in the member list` : `${named(facts)} was removed`,

@@ -42,7 +42,7 @@ export async function recover(context: CommandContext, flags: RecoverFlags): Pro
   const files = outcome.result.saved.map((each) => each.file).join(', ');
   return {
     ...view,
-    notes: [`saved each survivor's data for use with ${coordinator()} restore FILE: ${files}`, ...notes],
+    notes: [`saved a snapshot of each surviving member for use with ${coordinator()} restore FILE: ${files}`, ...notes],
   };
 }
 

@@ -42,7 +42,7 @@ export async function restart(context: CommandContext, flags: RestartFlags): Pro
       members.map(({ node, pending }, at) => [
         node,
         pending === null ? 'unknown' : pendingText(pending),
-        order[at]!.isLeader === true && state.members.length > 1 ? 'yes (transfers first)' : '',
+        order[at]!.isLeader === true && state.members.length > 1 ? 'yes (transfers leadership first)' : '',
       ]),
     ),
     notes: ['members are restarted in this order, one at a time', ...notes, `next: ${sameCommand()}`],

@@ -47,7 +47,7 @@ export async function certsRevoke(
       ...(silent.length === 0 ? [] : [`to send the revocation again: ${coordinator()} certs renew --due`]),
       `established connections stay open; to close them: ${coordinator()} restart`,
       ...(operator
-        ? [`earlier exports contain the revoked key; to create a new one: ${coordinator()} state export FILE`]
+        ? [`earlier state exports contain the revoked key; to create a new export: ${coordinator()} state export FILE`]
         : []),
     ],
   };

@@ -39,7 +39,7 @@ export async function rotateCa(
     notes: [
       ...(record.stolen && !authorities.includes('etcd')
         ? [
-            'the etcd CA was kept; if it is compromised too, configure a new one in the topology and rotate again',
+            'the etcd CA was not rotated; if it is compromised too, configure a new one in the topology and rotate again',
           ]
         : []),
       ...(behind.length > 0
@@ -50,16 +50,16 @@ export async function rotateCa(
         : []),
       ...(action === 'abort' && behind.length > 0
         ? [
-            'warning: etcd accepts the abandoned CA until the certificates that it issued to these applications are revoked',
+            'warning: the CA from the aborted rotation issued certificates to these applications; etcd accepts that CA until they are revoked',
           ]
         : []),
       ...(overlaps
-        ? [`when every application has its new files: ${coordinator()} certs rotate-ca --finish`]
+        ? [`when every application has its new certificate files: ${coordinator()} certs rotate-ca --finish`]
         : []),
       ...(action === 'rotate'
         ? []
         : ['members trust the removed CAs until they restart', `next: ${refusals.restartPending().next}`]),
-      `earlier exports of the state are outdated: ${coordinator()} state export FILE`,
+      `earlier exports of the state directory are outdated; to create a new one: ${coordinator()} state export FILE`,
     ],
   };
 }

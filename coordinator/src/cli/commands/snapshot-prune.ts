@@ -21,7 +21,7 @@ export async function snapshotPrune(
     table: plan.length === 0 || kind === 'declined' ? undefined : pruneTable(plan),
     notes: [
       ...failedAgentNotes(observed.silent, 'could not be queried'),
-      ...(plan.length === 0 ? ['no snapshot is superseded by newer verified ones'] : []),
+      ...(plan.length === 0 ? ['no snapshots to prune'] : []),
       ...(kind === 'done' ? ['removed'] : notes),
     ],
   };

@@ -16,10 +16,10 @@ export async function exportState(
   const cluster = await writeExport(context, file, () => readPassphrase(passphraseFile, { confirm: true }));
   return {
     document: { kind: 'StateExport', cluster, file },
-    table: `State of ${cluster} exported to ${file}. Store the passphrase separately.`,
+    table: `State directory of ${cluster} exported to ${file}. Store the passphrase separately.`,
     notes: [
       `next: on the other host: coordinator state import ${shellWord(file)}`,
-      'use only one copy of the state from now on: agents reject changes from a copy with an older generation',
+      'use only one copy of the state directory from now on: agents reject changes from an outdated copy',
     ],
   };
 }
@@ -31,16 +31,16 @@ export async function importState(
 ): Promise<View> {
   await unpackExport(context, file, () => readPassphrase(passphraseFile, { confirm: false }));
   const result = await refreshState(context, {});
-  const source = result.newer ? ', refreshed from the agents (the export was older)' : '';
-  const headline = `State imported to ${context.stateDir}; generation ${result.generation}${source}.`;
+  const source = result.newer ? ', refreshed from the agents (the export was out of date)' : '';
+  const headline = `State imported to ${context.stateDir}; configuration generation ${result.generation}${source}.`;
   return viewOf('StateImport', context, headline, { ...result, notes: [] });
 }
 
 export async function refresh(context: CommandContext, request: RefreshRequest): Promise<View> {
   const result = await refreshState(context, request);
   const headline = result.newer
-    ? `The state ${request.dryRun === true ? 'would be' : 'was'} refreshed from the agents:`
-    : `No agent reported a generation newer than ${result.generation}.`;
+    ? `The state directory ${request.dryRun === true ? 'would be' : 'was'} refreshed from the agents:`
+    : `No agent reported a configuration newer than generation ${result.generation}.`;
   return viewOf('StateRefresh', context, headline, result);
 }
 

@@ -8,7 +8,7 @@ export async function template(options: { readonly schema: boolean }): Promise<V
     return {
       document: { kind: 'TopologyTemplate', text: topologyTemplate },
       table: topologyTemplate.trimEnd(),
-      notes: [`next: save it as cluster.yaml, edit it, then ${coordinator()} init -f cluster.yaml`],
+      notes: [`next: save the output as cluster.yaml, edit it, then ${coordinator()} init -f cluster.yaml`],
     };
   }
   const { topologyJsonSchema } = await import('../../store/topology/json-schema.js');

@@ -19,7 +19,7 @@ export async function token(context: CommandContext, node: string, request: Toke
         : [`note: ${node} was enrolled at ${enrolledAt}; using this token replaces its identity`]),
       ...(replaced === undefined ? [] : replacementNotes(node, replaced)),
       `Keep this token secret. It can be used once, by ${node} only, until ${issued.expiresAt}. Earlier tokens for ${node} are now invalid.`,
-      `next: copy it to ${node} and run: etcd-agent enrol --token-file FILE${request.replace ? `; then on this machine: ${coordinator()} bootstrap` : ''}`,
+      `next: copy the token to ${node} and run: etcd-agent enrol --token-file FILE${request.replace ? `; then on this machine: ${coordinator()} bootstrap` : ''}`,
     ],
   };
 }

@@ -14,6 +14,6 @@ export async function topology({ stateDir }: CommandContext): Promise<View> {
   return {
     document: { kind: 'Topology', topology: parse(text) as unknown },
     table: text.trimEnd(),
-    notes: [`next: save it as cluster.yaml, edit it, then ${coordinator()} apply -f cluster.yaml`],
+    notes: [`next: save the output as cluster.yaml, edit it, then ${coordinator()} apply -f cluster.yaml`],
   };
 }

@@ -70,7 +70,7 @@ function remarksOf(plan: ApplyPlan, { reading, clientNotes, revocationNotes = []
     ...(plan.kind === 'live' && isOtherCa
       ? [
           `to start signing with the CA in the topology: ${coordinator()} certs rotate-ca`,
-          `if members already trust its root: ${coordinator()} certs renew`,
+          `if members already trust the new CA's root certificate: ${coordinator()} certs renew`,
         ]
       : []),
   ];
@@ -134,7 +134,7 @@ export function appliedView(
     exit: exitForResponses({ answered: told, silent: missed }),
     notes: [
       ...remarksOf(plan, observed),
-      ...failedAgentNotes(missed, 'still uses the previous policies'),
+      ...failedAgentNotes(missed, 'still uses the previous settings'),
       ...(changes.some(isInstall)
         ? [`next: ${coordinator()} upgrade   # switches members to the version in etcd.install`]
         : []),

@@ -15,7 +15,7 @@ export function healingTable(order: readonly string[], answers: Answers<HealStat
     const { policy, pause, repair, waiting } = status;
     return [
       name,
-      policy === null ? 'no spec' : policy.mode,
+      policy === null ? 'not configured' : policy.mode,
       status.view.etcd,
       pause === null ? '' : `until ${pause.until}`,
       repair === null ? '' : repairText(repair, now),
@@ -27,7 +27,7 @@ export function healingTable(order: readonly string[], answers: Answers<HealStat
     const status = statuses.get(name);
     if (status === undefined) return [];
     const pause =
-      status.pause === null ? [] : [`${name} is paused by ${status.pause.by}: ${status.pause.reason}`];
+      status.pause === null ? [] : [`healing on ${name} is paused by ${status.pause.by}: ${status.pause.reason}`];
     return [...pause, ...status.waiting.map((each) => `${name} ${waitingText(each)}`)];
   });
   const head = ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKED BY'];

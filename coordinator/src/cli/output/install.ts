@@ -55,7 +55,17 @@ function resultOf({ failure, done, before, version }: HostOutcome): string {
 function detailOf({ failure, before, version, kept }: HostOutcome): string {
   if (failure !== undefined) return failure.parts.what;
   const from = before !== undefined && before !== version ? [`was ${before}`] : [];
-  return [...from, ...(kept.length === 0 ? [] : [`unchanged: ${kept.join(', ')}`]), 'reachable'].join('; ');
+  return [...from, ...(kept.length === 0 ? [] : [`unchanged: ${keptText(kept)}`]), 'reachable'].join('; ');
+}
+
+/** Display names for the `kept` values, which must stay stable in JSON output. */
+const keptLabels: Readonly<Record<string, string>> = {
+  runs: 'running',
+  'has the join token': 'join token installed',
+};
+
+function keptText(kept: readonly string[]): string {
+  return kept.map((value) => keptLabels[value] ?? value).join(', ');
 }
 
 /** An interruption takes precedence. Otherwise, as in `check`, use an identity error if any, or else the first failure. */
@@ -145,9 +155,9 @@ function hostText(host: { readonly node: string; readonly host: string } & PlanO
   const head = `# ${host.node} (ssh ${host.host})`;
   if ('refused' in host)
     return `${head}: refused: ${host.refused}${host.next === undefined ? '' : `\n#   next: ${host.next}`}`;
-  const kept = host.kept.length === 0 ? '' : `, unchanged: ${host.kept.join(', ')}`;
+  const kept = host.kept.length === 0 ? '' : `, unchanged: ${keptText(host.kept)}`;
   const lines = host.steps.flatMap(({ step, run }) => [
-    `# ${step}${run.length === 0 ? ': check that the agent is reachable from this machine' : ''}`,
+    `# ${step === 'answer' ? 'verify' : step}${run.length === 0 ? ': check that the agent is reachable from this machine' : ''}`,
     ...run,
   ]);
   return [`${head}${kept}`, ...lines].join('\n');

@@ -27,7 +27,7 @@ export function noRecoveryView(cluster: string, plan: Exclude<RecoveryReport, { 
         exit: 'refused',
         notes: [
           `next: ${refusals.survivorsSilent({ nodes: plan.missing, enough: plan.enough }).next}`,
-          'warning: abandoned hosts that can still reach each other may keep acknowledging writes, which will be lost; make sure that they are powered off',
+          'warning: if the hosts passed to --give-up can still reach each other, they may keep acknowledging writes, which will be lost; make sure that they are powered off',
         ],
       };
     case 'noData':
@@ -53,8 +53,8 @@ function startText(cluster: string, { intact, voters }: Extract<RecoverPlan, { k
   return [
     `Cluster ${cluster} lost its quorum, but the data is intact on ${intact.length} of ${voters.length} voters (${names}).`,
     allRun
-      ? 'They are running but cannot elect a leader. Check connectivity between their peer ports.'
-      : 'Start them to restore the cluster with no data loss. A recovery would lose writes unnecessarily.',
+      ? 'These members are running but cannot elect a leader. Check connectivity between their peer ports.'
+      : 'Start these members to restore the cluster with no data loss. A recovery would lose writes unnecessarily.',
   ].join('\n');
 }
 

@@ -5,18 +5,20 @@ import { describeRecoverySteps } from '../../operations/recover/plan/steps.js';
 import { numbered } from '../../operations/runner/run-change.js';
 import { table } from './table.js';
 
+const etcdLabels = { runs: 'running', silent: 'unresponsive', stopped: 'stopped' } as const;
+
 /** Formats one row per node, with the most up-to-date survivor first. */
 export function survivorTable({ candidates, empty, silent }: ObservedDisks): string {
   const rows = candidates.map(({ survivor, losses }) => [
     survivor.node,
-    survivor.etcd,
+    etcdLabels[survivor.etcd],
     `${survivor.etcd === 'runs' ? '' : '>= '}${survivor.revision}`,
     survivor.committed,
     `${survivor.lastIndex} (term ${survivor.lastTerm})`,
     survivor.changedAt ?? 'unknown',
     'before' in losses.kept ? losses.kept.before : 'unknown',
   ]);
-  const head = ['NODE', 'ETCD', 'REVISION', 'COMMITTED', 'LOG ENDS AT', 'LOG WRITTEN', 'COMPLETE UNTIL'];
+  const head = ['NODE', 'ETCD', 'REVISION', 'COMMITTED', 'LAST INDEX', 'LOG WRITTEN', 'COMPLETE UNTIL'];
   const others = [
     ...empty.map(({ node, why }) => `${node}: ${why}`),
     ...silent.map(
@@ -27,7 +29,7 @@ export function survivorTable({ candidates, empty, silent }: ObservedDisks): str
       behind === undefined
         ? []
         : [
-            `${node}: its disk was rolled back: ${behind.by} previously saw this member at entry ${behind.index}`,
+            `${node}: its disk was rolled back: ${behind.by} previously saw this member at raft index ${behind.index}`,
           ],
     ),
   ];
@@ -55,7 +57,7 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
     numbered(describeRecoverySteps(plan)).replace(/^/gm, ' '),
     ...(candidates.length > 1
       ? [
-          `To use another survivor: --from ${candidates
+          `To recover from another node: --from ${candidates
             .filter((each) => each !== chosen)
             .map(({ survivor }) => survivor.node)
             .join('|')}`,
@@ -73,7 +75,7 @@ function warnings({ givenUp, mayGoOn, silent }: Recovery): string[] {
   return [
     mayGoOn
       ? `${names} can form a separate quorum. If they can still reach each other, they will keep acknowledging writes, all of which will be lost. Make sure that they are powered off.`
-      : `${names} cannot form a quorum, but clients that connect only there may read stale data until the agent is back.`,
+      : `${names} cannot form a quorum, but clients connected only to those hosts may read stale data until the agents there are back online.`,
     ...(running.length === 0 ? [] : [`etcd is still running on ${running.join(', ')}: stop it first.`]),
   ];
 }

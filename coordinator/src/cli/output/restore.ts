@@ -40,7 +40,7 @@ export function undoPlanText(
   return [
     `Undo restore ${of} of ${topology.name}: return to ${source === undefined ? `cluster ${clusterId}` : `the data of cluster ${clusterId}`}`,
     ...losses.map((line) => `  ${line}`),
-    '  authentication, users and roles return to their state before that restore',
+    '  authentication, users and roles revert to what they were before the restore',
     ...(goesBack
       ? [
           `  warning: etcd will reuse revisions that clients have already seen: stop ${watchingClients} first, and start them again afterwards`,
@@ -79,7 +79,7 @@ export function restoredView(
         : [...authDrift.changes.map((change) => `warning: ${change}`), `next: ${authDrift.next}`]),
       ...unhealthy.map(
         (name) =>
-          `${name} is back in its previous state but is not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
+          `${name} was rolled back but is not healthy: ${refusals.memberUnhealthy({ node: name }).next}`,
       ),
       ...failedAgentNotes(missed, 'was not notified and still uses its previous configuration'),
       ...(record.revisions?.repeated === true
@@ -103,8 +103,8 @@ export function nothingToResumeView({ record: now, updated: told, missed }: Publ
     document: { kind: 'Restore', outcome: 'nothingUnderWay', generation: now.generation, told },
     table:
       told.length === 0
-        ? `no restore is in progress; every reachable agent has generation ${now.generation}`
-        : `no restore is in progress; ${told.join(', ')} now ${told.length === 1 ? 'has' : 'have'} generation ${now.generation}`,
+        ? `no restore is in progress; every reachable agent has configuration generation ${now.generation}`
+        : `no restore is in progress; ${told.join(', ')} now ${told.length === 1 ? 'has' : 'have'} configuration generation ${now.generation}`,
     exit: missed.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...failedAgentNotes(missed, 'still uses its previous configuration'),

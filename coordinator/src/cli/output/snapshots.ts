@@ -1,14 +1,14 @@
 /** Formats snapshot lists and details. */
 import type { SnapshotContent, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { sizeText } from '@etcd-agent/protocol';
-import type { Source } from '../../operations/snapshots/plan/pick-source.js';
+import { type Source, sourceRoleLabels } from '../../operations/snapshots/plan/pick-source.js';
 import type { SavedSnapshotEntry } from '../../store/state/saved-snapshots.js';
 import { table } from './table.js';
 
 export function savedLines(taken: SavedSnapshotEntry & { readonly source: Source }): string {
   const { file, revision, keys, bytes, sha256, verified, source } = taken;
   return lines(`saved ${file}`, [
-    ['from', `${source.name} (${source.role}, etcd ${source.version})`],
+    ['from', `${source.name} (${sourceRoleLabels[source.role]}, etcd ${source.version})`],
     ['revision', revision],
     [
       'keys',
@@ -46,7 +46,7 @@ export function snapshotTable(here: readonly LocalSnapshot[], nodes: readonly Re
   const head = ['WHERE', 'NAME', 'TAKEN', 'REVISION', 'KEYS', 'SIZE', 'VERIFIED'];
   return table(head, [
     ...here.map((each) => [
-      each.there ? 'here' : 'gone',
+      each.there ? 'here' : 'missing',
       each.file,
       each.at.slice(0, 19).concat('Z'),
       each.revision,

@@ -165,7 +165,7 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
 
 function stalePage({ name, members }: ClusterStatus, stale: NonNullable<ClusterStatus['stale']>): string {
   return [
-    `Cluster ${name}: this state is stale: it has generation ${stale.generation}, the agents have ${stale.agentGeneration}`,
+    `Cluster ${name}: this state directory is stale: it has configuration generation ${stale.generation}, but the agents have ${stale.agentGeneration}`,
     refusals.stateStale().cause,
     '',
     memberTable(members),
@@ -174,11 +174,11 @@ function stalePage({ name, members }: ClusterStatus, stale: NonNullable<ClusterS
 
 function trustLines({ stateOutdated, tlsFailures, stale }: ClusterStatus['trust']): readonly string[] {
   return [
-    ...(stateOutdated ? [`this state is outdated: ${refusals.stateCaOutdated().cause}`] : []),
+    ...(stateOutdated ? [`this state directory is outdated: ${refusals.stateCaOutdated().cause}`] : []),
     ...tlsFailures.map(({ node, reason }) => `${node}: TLS failure: ${reason}`),
     ...stale.map(
       ({ node, ca, installed }) =>
-        `${node}: stale trust: it trusts a previous ${ca}${installed ? '' : ' until etcd restarts'}`,
+        `${node}: outdated CA bundle: the node trusts a previous ${ca}${installed ? '' : ' until etcd restarts'}`,
     ),
   ];
 }

@@ -7,7 +7,7 @@ const decided: Readonly<Record<string, string>> = {
   abandonRepair: 'abandoning the repair',
   startEtcd: 'starting etcd',
   restartEtcd: 'restarting etcd',
-  takeBack: 'removing the new member entry',
+  takeBack: 'removing the newly added member from the cluster',
   removeReceived: 'deleting the data that the new member received',
   restoreFiles: "restoring etcd's files",
 };
@@ -16,10 +16,10 @@ const decided: Readonly<Record<string, string>> = {
 const done: Readonly<Record<string, string>> = {
   moveLeader: 'transferred leadership',
   stopEtcd: 'stopped etcd',
-  removeMember: 'removed the old member entry',
+  removeMember: 'removed the old member from the cluster',
   quarantineData: 'moved the remaining data aside',
-  addMember: 'added a new member entry',
-  adoptEntry: 'reused the unstarted member entry',
+  addMember: 'added a new member to the cluster',
+  adoptEntry: 'reused a member that was added earlier but never started',
   startJoin: 'started etcd with the new member ID and an empty data directory',
   promote: 'caught up and was promoted to voter',
   finishRepair: 'test write succeeded; repair complete',

@@ -11,7 +11,7 @@ export function certificateCommands(): void {
   );
   command(certs, 'renew [nodes...]', 'renew certificates, keeping their keys; no restart is needed')
     .option('--due', 'renew only certificates past two thirds of their lifetime')
-    .option('--dry-run', 'rehearse and print the steps without making changes')
+    .option('--dry-run', 'test the new certificates and print the steps without making changes')
     .action((nodes: string[], options: { due?: boolean; dryRun?: boolean }) =>
       runCommand(async () =>
         (await import('../commands/certs.js')).certsRenew(
@@ -63,7 +63,7 @@ export function certificateCommands(): void {
       new Option('--finish', 'drop the previous CAs, once no application needs them').conflicts('stolen'),
     )
     .addOption(new Option('--abort', 'roll back to the previous CAs').conflicts(['stolen', 'finish']))
-    .option('--dry-run', 'rehearse and print the steps without making changes')
+    .option('--dry-run', 'test the new certificates and print the steps without making changes')
     .option('-y, --yes', 'skip the confirmation prompt')
     .action(
       (

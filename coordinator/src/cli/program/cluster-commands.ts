@@ -69,11 +69,11 @@ export function clusterCommands(): void {
     .option('--canary <node>', 'restart this member first, then monitor the cluster before continuing')
     .option(
       '--soak <duration>',
-      'how long to monitor the cluster after the canary, such as 10m',
+      'how long to monitor the cluster after restarting the canary, such as 10m',
       duration,
       soakMsDefault,
     )
-    .option('--remove <nodes...>', 'permanently remove these nodes, which must be absent from the file', [])
+    .option('--remove <nodes...>', 'permanently remove these nodes, which must no longer be listed in the topology file', [])
     .option('-y, --yes', 'restart or remove members without asking for confirmation')
     .option('--confirm <name>', 'cluster name; required with --yes to change addresses without a quorum')
     .action((options: ApplyOptions) =>
@@ -118,7 +118,7 @@ function installCommand(): void {
     .option('--host <node=host>', 'ssh destination for a node, if different from its address', several, [])
     .option('--ssh-option <key=value>', 'option for ssh and scp, as with -o', several, [])
     .option('--ssh-config <file>', 'configuration file for ssh and scp, as with -F')
-    .option('--parallel <n>', 'number of hosts to install on in parallel', wholeNumber, 10)
+    .option('--parallel <n>', 'number of hosts to set up in parallel', wholeNumber, 10)
     .option('--dry-run', 'print the commands for each host without making changes')
     .option('--manual', 'print commands to run manually on each host instead of using ssh')
     .addHelpText('after', installHelp)

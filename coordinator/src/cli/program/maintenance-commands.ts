@@ -45,7 +45,7 @@ export function maintenanceCommands(): void {
       ),
     );
   command(program, 'defrag [nodes...]', 'defragment members one at a time, leader last')
-    .option('--dry-run', 'print the member order without making changes')
+    .option('--dry-run', 'print the order in which members would be processed, without making changes')
     .option('--force', 'proceed despite a known bug in this etcd version')
     .option('-y, --yes', 'skip members that are down; may block writes for several seconds')
     .action((nodes: string[], options: { dryRun?: boolean; force?: boolean; yes?: boolean }) =>
@@ -64,11 +64,11 @@ export function maintenanceCommands(): void {
     .option('--canary <node>', 'restart this member first, then monitor the cluster before continuing')
     .option(
       '--soak <duration>',
-      'how long to monitor the cluster after the canary, such as 10m',
+      'how long to monitor the cluster after restarting the canary, such as 10m',
       duration,
       soakMsDefault,
     )
-    .option('--dry-run', 'print the member order without making changes')
+    .option('--dry-run', 'print the order in which members would be processed, without making changes')
     .option('-y, --yes', 'skip the confirmation prompt')
     .action((nodes: string[], options: RestartOptions) =>
       runAndRenew(
@@ -89,7 +89,7 @@ export function maintenanceCommands(): void {
     .option('--canary <node>', 'upgrade this member first, then monitor the cluster before continuing')
     .option(
       '--soak <duration>',
-      'how long to monitor the cluster after the canary, such as 1h',
+      'how long to monitor the cluster after upgrading the canary, such as 1h',
       duration,
       soakMsDefault,
     )

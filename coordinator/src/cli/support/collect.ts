@@ -74,7 +74,7 @@ async function filesOfNode(link: NodeLink): Promise<{ version: string; files: re
     version: link.hello.version,
     files: [
       file('observation.json', 'state of etcd, its data directory and certificates', json(observation)),
-      file('healing.json', 'healing policy, repairs and wait reasons', json(healing)),
+      file('healing.json', 'healing settings, repair history and reasons for blocked repairs', json(healing)),
       file('events.jsonl', `last ${eventsMax} agent events`, events),
       file('agent.log', 'recent etcd-agent log lines', agentLog),
       file('etcd.log', 'recent etcd log lines, excluding requests', etcdLog),

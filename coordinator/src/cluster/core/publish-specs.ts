@@ -81,8 +81,8 @@ export function refuseOlderState({ generation }: ClusterRecord, { links }: Reach
   if (ahead.length === 0) return;
   throw new Failure({
     exit: 'refused',
-    what: `this state is stale: it has generation ${generation}`,
-    where: ahead.map(({ nodeAddress, hello }) => `${nodeAddress.name} has generation ${hello.generation}`),
+    what: `this state directory is stale: it has configuration generation ${generation}`,
+    where: ahead.map(({ nodeAddress, hello }) => `${nodeAddress.name} has configuration generation ${hello.generation}`),
     ...refusals.stateStale(),
   });
 }
@@ -91,7 +91,7 @@ export function refuseOlderState({ generation }: ClusterRecord, { links }: Reach
 function withoutSpec(name: string): Failure {
   return new Failure({
     exit: 'failed',
-    what: `${name} has no member spec yet`,
+    what: `${name} has not been configured yet`,
     ...refusals.notConfigured(),
   });
 }

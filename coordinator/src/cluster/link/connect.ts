@@ -60,7 +60,7 @@ export function combineNodeFailures(failures: Reached['failures'], next?: string
   const nexts = [...new Set(failures.flatMap(({ failure }) => failure.parts.next ?? []))];
   return new Failure({
     exit: grave?.failure.parts.exit ?? 'failed',
-    what: `${failures.length} nodes cannot be used`,
+    what: `the operation failed on ${failures.length} nodes`,
     where: failures.map(({ failure }) =>
       [failure.parts.what, failure.parts.cause].filter(Boolean).join(': '),
     ),

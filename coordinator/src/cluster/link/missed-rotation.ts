@@ -17,7 +17,7 @@ export class OutdatedCa extends Failure {
   constructor(node: string) {
     super({
       exit: 'identity',
-      what: `${node} has a newer agent CA than this state`,
+      what: `${node} has a newer agent CA than the one in this state directory`,
       ...refusals.stateCaOutdated(),
     });
   }

@@ -148,7 +148,7 @@ export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
         nodeAddress,
         'unit',
         'warn',
-        `${message}; the etcd-agent drop-in replaces its command line`,
+        `${message}; the etcd-agent drop-in replaces the unit's command line`,
         refusals.settingsIgnored(),
       );
     case 'configFile':
@@ -156,7 +156,7 @@ export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
         nodeAddress,
         'unit',
         'warn',
-        `${message}; the etcd-agent drop-in replaces its command line, and etcd will no longer read that file`,
+        `${message}; the etcd-agent drop-in replaces the unit's command line, and etcd will no longer read that file`,
         refusals.settingsIgnored(),
       );
     case 'unknown':

@@ -19,7 +19,7 @@ const swapWarnBytes = 256 * 1024 ** 2;
 
 export function clock({ nodeAddress, clock: { offsetMs, uncertainMs } }: NodeReport): Finding {
   const off = Math.max(0, Math.abs(offsetMs) - uncertainMs);
-  const message = `${offsetMs >= 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s from this host (± ${(uncertainMs / 1000).toFixed(2)} s)`;
+  const message = `${offsetMs >= 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s offset from this host (± ${(uncertainMs / 1000).toFixed(2)} s)`;
   const result = off > clockFailMs ? 'fail' : off > clockWarnMs ? 'warn' : 'ok';
   return finding(nodeAddress, 'clock', result, message, refusals.clockOff({ node: nodeAddress.name }));
 }
@@ -102,7 +102,7 @@ export function snapshots({ nodeAddress, facts: { snapshots: found } }: NodeRepo
           nodeAddress,
           'snapshots',
           'ok',
-          `can be stored in ${found.dir} and verified with a test restore`,
+          `snapshots can be stored in ${found.dir} and verified with a test restore`,
         )
       : finding(nodeAddress, 'snapshots', 'warn', `the agent cannot take snapshots: ${found.why}`, found),
   ];

@@ -15,7 +15,7 @@ export function address({ nodeAddress, facts }: NodeReport): Finding {
         nodeAddress,
         'address',
         'fail',
-        `${missing} is not on this host, which has ${facts.addresses.join(', ')}`,
+        `${missing} is not assigned to this host, whose addresses are ${facts.addresses.join(', ')}`,
         refusals.addressNotThere(),
       );
 }
@@ -54,7 +54,7 @@ export function port({ nodeAddress, facts }: NodeReport, door: 'client' | 'peer'
         nodeAddress,
         check,
         'fail',
-        `${nodeAddress.address} is not on this host`,
+        `${nodeAddress.address} is not assigned to this host`,
         refusals.addressNotThere(),
       );
     case 'failed':
@@ -92,7 +92,7 @@ export function sourceAddress({ nodeAddress, probes }: NodeReport): Finding {
   const certified = [nodeAddress.address, ...nodeAddress.ips].map(canonicalAddress);
   const seen = probes.flatMap(({ target, outcome }) =>
     outcome.kind === 'reached' && !certified.includes(canonicalAddress(outcome.sourceAddress))
-      ? [`${target.node} sees this node connect from ${outcome.sourceAddress}`]
+      ? [`${target.node} sees this node's connections coming from ${outcome.sourceAddress}`]
       : [],
   );
   return seen.length === 0

@@ -98,5 +98,5 @@ export function certificateLine(certificates: readonly CertificateRow[]): string
   const all = others.every(({ notAfter }) => notAfter.slice(0, 10) === date);
   return all
     ? `certificates: all ${certificates.length} expire on ${date}`
-    : `certificates: the first of ${certificates.length} expires on ${date}: ${first.name} (${first.node})`;
+    : `certificates: ${certificates.length} in total; the earliest expires on ${date}: ${first.name} (${first.node})`;
 }

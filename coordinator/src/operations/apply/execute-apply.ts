@@ -132,7 +132,7 @@ export function certifyMoves(
     ...links.find(({ nodeAddress }) => nodeAddress.name === move.after.name)!,
     nodeAddress: movesEtcd(move) ? withOldAndNewAddresses(move) : move.after,
   }));
-  return progress.phase('Issue certificates for the new names', async (report) => {
+  return progress.phase('Issue certificates for the new addresses and DNS names', async (report) => {
     const issued = await issue(cluster, named, report);
     await requireAccepted(cluster, issued, named, { running: true });
     return issued;

@@ -28,7 +28,7 @@ export function assertMembers({ endpoints, members }: ClusterView, record: Expec
   if (found.join('\n') === expected.join('\n') && others.length === 0) return;
   throw new Failure({
     exit: 'failed',
-    what: 'the cluster is running but does not match the cluster record',
+    what: 'the cluster is running but does not match the one recorded in the state directory',
     where: [
       ...others.map(({ name, status }) => `${name} reports cluster ID ${status?.clusterId ?? 'unknown'}`),
       `found members: ${found.join('; ') || 'none'}`,

@@ -92,8 +92,8 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
         : '';
     const questions = {
       rotate: `${outage}${cutOff}Rotate the CAs (${authoritiesOf(plan.record).join(', ')}) of ${name}?`,
-      finish: `${behind.length > 0 ? `${behind.join(', ')} will be rejected. ` : ''}Clients that trust only the previous CA will fail. Finish the rotation of ${name}?`,
-      abort: `Clients that trust only the new CA will fail. Abort the rotation of ${name}?`,
+      finish: `${behind.length > 0 ? `${behind.join(', ')} will be rejected. ` : ''}Clients that trust only the previous CA will fail. Finish the CA rotation for ${name}?`,
+      abort: `Clients that trust only the new CA will fail. Abort the CA rotation for ${name}?`,
     };
     return {
       nodes,

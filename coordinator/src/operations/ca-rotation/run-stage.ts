@@ -51,7 +51,7 @@ export interface PreparedStage {
 export function prepareStage(parts: StageContext, stage: RotationStage): Promise<PreparedStage> {
   const { context, cluster, reached, record } = parts;
   if (stage === 'restarting' || stage === 'overlapping') return draftStage(parts, stage, { note() {} });
-  return context.progress.phase('Issue and rehearse the certificates', async (report) => {
+  return context.progress.phase('Issue and test the certificates', async (report) => {
     const prepared = await draftStage(parts, stage, report);
     // The `trusting` stage keeps the installed chains, so rehearse the next stage's chains before starting it.
     const { draft, issued } =

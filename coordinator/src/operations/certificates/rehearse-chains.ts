@@ -51,7 +51,7 @@ export async function rehearseOnNodes(
       ]);
     if (result?.kind === 'served') return [];
     return [
-      `warning: the certificates were not rehearsed with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
+      `warning: the certificates were not tested with etcd on ${name}: ${result?.why ?? 'the agent is too old'}`,
     ];
   });
   return { warnings: answered.flatMap(({ value }) => value), rejected: silent };

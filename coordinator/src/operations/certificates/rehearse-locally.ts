@@ -55,7 +55,7 @@ export async function rehearseClientChain({ known }: SigningAuthority, identity:
 export function chainRejected(where: readonly string[], advice = refusals.unusableCa()): Failure {
   return new Failure({
     exit: 'refused',
-    what: 'the new certificates failed their rehearsal',
+    what: 'the new certificates failed a pre-installation test',
     where,
     ...advice,
   });

@@ -206,7 +206,7 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
 
   private async rehearseMembers(next: Cluster, reached: Reached) {
     if (reached.links.length === 0) return { issued: [], missed: [], warnings: [] };
-    return this.context.progress.phase('Issue and rehearse the certificates', async (report) => {
+    return this.context.progress.phase('Issue and test the certificates', async (report) => {
       const { answered, silent } = await askAgents(reached, (link) => issue(next, [link], report));
       const all = answered.flatMap(({ value }) => value);
       const { warnings, rejected } = await rehearseOnNodes(next, all, reached.links, { running: true });

@@ -43,7 +43,7 @@ export async function signedListsObstacle(state: StateDir): Promise<string | und
     return 'the state directory has no CA key to sign the revocation list';
   const { records } = await readAuditLog(state);
   return records.some(({ action, outcome }) => /^state (import|refresh)$/.test(action) && outcome === 'ok')
-    ? 'this state directory was imported or refreshed, so its list could undo a revocation'
+    ? 'this state directory was imported or refreshed, so its revocation list may be incomplete and could make a revoked certificate valid again'
     : undefined;
 }
 

@@ -87,7 +87,7 @@ async function issue(
     plan.key === 'generate' ? await progress.phase('Generate a key', () => generateKey(leaf.key)) : undefined;
   const key = plan.key === 'keep' ? toPkcs8(observed.key!) : newKey;
   const writeKey = () =>
-    operation.step('write the CA and the key', () =>
+    operation.step('write the CA certificate and the private key', () =>
       writeClientFiles(directory, { ca: authority.trusted, key: key === observed.key ? undefined : key }),
     );
   // With offline signing, this run exits after writing the CSR, and the next run needs the same key.

@@ -127,7 +127,7 @@ async function execute(
   const { cluster, source, file, reached, toEnrol } = observed;
   const { state, topology } = cluster;
   if (file !== undefined)
-    await operation.step('copy the file into the state directory', () => storeEtcdFile(state, file));
+    await operation.step('copy the etcd archive into the state directory', () => storeEtcdFile(state, file));
   return operation.step('install etcd', async () => {
     const credentials = await credentialsOf(cluster);
     const enrolled = await reachAll(toEnrol, { state, cluster: topology.name, credentials, mayEnrol: true });

@@ -23,7 +23,7 @@ export function acceptDiskChange(
       if (links[0] === undefined) throw failures[0]!.failure;
       return links[0];
     },
-    plan: ({ nodeAddress }) => `accept the file system under ${nodeAddress.dataDir}`,
+    plan: ({ nodeAddress }) => `accept the file system that now contains ${nodeAddress.dataDir}`,
     outline: (step) => ({ nodes: [node], steps: [step] }),
     execute: (step, link, operation) =>
       operation.step(step, () =>

@@ -178,7 +178,7 @@ function noVoter({ failures }: Reached, { endpoints }: ClusterView): Failure {
   const hasQuorum = endpoints.some(({ health }) => health.kind === 'healthy');
   return new Failure({
     exit: hasQuorum && failures.length > 0 ? 'unreachable' : 'noQuorum',
-    what: 'no healthy voter has a reachable agent',
+    what: 'cannot reach the agent on any healthy voting member',
     where: failures.map(({ failure }) => failure.parts.what),
     ...refusals.clusterUnhealthy(),
   });

@@ -33,7 +33,7 @@ interface Observed extends RecoveryContext {
 }
 
 const reasons = {
-  start: 'a majority still has its data',
+  start: 'a majority of members still have their data',
   silent: 'some nodes are unreachable',
   noData: 'no node has data',
 };

@@ -48,21 +48,21 @@ export async function rehearse(
   const names = links.map(({ nodeAddress }) => nodeAddress.name);
   if (names.length === 0) return [];
   const inherited = await refuseHarmfulSettings(stateDir, topology, names);
-  return progress.phase(`Rehearse on ${names.join(', ')}`, async () => {
+  return progress.phase(`Test the etcd settings on ${names.join(', ')}`, async () => {
     const { unbindable, unreachable, databases } = await checkHosts(links, peers, topology);
     refuse('etcd could not listen on its addresses', unbindable, refusals.cannotListen());
     refuse('a new peer address is unreachable', unreachable, refusals.peerUnreachable());
     if (!replacesData) refuseOverQuota(databases, topology);
     if (inherited.length > 0)
-      return inherited.map((problem) => `warning: the change was not rehearsed because ${problem}`);
+      return inherited.map((problem) => `warning: the change was not tested in advance because ${problem}`);
     const results = await runOnAllAgents(links, (link) => runThrowaway(link, topology, program));
     const problems = results.flatMap((result, at) =>
       result.problems.map((problem) => `${names[at]}: ${problem}`),
     );
-    refuse('the rehearsal on a throwaway etcd failed', problems, refusals.rehearsalFailed());
+    refuse('the settings failed a test on a temporary etcd instance', problems, refusals.rehearsalFailed());
     return [...new Set(results.flatMap(({ skipped }) => skipped ?? []))].map((why) => {
       const affected = names.filter((_, at) => results[at]!.skipped === why);
-      return `warning: the change was not rehearsed on ${affected.join(', ')}: ${why}`;
+      return `warning: the change was not tested in advance on ${affected.join(', ')}: ${why}`;
     });
   });
 }
@@ -91,7 +91,7 @@ export async function refuseHarmfulSettings(
 function refuseOverQuota(databases: HostFindings['databases'], { etcd }: Topology): void {
   const quota = effectiveQuota(etcd);
   refuse(
-    `the database does not fit ${etcd.quotaBackendBytes ? 'the' : "etcd's default"} quota of ${sizeText(quota)}`,
+    `the database does not fit within ${etcd.quotaBackendBytes ? 'the' : "etcd's default"} quota of ${sizeText(quota)}`,
     databases
       .filter(({ bytes }) => bytes + typicalValueBytes >= quota)
       .map(({ node, bytes }) => `${node}: the database size is ${sizeText(bytes)}`),
@@ -120,7 +120,7 @@ async function runThrowaway(
   );
   return {
     problems: tried?.problems ?? [],
-    skipped: 'the agent is too old to rehearse changes or roll them back automatically',
+    skipped: 'the agent is too old to test changes in advance or roll them back automatically',
   };
 }
 

@@ -60,7 +60,7 @@ export async function distributeLatestSnapshot(
       quarantine?.log === undefined ? [] : [{ link: voters[at]!, log: quarantine.log }],
     )
     .sort((a, b) => comparePositions(b.log, a.log));
-  const where = [`${logs.length} of ${sources.length} logs are readable, and ${quorum} are required`];
+  const where = [`the WAL is readable on ${logs.length} of ${sources.length} members; at least ${quorum} are required`];
   for (const { link } of logs.filter((_, skipped) => logs.length - skipped >= quorum)) {
     report.note(`from ${link.nodeAddress.name}`);
     try {
@@ -75,7 +75,7 @@ export async function distributeLatestSnapshot(
   }
   throw new Failure({
     exit: 'failed',
-    what: 'cannot take a snapshot that holds every acknowledged write',
+    what: 'cannot take a snapshot that contains every acknowledged write',
     where,
     ...refusals.noCompleteLog(),
   });

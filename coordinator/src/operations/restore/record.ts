@@ -107,7 +107,7 @@ export async function recordBefore(state: StateDir, operation: string): Promise<
   if (record !== undefined) return record;
   throw new Failure({
     exit: 'refused',
-    what: `the state directory has no cluster record from before operation ${operation}`,
+    what: `the state directory has no record of the cluster configuration from before operation ${operation}`,
     where: [state.file(recordFileBefore(operation))],
     ...refusals.noRestoreRecorded(),
   });

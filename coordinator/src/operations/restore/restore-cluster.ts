@@ -31,7 +31,7 @@ export async function restoreCluster(
   const { before, operation, ...more } = order;
   const { topology, nodeAddresses } = context.cluster;
   const next = buildRestoreRecord(before, nodeAddresses, topology.name, operation, noted(more));
-  const record = await context.audited.step('record the new cluster', () =>
+  const record = await context.audited.step('record the new cluster configuration', () =>
     beginRecord(context.cluster, before, next, context.reached),
   );
   return runOperation(context, record);
@@ -45,7 +45,7 @@ export async function undoRestore(
   more: Pick<RestoreRequest, 'etcdVersion' | 'revisions' | 'switchTo'>,
 ): Promise<OperationResult> {
   const former = await recordBefore(context.cluster.state, operation.of);
-  const record = await context.audited.step('reinstate the previous cluster record', () =>
+  const record = await context.audited.step('revert to the previous cluster configuration', () =>
     beginRecord(
       context.cluster,
       before,

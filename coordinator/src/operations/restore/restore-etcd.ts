@@ -40,7 +40,7 @@ export async function observeRestoreEtcd(
   const levels = await agentLevels(reached);
   // Level 1 agents cannot stage a file, so their etcd has never been upgraded from one.
   if ([...levels.values()].includes(1)) return choose();
-  const version = await progress.phase('Send etcd to the hosts', (report) =>
+  const version = await progress.phase('Upload etcd to the hosts', (report) =>
     stageEtcdOnNodes(state, links, install.sha256, report),
   );
   const etcd = choose({ program: install.sha256, version: parseEtcdVersion(version)! });

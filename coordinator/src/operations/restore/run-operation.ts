@@ -114,7 +114,7 @@ export async function runOperation(
         link.call('operation.quarantine', id, stepMsMax),
       );
       if (readdressing !== undefined)
-        await phase('Take a snapshot of the most advanced log', async (report) => {
+        await phase('Take a snapshot from the most up-to-date member', async (report) => {
           const { sha256, bytes } = await goingOn(
             distributeLatestSnapshot(cluster.state, record, links, report),
           );

@@ -35,7 +35,7 @@ export function revokeChange(
     outline: ({ name, serials }, { nodes }) => ({
       steps: [
         ...(target.kind === 'operator' ? ['issue a new key and certificate for the operator'] : []),
-        ...serials.map((serial) => `revoke certificate ${serial} of ${name} (irreversible)`),
+        ...serials.map((serial) => `revoke certificate ${serial} issued to ${name} (irreversible)`),
         `update the revocation lists on ${nodes.join(', ')}`,
       ],
       nodes,

@@ -43,5 +43,5 @@ export async function revokeOperator(cluster: Cluster, operation: Steps): Promis
       what: `etcd on ${rejecting.join(', ')} does not accept the operator's new certificate`,
       ...refusals.operatorRejected(),
     });
-  await operation.step('store the new key and the revocation', () => draft.commit());
+  await operation.step('save the new operator key and record the revocation', () => draft.commit());
 }

@@ -113,7 +113,7 @@ function stillBlocked(
     exit: 'refused',
     what: isOver
       ? 'the operation finished on all members, but the cluster is now unhealthy'
-      : `${hasBegun ? 'aborted: ' : ''}no member can be stopped now; members left to ${verb}: ${remaining.join(', ')}`,
+      : `${hasBegun ? 'aborted: ' : ''}no member can be stopped safely now; members left to ${verb}: ${remaining.join(', ')}`,
     where,
     ...(isOver ? refusals.clusterUnhealthy() : refusals.onlyWhenHealthy({ command: resume(remaining) })),
   });

@@ -205,7 +205,7 @@ class Rollout {
     const links = this.order.reached.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
     for (const { nodeAddress, failure } of await syncRevocations(this.stored.cluster.state, links, nodes))
       this.context.terminal.show(
-        `warning: the revocation lists of ${nodeAddress.name} were not updated: ${failure.parts.what}`,
+        `warning: the revocation lists on ${nodeAddress.name} were not updated: ${failure.parts.what}`,
       );
   }
 

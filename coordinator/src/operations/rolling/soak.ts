@@ -48,7 +48,7 @@ export async function soak(
     if (reasons.length > 0)
       throw new Failure({
         exit: 'degraded',
-        what: 'the cluster became unhealthy after the canary was changed; the other members were not touched',
+        what: 'the cluster became unhealthy after the canary member was restarted; the other members were not touched',
         where: reasons,
         ...refusals.onlyWhenHealthy({ command: resume }),
       });

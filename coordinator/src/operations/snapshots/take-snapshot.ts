@@ -9,7 +9,7 @@ import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { type SavedSnapshotEntry, tryUpdateSnapshotIndex } from '../../store/state/saved-snapshots.js';
 import { findSource } from './find-source.js';
-import type { Source } from './plan/pick-source.js';
+import { type Source, sourceRoleLabels } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
 import { testRestoreFromFile } from './test-restore-on-agent.js';
 
@@ -39,7 +39,7 @@ export async function takeSnapshot(
 ): Promise<TakenSnapshot> {
   const source = await findSource(cluster, what.from);
   const { directory, nameOf } = await snapshotTarget(cluster, what);
-  const saved = await progress.phase(`Save a snapshot from ${source.name} (${source.role})`, async (report) =>
+  const saved = await progress.phase(`Save a snapshot from ${source.name} (${sourceRoleLabels[source.role]})`, async (report) =>
     saveSnapshot({
       endpoint: source.endpoint,
       node: source.name,

@@ -55,7 +55,7 @@ export async function refreshState(
     {
       action: 'state refresh',
       observe: () =>
-        context.progress.phase('Read the member specs from the agents', () =>
+        context.progress.phase('Read the cluster configuration from the agents', () =>
           observe(context.stateDir, file),
         ),
       plan: ({ update }) => update && recordFromSpecs(update),
@@ -68,7 +68,7 @@ export async function refreshState(
         ],
       }),
       execute: (record, { cluster, update, revoked }, { step }) =>
-        step('update the state', async () => {
+        step('update the state directory', async () => {
           await addRevocations(cluster.state, revoked);
           if (update !== undefined) await store(cluster, update, record!);
         }),

@@ -96,7 +96,7 @@ async function findTarget(
   const { install } = cluster.topology.etcd;
   if (install?.from === 'file') {
     if (known?.sha256 === install.sha256) return known;
-    const text = await progress.phase('Send etcd to the hosts', (report) =>
+    const text = await progress.phase('Upload etcd to the hosts', (report) =>
       stageEtcdOnNodes(cluster.state, reached.links, install.sha256, report),
     );
     return { version: parseEtcdVersion(text)!, sha256: install.sha256 };

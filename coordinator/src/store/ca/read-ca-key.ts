@@ -20,7 +20,7 @@ export async function readCaKey(file: string, chainPem: string): Promise<string>
       what: `${file} does not match the first certificate in the CA chain, ${certificateName(chainPem)}`,
       cause:
         owner === undefined
-          ? 'the key matches no certificate in the cert file'
+          ? 'the key does not match any certificate in the cert file'
           : `the key belongs to ${certificateName(owner)}; the cert file must begin with the signing CA`,
     });
   } catch (error) {

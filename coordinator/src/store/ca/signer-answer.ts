@@ -61,7 +61,7 @@ function issuerObjection(leaf: string, known: string): CertificateRejection {
     ? { kind: 'otherCa', why }
     : {
         kind: 'unknownCa',
-        why: `${why}; if that issuer is correct, the topology's cert file lacks this intermediate and must begin with it`,
+        why: `${why}; if that issuer is correct, add its certificate at the top of the cert file specified in the topology`,
       };
 }
 
@@ -71,7 +71,7 @@ function contentProblem(found: Certificate, { subject, hosts, now }: Requested):
   const missing = hosts.filter((host) => !hasHost(found, host));
   if (missing.length > 0) return `it is not valid for ${missing.join(', ')}`;
   if (found.notAfter.getTime() - now.getTime() < livesMsMin)
-    return `it expires at ${found.notAfter.toISOString()}, too soon to allow three daily renewal attempts`;
+    return `the certificate expires at ${found.notAfter.toISOString()}, too soon to allow three daily renewal attempts`;
   return undefined;
 }
 

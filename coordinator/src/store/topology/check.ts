@@ -59,7 +59,7 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
         // Conflicts between default ports are reported once below, as a duplicate address.
         if (owner.index === index || node[key as keyof typeof doors] !== undefined) {
           const whose = topology.nodes[owner.index]!.name;
-          findings.push(error(['nodes', index, key], `${door} is already ${whose}'s ${owner.key}`));
+          findings.push(error(['nodes', index, key], `${door} is already in use as ${whose}'s ${owner.key}`));
         }
       } else {
         seen.set(door, { index, key });
@@ -130,7 +130,7 @@ function pkiSources({ pki }: TopologyFile): Finding[] {
 function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): Finding[] {
   const isOmitted = pki.defaultHosts?.includes('127.0.0.1') === false;
   const listens = nodes.some((node) => (node.listenClient ?? etcd.listenClient)?.includes('127.0.0.1'));
-  const message = 'omits 127.0.0.1, but listenClient includes it, so it stays in the server certificates';
+  const message = 'omits 127.0.0.1, but the address is kept in the server certificates because listenClient includes it';
   return isOmitted && listens ? [warning(['pki', 'defaultHosts'], message)] : [];
 }
 

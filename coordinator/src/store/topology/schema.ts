@@ -70,10 +70,10 @@ const ownCaSchema = z
       .min(1)
       .max(64)
       .optional()
-      .describe('Program that reads a CSR and prints the signed certificate. Alternative to key.'),
+      .describe('Program that reads a CSR and prints the signed certificate. Alternative to the key setting.'),
     requests: pathSchema
       .optional()
-      .describe('Directory where CSRs are written for manual signing. Alternative to key.'),
+      .describe('Directory where CSRs are written for manual signing. Alternative to the key setting.'),
   })
   .refine(
     ({ key, signer, requests }) => [key, signer, requests].filter((each) => each !== undefined).length === 1,
@@ -233,7 +233,7 @@ export const topologySchema = z.strictObject({
         .min(1)
         .optional()
         .describe(
-          'Signing profile to use from config. If omitted, the default profile or the only suitable profile is used.',
+          'Signing profile to use from pki.config. If omitted, the default profile or the only suitable profile is used.',
         ),
     })
     .prefault({}),

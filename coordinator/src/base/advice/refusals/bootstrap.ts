@@ -4,10 +4,10 @@ import type { AdviceContext } from '../row.js';
 
 export const bootstrapRefusals = {
   unfinishedDiffers: () => ({
-    next: `revert the topology, or start over: ${coordinator()} bootstrap --reset`,
+    next: `revert your changes to the topology file, or start over: ${coordinator()} bootstrap --reset`,
   }),
   runningDiffers: () => ({
-    next: 'revert the topology: bootstrap cannot change the members or etcd settings of a running cluster',
+    next: 'revert your changes to the topology file: bootstrap cannot change the members or etcd settings of a running cluster',
   }),
   hostReinstalled: ({ node }: AdviceContext) => ({
     next: `if the host was reinstalled: ${coordinator()} token ${node} --replace, enrol it with that token, then ${coordinator()} bootstrap`,
@@ -17,7 +17,7 @@ export const bootstrapRefusals = {
     next: `${coordinator()} status; if quorum is permanently lost: ${coordinator()} recover --give-up ${node}, then rerun this command`,
   }),
   repairsItself: ({ node }: AdviceContext) => ({
-    next: `the agent repairs the member without a bootstrap; to check its progress: ${coordinator()} explain ${node}`,
+    next: `the agent repairs the member automatically, so no bootstrap is needed; to check its progress: ${coordinator()} explain ${node}`,
   }),
   foreignData: ({ node, dataDir }: { node: string; dataDir: string }) => ({
     next: `inspect the data, then on ${node}: mv ${dataDir} ${dataDir}.old`,

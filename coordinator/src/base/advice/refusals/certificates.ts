@@ -12,7 +12,7 @@ export const certificateRefusals = {
   }),
   abortRotation: () => ({ next: `${coordinator()} certs rotate-ca --abort   # returns to the previous CAs` }),
   unusableCa: () => ({
-    next: `configure a usable CA under pki in the topology, or restore the previous file, then: ${coordinator()} apply -f FILE`,
+    next: `configure a usable CA under pki in the topology, or restore the previous topology file, then: ${coordinator()} apply -f FILE`,
   }),
   unusableFirstCa: () => ({
     next: `configure a usable CA under pki in the topology, then: ${sameCommand()}`,
@@ -31,8 +31,8 @@ export const certificateRefusals = {
     next: `${coordinator()} status`,
   }),
   serialShared: () => ({
-    cause: 'etcd compares serial numbers regardless of the issuer, so it would reject both',
-    next: `${coordinator()} auth status   # deny access through the roles of its etcd user instead`,
+    cause: 'etcd compares serial numbers regardless of the issuer, so it would reject both certificates',
+    next: `${coordinator()} auth status   # to deny access instead, remove the roles from the application's etcd user`,
   }),
   noSuchClient: () => ({ next: `${coordinator()} certs list` }),
   agentsNameless: () => ({ next: `upgrade etcd-agent on every host, then: ${coordinator()} certs renew` }),
@@ -43,12 +43,12 @@ export const certificateRefusals = {
     next: `have each NAME.csr signed, save the certificate as NAME.pem in the same directory, then ${runAgainToResume}`,
   }),
   signerIssuerUnknown: () => ({
-    next: `put the issuing CA first in the cert file and apply the topology (before the first bootstrap, initialize a new state directory), or correct the signer; then ${runAgainToResume}`,
+    next: `fix the external signer, or put the issuing CA first in the CA chain file and apply the topology (if the cluster is not bootstrapped yet, initialize a new state directory instead); then ${runAgainToResume}`,
   }),
-  signerFailed: () => ({ next: `fix the signer, then ${runAgainToResume}` }),
+  signerFailed: () => ({ next: `fix the external signer, then ${runAgainToResume}` }),
   cannotCertify: () => ({
     cause: 'applications keep working during a rotation only if the current CA can cross-sign the new root',
-    next: 'restore the previous topology file and apply it, or rotate with --stolen, which disconnects applications until they have new files',
+    next: 'restore the previous topology file and apply it, or rotate with --stolen, which disconnects applications until they have new certificates',
   }),
   agentsTooOld: () => ({ next: `upgrade the etcd-agent package on those hosts, then: ${sameCommand()}` }),
 };

@@ -15,7 +15,7 @@ export const checkRefusals = {
     next: `on ${node}: systemctl status etcd; systemctl unmask etcd`,
   }),
   settingsIgnored: () => ({
-    next: applied('before bootstrapping, copy any settings you need into the topology'),
+    next: applied('before bootstrapping, copy any etcd settings you need into the topology file'),
   }),
   noAccount: ({ node }: AdviceContext) => ({
     next: `on ${node}: useradd --system --user-group etcd; or set etcdUser in agent.yaml`,
@@ -41,6 +41,6 @@ export const checkRefusals = {
   }),
   notReachable: () => ({ next: 'open the port in the firewalls between the hosts' }),
   otherSourceAddress: () => ({
-    next: applied("use that address for the node, or add it to the node's ips in the topology"),
+    next: applied("set the node's address to the reported source address, or add that address to the node's ips list in the topology"),
   }),
 };

@@ -28,7 +28,7 @@ export const clientRefusals = {
     next: 'run etcd 3.4 or later, without ETCD_ENABLE_V2 in etcd.options',
   }),
   restrictCommonNames: () => ({
-    next: 'make sure that no CA under that root issues certificates with etcd user names to other parties, or give etcd its own root CA',
+    next: 'make sure that no CA under the same root issues third-party certificates whose common name is an etcd user name, or give etcd its own root CA',
   }),
 };
 

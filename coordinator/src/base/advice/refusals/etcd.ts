@@ -14,16 +14,16 @@ export const etcdRefusals = {
     next: `remove etcdBinary from agent.yaml on ${node} and restart etcd-agent`,
   }),
   etcdFileLost: () => ({
-    cause: 'state exports do not include this file',
+    cause: 'the etcd archive is not included in exports of the state directory',
     next: `${coordinator()} etcd install --file FILE, using the file with this SHA-256 checksum`,
   }),
   etcdFileDiffers: () => ({
-    next: 'compare both values with the published checksum of the file',
+    next: 'compare the expected and actual checksums with the one published for this etcd release',
   }),
   etcdVersionsDiffer: () => ({ next: 'install the same supported etcd version on every node' }),
   etcdTooOld: ({ minor }: { minor: string }) => ({ next: `install etcd ${minor} or newer` }),
   etcdSkipsMinor: ({ minor }: { minor: string }) => ({
-    next: `before the host or its etcd restarts: install etcd ${minor}, and keep the package manager from upgrading it (apt-mark hold, dnf versionlock)`,
+    next: `before the host reboots or etcd restarts, install etcd ${minor}, and keep the package manager from upgrading it (apt-mark hold, dnf versionlock)`,
   }),
   upgradeGate: () => ({
     next: `see docs/upgrade.md for upgrade paths; to list the installed versions: ${coordinator()} check`,
@@ -33,14 +33,14 @@ export const etcdRefusals = {
   }),
   storedMembersWrong: () => ({
     next: [
-      `wait a minute for the agents to correct the list, then: ${sameCommand()}`,
-      `if the list is still wrong and etcd 3.5 is installed: ${coordinator()} restart`,
+      `wait a minute for the agents to correct the stored member list, then: ${sameCommand()}`,
+      `if the stored member list is still wrong and etcd 3.5 is installed: ${coordinator()} restart`,
     ].join('\n'),
   }),
   etcdUpgradeUnderWay: ({ version }: { version: string }) => ({
     next: `an etcd upgrade is in progress: once all members are healthy, upgrade this node to ${version} too`,
   }),
-  etcdUntried: () => ({ next: 'try it on a test cluster, or install a tested version' }),
+  etcdUntried: () => ({ next: 'try this etcd version on a test cluster, or install a tested version' }),
   etcdUntriedInUse: () => ({
     next: `keep a verified snapshot: ${coordinator()} snapshot save --verify`,
   }),

@@ -13,7 +13,7 @@ const openPorts: Readonly<Record<string, (ports: readonly number[]) => string>> 
 
 export const hostRefusals = {
   noSystemd: () => ({ next: 'on hosts without systemd, start the agent manually: etcd-agent run' }),
-  hostTooOld: () => ({ next: 'upgrade the host' }),
+  hostTooOld: () => ({ next: "upgrade the host's operating system" }),
   noPackageManager: () => ({
     next: "install the agent manually: see install.md in the source tree's docs directory or in /usr/share/doc/etcd-coordinator",
   }),
@@ -24,10 +24,10 @@ export const hostRefusals = {
     next: 'pass --package files under their original names: etcd-agent_VERSION_ARCH.deb or etcd-agent-VERSION-RELEASE.ARCH.rpm',
   }),
   noPackageFits: ({ kind, machine }: { kind: string; machine: string }) => ({
-    next: `add another --package with a .${kind} for ${machine}`,
+    next: `add another --package with a .${kind} file for ${machine}`,
   }),
   packageOlder: () => ({
-    next: "use the newer package: an older agent may be unable to read a newer agent's state",
+    next: "use the newer package: an older agent may be unable to read a newer agent's state directory",
   }),
   packageNotThere: ({ node }: AdviceContext) => ({
     next: `on ${node}: check the apt or dnf log, and run: etcd-agent --version`,

@@ -6,11 +6,11 @@ import type { AdviceContext } from '../row.js';
 import { stateRefusals } from './state.js';
 
 const newIdentity = ({ node }: AdviceContext) =>
-  `${coordinator()} token ${node} > F, copy F to that host, then run there: etcd-agent enrol --token-file F`;
+  `${coordinator()} token ${node} > F, copy the file F to the host, then run on that host: etcd-agent enrol --token-file F`;
 const enrolAgain = (node: string, option = '') =>
   [
     `${coordinator()} token ${node}${option} > ${node}.token`,
-    `copy ${node}.token to ${node}, then run there: etcd-agent enrol --token-file ${node}.token`,
+    `copy ${node}.token to ${node}, then run on that host: etcd-agent enrol --token-file ${node}.token`,
     `${coordinator()} bootstrap   # once every affected host has its token`,
   ].join('\n');
 const agentOf = ({ node }: AdviceContext) => `on ${node}: systemctl status etcd-agent; then ${runAgain}`;
@@ -29,8 +29,8 @@ export const linkRefusals = {
     next: agentOf(about),
   }),
   agentOlder: ({ node }: AdviceContext) => ({
-    cause: 'its agent may be older than this coordinator',
-    next: `to upgrade it: ${coordinator()} install ${node} --package FILE`,
+    cause: "the node's agent may be older than this coordinator",
+    next: `to upgrade the agent: ${coordinator()} install ${node} --package FILE`,
   }),
   notEnrolled: (about: AdviceContext) => ({ next: newIdentity(about) }),
   tokenNotUsed: () => ({ next: `${coordinator()} bootstrap   # enrols the node` }),
@@ -58,11 +58,11 @@ export const linkRefusals = {
     ...stateRefusals.otherState(),
   }),
   missedRotation: ({ node, unwanted }: { node: string; unwanted: readonly string[] }) => ({
-    cause: 'its agent trusts only a CA that is no longer in use, so it must be enrolled again',
+    cause: 'the agent only trusts a CA that is no longer in use, so the node must be enrolled again',
     next: enrolAgain(node, unwanted.includes(node) ? ' --replace' : ''),
   }),
   agentCaExpired: ({ node }: AdviceContext) => ({
-    cause: 'its copy of the agent CA has expired, so it must be enrolled again',
+    cause: "the node's copy of the agent CA certificate has expired, so the node must be enrolled again",
     next: enrolAgain(node),
   }),
   agentCertificateExpired: () => ({
@@ -71,7 +71,7 @@ export const linkRefusals = {
   }),
   certificateNotOfNow: (about: AdviceContext) => ({
     cause: 'the local clock is wrong, or was wrong when the certificate was issued',
-    next: `compare date -u here and on ${about.node}; for a new certificate: ${newIdentity(about)}`,
+    next: `compare the output of date -u on this host and on ${about.node}; for a new certificate: ${newIdentity(about)}`,
   }),
   clockOff: ({ node }: AdviceContext) => ({
     cause: "according to the node's clock, certificates and tokens are expired or not yet valid",

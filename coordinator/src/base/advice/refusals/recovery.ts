@@ -6,7 +6,7 @@ const restoreCopyOf = (dataDir: string, node: string) =>
   `copy ${dataDir}/member/snap/db from ${node} to this host, then ${coordinator()} restore FILE --skip-hash-check`;
 
 export const readdressAdvice = () =>
-  `if the hosts have new addresses, enter them in the topology file: ${coordinator()} apply -f FILE`;
+  `if the hosts have new addresses, update the topology file, then run: ${coordinator()} apply -f FILE`;
 
 export const recoveryRefusals = {
   addressesOnly: () => ({
@@ -17,10 +17,10 @@ export const recoveryRefusals = {
     next: `correct the address, or keep the old one for a host that stays down; then: ${sameCommand()}`,
   }),
   recoverBeforeMove: () => ({
-    next: `bring the missing hosts back; or give a host with data its old address and run: ${coordinator()} recover --dry-run`,
+    next: `bring the missing hosts back online; or restore the old address of a host that still has data and run: ${coordinator()} recover --dry-run`,
   }),
   oldAddressesFirst: () => ({
-    next: `install the newer etcd on every host; or give the hosts their old addresses and run: ${coordinator()} upgrade`,
+    next: `install the newer etcd on every host; or move the hosts back to their old addresses and run: ${coordinator()} upgrade`,
   }),
   quorumStands: () => ({
     cause: 'recovery would discard acknowledged writes; the agents repair failed members automatically',
@@ -33,10 +33,10 @@ export const recoveryRefusals = {
     next: `${coordinator()} recover --from NODE   # one of ${nodes.join(', ')}`,
   }),
   survivorNotStarted: ({ node, dataDir }: { node: string; dataDir: string }) => ({
-    cause: "the survivor's database is missing the latest WAL entries, which only its own etcd can apply",
+    cause: "the surviving member's database is missing the latest WAL entries, which only its own etcd can apply",
     next: [
       `${coordinator()} explain ${node}`,
-      `to use another survivor: ${coordinator()} recover --from NODE`,
+      `to recover from another node: ${coordinator()} recover --from NODE`,
       `or, as a last resort, restore its database without the latest WAL entries: ${restoreCopyOf(dataDir, node)}`,
     ].join('\n'),
   }),
@@ -44,8 +44,8 @@ export const recoveryRefusals = {
   survivorsSilent: ({ nodes, enough }: { nodes: readonly string[]; enough: boolean }) => ({
     next: [
       enough
-        ? 'bring them back first; that restores quorum with no data loss'
-        : 'bring them back if possible: they may have newer data than the reachable nodes',
+        ? 'bring the unreachable hosts back online first; that restores quorum with no data loss'
+        : 'bring the unreachable hosts back online if possible: they may have newer data than the reachable nodes',
       readdressAdvice(),
       `or, if the hosts are permanently lost: ${sameCommand(...nodes.map((node) => `--give-up ${node}`))}`,
     ].join('\n'),

@@ -31,7 +31,7 @@ export const restoreRefusals = {
     next: adviceOn('otherDisk', { node }).next.join('\n'),
   }),
   noSpaceToRestore: ({ node }: AdviceContext) => ({
-    next: `free up disk space on ${node}; a restore keeps the existing data`,
+    next: `free up disk space on ${node}; a restore keeps the existing data on disk alongside the restored copy`,
   }),
   noSuchNodeToLeaveOut: ({ nodes }: { nodes: readonly string[] }) => ({
     next: `specify one of ${nodes.join(', ')}`,
@@ -45,7 +45,7 @@ export const restoreRefusals = {
     next: `${coordinator()} snapshot list`,
   }),
   noCompleteLog: () => ({
-    cause: 'the data is still on each host, next to its data directory',
+    cause: 'the data was moved aside, not deleted; it is next to the data directory on each host',
     next: `correct the errors above; or, if the data is damaged: ${coordinator()} restore FILE`,
   }),
   undoAfterMove: () => ({ next: `${coordinator()} snapshot list; ${coordinator()} restore FILE` }),
@@ -67,7 +67,7 @@ export const restoreRefusals = {
     next: `the other nodes no longer have the previous data, so restore a snapshot instead (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
   }),
   noRestoreRecorded: () => ({
-    cause: 'no restore was run, or this copy of the state predates it',
+    cause: 'no restore was run, or this copy of the state directory predates the restore',
     ...stateRefusals.stateOlder(),
   }),
 };

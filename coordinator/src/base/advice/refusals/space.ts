@@ -32,7 +32,7 @@ export const spaceRefusals = {
   othersDown: () => ({
     next: [
       `${coordinator()} status; once the cluster is healthy: ${sameCommand()}`,
-      `if a repair needs a smaller database, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
+      `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
     ].join('\n'),
   }),
   /** `bytes` is the configured quota. */

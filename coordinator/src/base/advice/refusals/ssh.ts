@@ -21,7 +21,7 @@ export const sshRefusals = {
     next: `connect once with ${byHand} and verify the fingerprint, then ${runAgainToResume}`,
   }),
   hostKeysUnchecked: () => ({
-    cause: 'these connections carry join tokens',
+    cause: 'secret join tokens are sent over ssh, so the identity of each host must be verified',
     next: 'ssh to each host once and verify its fingerprint, or add its key to known_hosts',
   }),
   notAnSshOption: () => ({ next: 'man ssh_config' }),

@@ -5,9 +5,9 @@ import { runAgain } from '../retry.js';
 import { shellWord } from '../shell-word.js';
 
 const importCopy =
-  'import an exported copy into a new directory: coordinator --state NEWDIR state import FILE' as const;
+  'import a state export into a new directory: coordinator --state NEWDIR state import FILE' as const;
 
-const noCopy = 'if no such copy exists: follow docs/recovery.md#the-coordinator-is-lost';
+const noCopy = 'if you have no export: follow docs/recovery.md#the-coordinator-is-lost';
 
 export const stateRefusals = {
   stateForbidden: () => ({ next: 'run the command as the owner of the state directory' }),
@@ -19,33 +19,33 @@ export const stateRefusals = {
   }),
   unforeseen: () => ({ next: 'run again with COORDINATOR_DEBUG=1 to get a stack trace, and report the bug' }),
   stateMissing: () => ({
-    next: `${coordinator()} init -f cluster.yaml, or select an existing state directory with --state DIR (or COORDINATOR_STATE)\nif the state of a running cluster is lost, do not run init; ${importCopy}\n${noCopy}`,
+    next: `${coordinator()} init -f cluster.yaml, or select an existing state directory with --state DIR (or COORDINATOR_STATE)\nif you have lost the state directory of a running cluster, do not run init; ${importCopy}\n${noCopy}`,
   }),
   stateLocked: () => ({ next: 'wait for the other command to finish, then try again' }),
   changedMeanwhile: () => ({
     cause: 'the plan you confirmed may be out of date',
-    next: 'rerun the command to plan from the current state',
+    next: 'rerun the command to generate an up-to-date plan',
   }),
   stateDamaged: () => ({
     cause: 'the file was corrupted or modified outside the coordinator',
     next: `restore it from a backup, or ${importCopy}`,
   }),
   stateExists: () => ({
-    cause: "its CA keys are that cluster's root of trust and are never overwritten",
+    cause: 'the directory holds the CA keys of an existing cluster, which are never overwritten',
     next: `${coordinator()} apply -f FILE   # applies an edited topology; for another cluster, use --state DIR`,
   }),
   directoryNotEmpty: () => ({ next: 'specify a new or empty directory with --state DIR' }),
   refreshIncomplete: () => ({
-    cause: 'an unreachable agent may have a newer generation',
+    cause: 'an unreachable agent may have a newer cluster configuration',
     next: `${coordinator()} state refresh   # once all agents are reachable`,
   }),
   noKnownAgent: () => ({
     cause:
-      'none of the agents in this state responded; if nodes were enrolled or the agent CA was rotated after the export, import a newer export',
-    next: `${coordinator()} state refresh   # once the agents are reachable; if all have moved, add -f with the current topology`,
+      'none of the agents recorded in this state directory responded; if nodes were enrolled or the agent CA was rotated after the export, import a newer export',
+    next: `${coordinator()} state refresh   # once the agents are reachable; if all their addresses have changed, add -f with the current topology`,
   }),
   stateStale: () => ({
-    cause: 'the cluster was changed from another copy of this state',
+    cause: 'the cluster was changed from another copy of this state directory',
     next: `${coordinator()} state refresh`,
   }),
   finishApply: ({ file }: { file: string }) => ({
@@ -62,11 +62,11 @@ export const stateRefusals = {
   }),
   stateCaOutdated: () => ({
     cause:
-      'the CAs were rotated or renewed from another copy of this state, and the agents do not hold CA keys',
-    next: `use that state directory, or an export made after the CA change: coordinator --state NEWDIR state import FILE\n${noCopy}`,
+      'the CAs were rotated or renewed from another copy of this state directory, and the CA keys cannot be recovered from the agents',
+    next: `use the state directory in which the CAs were changed, or an export made after the CA change: coordinator --state NEWDIR state import FILE\n${noCopy}`,
   }),
   ownCertificate: () => ({
-    cause: "the certificate is corrupt, has expired, or was not issued by this state's agent CA",
+    cause: 'the certificate is corrupt, has expired, or was not issued by the agent CA in this state directory',
     next: `restore the state directory from a backup, or ${importCopy}`,
   }),
   ownCertificateExpired: () => ({ next: `${coordinator()} certs renew` }),
@@ -76,11 +76,11 @@ export const stateRefusals = {
   }),
   notAnExport: () => ({
     cause: 'this is the wrong file, or it is truncated',
-    next: 'on the host that has the state: coordinator state export FILE',
+    next: 'on the host that has the state directory: coordinator state export FILE',
   }),
   exportNotOpened: () => ({
     cause: 'the passphrase is wrong, or the file was altered',
-    next: 'retry with the passphrase for that export, or export the state again',
+    next: 'retry with the passphrase for that export, or export the state directory again',
   }),
   notBootstrapped: () => ({ next: `${coordinator()} bootstrap` }),
   notConfigured: () => ({
@@ -92,7 +92,7 @@ export const stateRefusals = {
     next: `${storedCommand(command)}\n${coordinator()} audit show ${operation}   # shows its progress`,
   }),
   noSuchNode: ({ subcommand, nodes }: { subcommand: string; nodes: readonly string[] }) => ({
-    cause: `its nodes are ${nodes.join(', ')}`,
+    cause: `the cluster's nodes are ${nodes.join(', ')}`,
     next: `${coordinator()} ${subcommand} NODE`,
   }),
 };

@@ -12,11 +12,11 @@ export const topologyRefusals = {
   }),
   certificatesMade: ({ file }: OfFile) => ({
     cause: 'init already created CAs and certificates from the previous name and pki settings',
-    next: `revert those keys in ${file}; or create a new state directory: coordinator --state NEWDIR init -f ${shellWord(file)}`,
+    next: `revert those settings in ${file}; or create a new state directory: coordinator --state NEWDIR init -f ${shellWord(file)}`,
   }),
   notForApply: ({ file }: OfFile) => ({
     cause: 'the file is outdated, or contains a change that is not supported on a running cluster',
-    next: `to see the current values: ${coordinator()} topology   # revert those keys in ${file}`,
+    next: `to see the current values: ${coordinator()} topology   # revert those settings in ${file}`,
   }),
   nodeAdded: ({ node }: { readonly node: string }) => ({
     next: `${coordinator()} install ${node} --package FILE, then ${coordinator()} bootstrap to add it to the cluster`,

@@ -19,7 +19,7 @@ export interface KnownAuth {
 export function authChanges(before: KnownAuth, after: AuthSettings): string[] {
   if (!before.enabled && !after.enabled) return [];
   const switched = after.enabled
-    ? 'authentication is enabled, so clients without a user are rejected'
+    ? 'authentication is enabled, so clients without an etcd user are rejected'
     : 'authentication is disabled, so every client certificate can read and write all keys';
   const [old, current] = [rolesByUser(before.users ?? after.users), rolesByUser(after.users)];
   const users = [...new Set([...old.keys(), ...current.keys()])].flatMap((name) => {
@@ -78,7 +78,7 @@ export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings 
 }
 
 export function divergenceText({ text }: EtcdVersion): string {
-  return `with authentication enabled, a member on etcd ${text} diverges after receiving a snapshot`;
+  return `with authentication enabled, a member running etcd ${text} becomes inconsistent after receiving a snapshot`;
 }
 
 function servesV2(version: EtcdVersion, option: string | undefined): boolean {

@@ -71,7 +71,7 @@ export function planMoves(
   if (learner !== undefined)
     throw new Failure({
       exit: 'refused',
-      what: `${learner} is a learner and cannot be moved`,
+      what: `${learner} is a learner and cannot change its address`,
       ...refusals.learnerMoves({ node: learner }),
     });
   // Reverting an unfinished move needs no rebuild, because the other members still have their original addresses.

@@ -51,7 +51,7 @@ export function refuseChanges(
     stage === 'made'
       ? {
           exit: 'refused',
-          what: `${file} changes settings that were fixed when the CAs were created`,
+          what: `${file} changes settings that are immutable once the CAs have been created`,
           where,
           ...refusals.certificatesMade({ file }),
         }

@@ -48,7 +48,7 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
   return [
     {
       node: node.nodeAddress.name,
-      what: `has a member spec (generation ${node.snapshot.spec.generation}) from a bootstrap that is not recorded in this state directory`,
+      what: `is already configured (generation ${node.snapshot.spec.generation}) by a bootstrap that is not recorded in this state directory`,
       ...refusals.otherState(),
     },
   ];
@@ -62,7 +62,7 @@ function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord)
   return [
     {
       node: undefined,
-      what: `the members or peer URLs in the topology differ from the bootstrap recorded at ${record.recordedAt}`,
+      what: `the members or peer URLs in the topology differ from those of the bootstrap recorded at ${record.recordedAt}`,
       ...putBack(record),
     },
   ];
@@ -113,7 +113,7 @@ function notResumable(
     return [
       {
         node: name,
-        what: `is already at generation ${node.generation}, but this state directory is at generation ${record.generation}`,
+        what: `is already at configuration generation ${node.generation}, but this state directory is at generation ${record.generation}`,
         ...refusals.stateStale(),
       },
     ];
@@ -125,7 +125,7 @@ function notResumable(
     return [
       {
         node: name,
-        what: 'was a started member of this cluster but has lost its data; starting it empty could lose acknowledged writes',
+        what: 'previously ran as a member of this cluster but has lost its data; starting it with an empty data directory could lose acknowledged writes',
         ...(spec.kind === 'none'
           ? refusals.hostReinstalled({ node: name })
           : mostIsLost

@@ -65,7 +65,7 @@ export function whyIrreversible(
     return 'nodes may no longer trust the previous CAs';
   return authoritiesOf(record).every((name) => restorable.includes(name))
     ? undefined
-    : 'an earlier release started it and deleted the previous keys';
+    : 'an earlier release started the rotation and deleted the previous CA keys';
 }
 
 export function restartsMembers(record: RotationRecord, stage: RotationStage): boolean {
@@ -86,7 +86,7 @@ export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly 
     trusting: `${restart} both the previous and the new CAs`,
     issuing: `switch to new CAs (${names}), and install their certificates on ${all}, one at a time${keys}`,
     restarting: `${restart} both the previous and the new CAs`,
-    overlapping: 'keep the previous CAs trusted until certs rotate-ca --finish',
+    overlapping: 'keep the previous CAs trusted until you run certs rotate-ca --finish',
     dropping: `${restartsMembers(record, 'dropping') ? restart : 'make the agents trust'} only the new CAs (irreversible)`,
     finishing: `remove the previous CAs (${names}) from ${all}, and delete their keys (irreversible)`,
     aborting: `roll back to the previous CAs (${names}) on ${all}, one at a time, and delete the new ones`,

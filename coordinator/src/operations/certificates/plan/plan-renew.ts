@@ -49,7 +49,7 @@ export function planRenew(
     members: plan.members.filter(isRequested).filter(isCertified),
     agents: mustWait ? [] : agents,
     agentsWait: mustWait
-      ? `${facts.unready.join(', ')} must be reachable and run a current etcd-agent`
+      ? `${facts.unready.join(', ')} must be reachable and run an up-to-date etcd-agent`
       : undefined,
   };
 }

@@ -25,10 +25,10 @@ export interface AuthFacts {
 }
 
 export const authSteps = {
-  addRoot: 'create the user root for the operator and the agents, unless it exists',
-  enable: 'enable authentication, and disable it again if a member rejects the operator',
+  addRoot: 'create the etcd user root for the operator and the agents, if it does not exist',
+  enable: "enable authentication, and disable it again if a member rejects the operator's certificate",
   disable: 'disable authentication; users and roles are kept',
-  confirm: 'record the setting, so that a restore that changes it is reported',
+  confirm: 'record the authentication setting to detect whether a later restore changes it',
 } as const;
 export type AuthStep = keyof typeof authSteps;
 
@@ -68,7 +68,7 @@ export function planEnable(facts: AuthFacts): AuthPlan {
   const warnings = risks.map(({ why }) => why);
   if (clientHosts.length > 0)
     warnings.push(
-      `clients are connected from ${clientHosts.join(', ')}; only the applications in "certs list" were checked for an etcd user`,
+      `clients are connected from ${clientHosts.join(', ')}; access was verified only for the applications shown by "certs list"`,
     );
   return { steps: ['addRoot', 'enable', 'confirm'], warnings };
 }

@@ -60,7 +60,7 @@ export function planClient(request: ClientRequest, facts: ClientFacts): ClientPl
   if (facts.isForeign)
     throw new Failure({
       exit: 'refused',
-      what: `${facts.directory} has files that were not issued to ${name}`,
+      what: `${facts.directory} contains files that do not belong to ${name}`,
       ...refusals.clientFilesExist(),
     });
   const hadCN = last === undefined || readCertificate(last.certificate).subject.CN !== '';

@@ -84,7 +84,7 @@ export function describeDecision(decision: InstallDecision): string {
     case 'package':
       return `install ${decision.packages.join(', ')} with ${decision.manager}`;
     case 'send':
-      return `upload the file to ${decision.directory}${decision.instead === undefined ? '' : ` and use it instead of ${decision.instead}`}`;
+      return `upload etcd to ${decision.directory}${decision.instead === undefined ? '' : ` and use it instead of ${decision.instead}`}`;
     case 'enrol':
       return 'enrol the agent, then install etcd if it is missing';
     case 'held':

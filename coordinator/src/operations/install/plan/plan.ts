@@ -190,7 +190,7 @@ function noneFits(
   const next = refusals.noPackageFits({ kind, machine });
   if (ofKind.length > 0) {
     const has = ofKind.map((each) => each.machine).join(', ');
-    return refuse(`the host architecture is ${machine}, but the .${kind} is for ${has}`, next);
+    return refuse(`the host architecture is ${machine}, but the .${kind} package is for ${has}`, next);
   }
   return refuse(`${os.name} needs a .${kind} package, but none was given`, next);
 }
@@ -209,7 +209,7 @@ function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, n
   // Only an installed agent can report whether an identity remains in /var/lib/etcd-agent.
   if (bootstrapped && enrolled && known !== undefined) {
     return refuse(
-      `${node} has lost its identity but is still a member of the cluster`,
+      `${node} has lost its agent credentials but is still a member of the cluster`,
       refusals.identityLost({ node }),
     );
   }

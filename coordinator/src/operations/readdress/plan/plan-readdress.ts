@@ -45,7 +45,7 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
   const others = changes.filter((change) => !isAddressChange(change)).map(changeLine);
   if (others.length > 0)
     throw refusal(
-      'without a quorum, addresses cannot change together with other settings',
+      'without a quorum, addresses cannot be changed at the same time as other settings',
       others,
       refusals.addressesOnly(),
     );
@@ -66,7 +66,7 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
   if (found.kind === 'quorum')
     throw refusal(
       'refusing to rebuild: the cluster has a quorum',
-      found.through.map((node) => `${node} serves reads`),
+      found.through.map((node) => `${node} is serving linearizable reads`),
       refusals.clusterUnhealthy(),
     );
   if (found.kind !== 'start')
@@ -103,10 +103,10 @@ export function planReaddress({ changes, moves, disks, restore, installed }: Rea
         ({ before, after }) => `issue certificates for ${after.name}: ${before.peerURL} -> ${after.peerURL}`,
       ),
       `stop etcd on ${nodes.join(', ')} and move its data aside`,
-      'take a snapshot of the most advanced log, which holds every acknowledged write',
-      `restore it at the new addresses as a ${nodes.length}-member cluster with new IDs and the same revision`,
+      'take a snapshot from the most up-to-date member, which has every acknowledged write',
+      `restore the snapshot at the new addresses as a ${nodes.length}-member cluster with new IDs and the same revision`,
       'start all members, test a write through each and compare their keys',
-      ...without.map((name) => `leave out ${name}, which is unreachable; it can rejoin later`),
+      ...without.map((name) => `skip ${name}, which is unreachable; it can rejoin later`),
     ],
   };
 }

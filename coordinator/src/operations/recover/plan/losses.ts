@@ -30,7 +30,7 @@ export function lossesOf(survivor: Survivor, nodes: readonly ObservedNode[]): Lo
 
 function keptOf({ node, memberId, committed, report: { served } }: Survivor): Losses['kept'] {
   if (served === null)
-    return { notKnown: `the agent on ${node} has never recorded a successful read from its member` };
+    return { notKnown: `the agent on ${node} has never recorded a successful read from the local etcd member` };
   if (served.memberId !== memberId)
     return {
       notKnown: `the last read recorded by the agent on ${node} was served by its previous member ${served.memberId}`,
@@ -38,7 +38,7 @@ function keptOf({ node, memberId, committed, report: { served } }: Survivor): Lo
   // The data predates that read: the disk was rolled back, or etcd stopped before persisting its progress.
   if (compareNumbers(committed, served.index) < 0)
     return {
-      notKnown: `the member had reached index ${served.index} at ${served.at}, but its commit index is now only ${committed}`,
+      notKnown: `the member had reached raft index ${served.index} at ${served.at}, but its commit index is now only ${committed}`,
     };
   return { before: served.at };
 }
@@ -83,11 +83,11 @@ function furtherSentences(node: string, committed: string, { missing, unconfirme
   const sentences: string[] = [];
   if (missing !== undefined)
     sentences.push(
-      `At least ${entries(missing.entries)} in the log will be lost: the agent on ${missing.by} saw member ${missing.memberId} at index ${missing.index}, but ${node} has only committed up to ${committed}.`,
+      `At least ${entries(missing.entries)} in the raft log will be lost: the agent on ${missing.by} saw member ${missing.memberId} at index ${missing.index}, but ${node} has only committed up to ${committed}.`,
     );
   if (unconfirmed !== '0')
     sentences.push(
-      `${entries(unconfirmed)} at the end of the log on ${node} ${unconfirmed === '1' ? 'was' : 'were'} never marked as committed and will be discarded. This may include acknowledged writes.`,
+      `${entries(unconfirmed)} at the end of the raft log on ${node} ${unconfirmed === '1' ? 'was' : 'were'} never marked as committed and will be discarded. This may include acknowledged writes.`,
     );
   return sentences;
 }

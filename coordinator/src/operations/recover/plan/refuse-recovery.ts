@@ -18,7 +18,7 @@ export function requireReport(cluster: string, plan: RecoverPlan): RecoveryRepor
     case 'notSilent':
       throw new Failure({
         exit: 'usage',
-        what: `cannot give up ${plan.nodes.join(', ')}: nodes with a reachable agent must take part in the recovery`,
+        what: `cannot use --give-up for ${plan.nodes.join(', ')}: nodes with a reachable agent must take part in the recovery`,
         ...refusals.agentsAnswer(),
       });
     case 'noSuchSurvivor':
@@ -42,7 +42,7 @@ export function requireUnchanged(before: Recovery, inputs: RecoveryInputs): Reco
     ...refusals.changedMeanwhile(),
     cause:
       now.kind === 'recover'
-        ? `the most up-to-date survivor or the set of reachable nodes has changed (recommended: ${now.recommended.survivor.node}; reachable: ${now.takePart.join(', ')})`
+        ? `the most up-to-date surviving member or the set of reachable nodes has changed (recommended: ${now.recommended.survivor.node}; reachable: ${now.takePart.join(', ')})`
         : now.kind === 'quorum'
           ? `the cluster has a quorum again: reads succeed on ${now.through.join(', ')}`
           : 'a different set of nodes is now reachable or has usable data',

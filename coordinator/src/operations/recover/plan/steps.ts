@@ -8,7 +8,7 @@ export function describeRecoverySteps({ chosen, candidates, takePart }: Recovery
   return [
     ...(stopped.length === 0
       ? []
-      : [`start etcd on ${stopped.join(', ')} so that the snapshot includes the latest log entries`]),
+      : [`start etcd on ${stopped.join(', ')} so that the snapshot includes the latest raft log entries`]),
     `save a snapshot of ${candidates.map(({ survivor }) => survivor.node).join(', ')} to this host${candidates.length > 1 ? ', one file per node' : ''}`,
     `test the snapshot of ${chosen.survivor.node} on every participating node`,
     `move all data on ${takePart.join(', ')} aside; nothing is deleted`,

@@ -54,7 +54,7 @@ export function whyNoData(report: DiskReport, clusterId: string): string {
       return data.why;
     case 'wal':
       if (data.clusterId !== clusterId) return `its data belongs to another cluster (${data.clusterId})`;
-      if (data.end.kind === 'unreadable') return `its log cannot be read: ${data.end.why}`;
+      if (data.end.kind === 'unreadable') return `its WAL cannot be read: ${data.end.why}`;
       if (data.database.kind === 'notRead' && etcd.kind !== 'answers')
         return `its database cannot be read: ${data.database.why}`;
       return `its member ${data.memberId} was removed from the cluster`;
@@ -151,14 +151,14 @@ const readiness: readonly Survivor['etcd'][] = ['runs', 'silent', 'stopped'];
 export function recommendationReason(first: Survivor, second: Survivor | undefined): string {
   if (second === undefined) return 'it is the only node that has data';
   if (first.committed !== second.committed)
-    return `it has the highest commit index (${first.committed}, compared with ${second.committed} on ${second.node}), so it has all of the other survivors' committed entries`;
+    return `it has the highest commit index (${first.committed}, compared with ${second.committed} on ${second.node}), so it has every write committed on the other surviving members`;
   if (comparePositions(logEnd(first), logEnd(second)) !== 0)
     return `it is tied for the highest commit index and has the most up-to-date log (index ${first.lastIndex}, term ${first.lastTerm})`;
   if (first.revision !== second.revision)
     return 'it is tied for the highest commit index and has the highest revision';
   if (first.etcd !== second.etcd)
-    return `it is as up to date as any other survivor, and its etcd is ${first.etcd === 'runs' ? 'responding' : 'running'}`;
-  return 'it is as up to date as any other survivor';
+    return `it is as up to date as any other surviving member, and its etcd is ${first.etcd === 'runs' ? 'responding' : 'running'}`;
+  return 'it is as up to date as any other surviving member';
 }
 
 function logEnd({ lastTerm: term, lastIndex: index }: Survivor) {

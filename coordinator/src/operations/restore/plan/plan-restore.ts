@@ -113,7 +113,7 @@ export function planRestore(
   const bumpRevision = facts.bumpRevision ?? (facts.canBump ? requiredRevisionBump(highest, revision) : 0);
   const goesBack = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
   // The computed amount grows with every write, and the steps must not change while the operator reads them.
-  const raised = facts.bumpRevision === undefined ? 'above any that clients have seen' : `by ${bumpRevision}`;
+  const raised = facts.bumpRevision === undefined ? 'above any revision that clients have seen' : `by ${bumpRevision}`;
   return {
     kind: 'restore',
     nodes,
@@ -157,7 +157,7 @@ function refusalsOf(node: NodeFacts, { snapshot, leaveOut }: RestoreFacts): Refu
   const refusals: Refusal[] = [];
   if (node.generation === 0)
     refusals.push({
-      what: `${name} has no member spec yet: it was enrolled but never configured`,
+      what: `${name} was enrolled but never configured`,
       ...advice.nodeNotConfigured(inTheWay),
     });
   if (node.data.kind === 'foreign' || node.data.kind === 'unknown')
@@ -167,12 +167,12 @@ function refusalsOf(node: NodeFacts, { snapshot, leaveOut }: RestoreFacts): Refu
     });
   if (node.fileSystem === 'other')
     refusals.push({
-      what: `${name}: the file system under ${node.dataDir} has changed; check for an unmounted volume`,
+      what: `${name}: ${node.dataDir} is on a different file system than before; check for an unmounted volume`,
       ...advice.otherFileSystem(inTheWay),
     });
   if (node.freeBytes < snapshot.bytes + reserveBytes)
     refusals.push({
-      what: `${name} has ${sizeText(node.freeBytes)} free under ${node.dataDir}, but the restore needs ${sizeText(snapshot.bytes + reserveBytes)} in addition to the existing data`,
+      what: `${name} has ${sizeText(node.freeBytes)} free on the file system that contains ${node.dataDir}, but the restore needs ${sizeText(snapshot.bytes + reserveBytes)} in addition to the existing data`,
       ...advice.noSpaceToRestore(inTheWay),
     });
   return refusals;
@@ -242,7 +242,7 @@ function goesBackWarning(
       : `goes back from ${highest} to ${BigInt(revision) + BigInt(bumpRevision)}`;
   const why = canBump
     ? 'omit --bump-revision to avoid this'
-    : 'raising it requires etcd 3.4.27+, 3.5.10+ or 3.6+';
+    : 'raising the revision requires etcd 3.4.27+, 3.5.10+ or 3.6+';
   const whose = snapshot.isKubernetes ? 'the snapshot appears to contain Kubernetes data; ' : '';
   return `the revision ${to} (${why}): ${whose}stop ${watchingClients} before the restore, and restart them afterward`;
 }
@@ -259,7 +259,7 @@ function warningsOf({ nodes, without, unwanted }: RestoreFacts, taking: readonly
     );
   if (without.length > members / 2)
     warnings.push(
-      `${without.join(', ')} are a majority: if they can reach each other, they may keep acknowledging writes until they are notified of the restore; those writes will be lost when they rejoin`,
+      `${without.join(', ')} form a majority: if they can reach each other, they may keep acknowledging writes until they are notified of the restore; those writes will be lost when they rejoin`,
     );
   if (taking.length < 3)
     warnings.push(

@@ -77,7 +77,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
     return node.fileSystem === 'other'
       ? [
           {
-            what: `${node.name}: the file system under the data directory has changed; check for an unmounted volume`,
+            what: `${node.name}: the data directory is on a different file system than before; check for an unmounted volume`,
             ...advice.otherFileSystem({ node: node.name }),
           },
         ]
@@ -102,7 +102,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   const rebuilds = facts.moved === true || (served && !facts.begun && facts.canBump);
   const source = rebuilds && facts.switchesTo === undefined ? furthest(dataNodes, needed) : undefined;
   if (facts.moved === true && source === undefined) {
-    const what = 'the old data lists the members at their previous addresses, and cannot be rebuilt';
+    const what = "the pre-restore data still uses the members' previous addresses, and the cluster cannot be rebuilt from it";
     return { kind: 'refuse', refusals: [{ what, ...advice.undoAfterMove() }] };
   }
   return {

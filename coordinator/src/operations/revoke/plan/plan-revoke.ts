@@ -46,7 +46,7 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
     if (other !== undefined)
       throw new Failure({
         exit: 'refused',
-        what: `a certificate of ${plan.name} shares the serial number ${serial} with one that ${other} needs`,
+        what: `a certificate issued to ${plan.name} shares the serial number ${serial} with a certificate that ${other} depends on`,
         ...refusals.serialShared(),
       });
   }

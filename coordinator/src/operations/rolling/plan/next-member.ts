@@ -86,5 +86,5 @@ export function lagging(members: readonly MemberState[]): string[] {
   for (const { applied } of placed) if (applied > newest) newest = applied;
   return placed
     .filter(({ applied }) => newest - applied > lagMax)
-    .map(({ node, applied }) => `${node} is ${newest - applied} entries behind the others`);
+    .map(({ node, applied }) => `${node} is ${newest - applied} raft entries behind the other members`);
 }

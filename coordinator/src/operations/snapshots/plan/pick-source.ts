@@ -11,6 +11,14 @@ export interface Source {
   readonly version: string;
 }
 
+/** Display names for the roles, whose values must stay stable in JSON output. */
+export const sourceRoleLabels: Readonly<Record<Source['role'], string>> = {
+  follower: 'follower',
+  leader: 'leader',
+  alone: 'only member',
+  'out of touch': 'isolated',
+};
+
 /** A follower that lags by more entries than this is still catching up and lacks acknowledged writes. */
 const behindMax = 1_000;
 

@@ -119,12 +119,12 @@ function memberListGate(
   if (!crosses(running, target.version, '3.6.0')) return undefined;
   if (storedMembers.kind === 'unknown')
     return {
-      why: `cannot read the member list in its database: ${storedMembers.why}`,
+      why: `cannot read the member list in the node's etcd database: ${storedMembers.why}`,
       ...refusals.memberUnhealthy({ node }),
     };
   if (fingerprint(storedMembers.rows) === fingerprint(state.listed)) return undefined;
   return {
-    why: 'the member list in its database is wrong, and etcd 3.6 relies on that list at startup',
+    why: "the member list in the node's etcd database is wrong, and etcd 3.6 relies on that list at startup",
     // Older releases cannot correct the list; `floorGate` already requires a patch upgrade for them.
     ...(isAtLeast(running, upgradeFloors['3.5']!) ? refusals.storedMembersWrong() : {}),
   };

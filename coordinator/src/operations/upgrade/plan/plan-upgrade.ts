@@ -103,7 +103,7 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
     case 'shortenLogs':
       return 'write to a temporary key until the raft logs contain no etcd v2 requests, then check for v2 keys';
     case 'record':
-      return `record etcd ${version.text} and notify the agents`;
+      return `record etcd version ${version.text} in the state directory and notify the agents`;
     case 'start':
     case 'restart': {
       const { kind, nodes, canary, irreversible } = step;
@@ -112,9 +112,9 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
         kind === 'start' ? ' (currently down)' : ', one at a time, the leader last',
         canary === undefined
           ? ''
-          : `; watch the canary ${canary.node} for ${timeText(canary.soakMs)} before the others`,
+          : `; watch the canary ${canary.node} for ${timeText(canary.soakMs)} before continuing`,
         irreversible
-          ? `; IRREVERSIBLE: the last member raises the cluster version to ${minor}, after which rolling back requires a restore`
+          ? `; IRREVERSIBLE: upgrading the last member raises the cluster version to ${minor}, after which rolling back requires a restore`
           : '',
       ].join('');
     }
