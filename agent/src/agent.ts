@@ -100,10 +100,10 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
       caller: `${caller.role} ${caller.name}`,
       from: caller.channel.remoteAddress,
     });
-    callLog.debug('link opened');
+    callLog.debug('RPC connection opened');
     serveRpc(caller.channel, agentMethods, caller.role, handlers, context, {
-      onRefused: (method, kind) => callLog.warn({ method, kind }, 'call refused'),
-      onError: (method, error) => callLog.error({ method, err: error }, 'call failed'),
+      onRefused: (method, kind) => callLog.warn({ method, kind }, 'RPC request refused'),
+      onError: (method, error) => callLog.error({ method, err: error }, 'RPC request failed'),
     });
   }
 

@@ -7,10 +7,10 @@ import { type ConfigKey, configKeys, flagName } from './host/config.js';
 import { version } from './version.js';
 
 const descriptions: Readonly<Record<ConfigKey, string>> = {
-  listen: 'address and port for coordinators and peers',
-  stateDir: "directory for the agent's identity, keys and spec",
-  runDir: 'directory for runtime files, such as the first-start permit',
-  serviceManager: 'auto, systemd or process',
+  listen: 'address and port to listen on for connections from the coordinator and other agents',
+  stateDir: "directory for the agent's certificates, keys and member configuration",
+  runDir: 'directory for runtime files that must not survive a reboot',
+  serviceManager: 'how to run etcd: auto, systemd or process',
   etcdBinary: 'etcd binary to run; auto prefers a binary installed by the coordinator over /usr/bin/etcd',
   etcdConfigDir: 'directory for etcd.conf and the PEM files',
   etcdUser: "user to run etcd as; leave empty for the agent's user",

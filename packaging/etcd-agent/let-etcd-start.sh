@@ -13,9 +13,11 @@ let_etcd_start() {
         target=$dropin.without-agent
     fi
     note='# Disk verification is disabled because the etcd-agent package was removed.'
+    # Each comment has two patterns, because an older agent may have written the drop-in with different wording.
     {
         sed -n 1p "$dropin" && echo "$note" &&
             sed -e 1d -e '\|^# The agent makes this|d' -e '\|^ConditionPathExists=/|d' \
+                -e '\|^# The agent creates this file|d' -e '\|^# Check that the write-ahead log|d' \
                 -e '\|^# And the log must be|d' -e '\|^ExecCondition=.*read -r boot|d' "$dropin"
     } >"$dropin.new" && sync "$dropin.new" && mv "$dropin.new" "$target" && sync "${target%/*}" || return 1
     if test "$target" = "$dropin"; then

@@ -98,7 +98,7 @@ export function serveEnrolment(
 
   async function attempt<T>(expected: typeof stage, act: () => Promise<T>): Promise<T> {
     try {
-      if (stage !== expected) throw new Refusal('only one attempt is allowed per connection');
+      if (stage !== expected) throw new Refusal('only one enrolment attempt is allowed per connection');
       return await mutex.run(act);
     } catch (error) {
       stage = 'over';
@@ -117,7 +117,7 @@ export function serveEnrolment(
       throw new Fault(
         'refused',
         'the agent refused the enrolment; see its log for the reason',
-        'Create a new token and install it on that host.',
+        'Create a new join token and install it on that host.',
       );
     }
   }
@@ -170,7 +170,7 @@ async function checkCoordinator(
   }
   const key = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
   if (!proofsEqual(params.proof, coordinatorProof(key, token, token.agentCaSha256))) {
-    throw new Refusal('the caller does not have the token secret, or is relaying the connection');
+    throw new Refusal('the caller could not prove that it has the join token: its secret is wrong, or the connection is being intercepted');
   }
 }
 

@@ -65,7 +65,7 @@ export async function checkCertificates(host: AgentHost, issued: IssuedCertifica
   for (const purpose of purposes) {
     const key = await readKey(host, purpose);
     if (key === undefined)
-      throw new Fault('refused', `this node has no ${purpose} key to match the certificate`);
+      throw new Fault('refused', `this node has no private key for the ${purpose} certificate`);
     const authority = purpose === 'etcd' ? issued.etcdCa : issued.peerCa;
     for (const usage of ['server auth', 'client auth'] as const) {
       const verdict = verifyChain({ leaf: issued[purpose], authority, now, usage });

@@ -41,7 +41,7 @@ export async function enrol(sources: ConfigSources, tokenFile: string): Promise<
   await store.saveJoinToken(text);
   process.stderr.write(
     `Token for ${token.node} of cluster ${token.cluster} installed, valid until ${token.expiresAt}.\n` +
-      '  next: coordinator bootstrap, on the coordinator (the agent must be running here)\n',
+      '  next: coordinator bootstrap, on the coordinator host (etcd-agent must be running on this host)\n',
   );
 }
 

@@ -21,7 +21,7 @@ function refuseProcessUnderUnit(serviceManager: string): void {
       where: '',
       path: 'serviceManager',
       message:
-        'process cannot be used when the agent runs under systemd: restarting the agent would kill etcd',
+        '"process" cannot be used when the agent runs under systemd: restarting the agent would kill etcd',
     },
   ]);
 }
@@ -56,7 +56,7 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
       listen: config.listen,
       serviceManager: host.services.kind,
       identity: identity === undefined ? 'none' : `${identity.cluster}/${identity.node}`,
-      enrolment: token === undefined ? 'no token' : `token for ${token.node}, until ${token.expiresAt}`,
+      enrolment: token === undefined ? 'no token' : `token for ${token.node}, valid until ${token.expiresAt}`,
     },
     'listening',
   );
@@ -85,7 +85,7 @@ function notifyServiceManager(agent: Agent, log: Logger): SystemdNotifier | unde
 }
 
 function explainListenError(listen: string, error: NodeJS.ErrnoException): unknown {
-  const next = 'set listen in agent.yaml, or --listen ADDRESS:PORT';
+  const next = 'set "listen" in agent.yaml, or pass --listen ADDRESS:PORT';
   switch (error.code) {
     case 'EADDRINUSE':
       return Object.assign(new Error(`cannot listen on ${listen}: the port is already in use`), { next });

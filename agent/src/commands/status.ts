@@ -64,9 +64,9 @@ function asTable({ running, identity, joinToken, spec, dataDir, stateDir }: Docu
       'identity',
       identity === null ? 'none (join token required)' : `${identity.node} of ${identity.cluster}`,
     ],
-    ['join token', joinToken === null ? 'none' : `for ${joinToken.node}, until ${joinToken.expiresAt}`],
+    ['join token', joinToken === null ? 'none' : `for ${joinToken.node}, valid until ${joinToken.expiresAt}`],
     [
-      'spec',
+      'config',
       spec === null
         ? 'none yet'
         : `generation ${spec.generation}, member ${spec.memberId}, cluster ${spec.clusterId}`,

@@ -115,7 +115,7 @@ async function readData(host: AgentHost, spec: MemberSpec, answers: boolean): Pr
       endOf(await walTail(host, dataDir), await newestChange(host, walDir)),
     );
     const database = answers
-      ? ({ kind: 'notRead', why: 'the running etcd was queried instead' } as const)
+      ? ({ kind: 'notRead', why: 'etcd is running, so it was queried instead of its database file' } as const)
       : await reportDatabase(host, dataDir, end.kind === 'read' ? end.commit : '0');
     return { kind: 'wal', clusterId: wal.clusterId, memberId: wal.memberId, end, database };
   } catch (error) {
@@ -142,7 +142,7 @@ function endOf(tail: WalTail, changed: Date): LogEnding {
       return { kind: 'read', torn, term, commit, lastTerm, lastIndex, changedAt: changed.toISOString() };
     }
     case 'empty':
-      return { kind: 'unreadable', why: 'it is empty' };
+      return { kind: 'unreadable', why: 'the WAL is empty' };
     case 'corrupt':
       return { kind: 'unreadable', why: tail.why };
   }
@@ -161,7 +161,7 @@ async function reportDatabase(
   const path = databaseOf(dataDir);
   try {
     const status = await host.files.stat(path);
-    if (status.kind !== 'file') return { kind: 'notRead', why: `${path} is ${status.kind}` };
+    if (status.kind !== 'file') return { kind: 'notRead', why: `${path} is not a regular file (${status.kind})` };
     const backend = await readDatabase(host, dataDir);
     const { revision, consistentIndex } = backend;
     const known = BigInt(consistentIndex) > BigInt(commit) ? consistentIndex : commit;

@@ -31,7 +31,7 @@ export type ClusterLockResult =
 export function lockFailureReason(locked: Exclude<ClusterLockResult, { kind: 'done' }>): string {
   return locked.kind === 'busy'
     ? `${locked.owner} is changing the membership`
-    : 'no healthy voter is available to grant the lock';
+    : 'cannot acquire the lock because no voter is healthy';
 }
 
 /**

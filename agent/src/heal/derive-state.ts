@@ -74,7 +74,7 @@ function lastSaid(spec: MemberSpec, { peers }: Observation) {
 
 function unwantedBy({ node }: MemberSpec, said: ReturnType<typeof lastSaid>): string | undefined {
   return said.unwanted.includes(node)
-    ? `generation ${said.generation} excludes this node from the cluster (reported by ${said.by})`
+    ? `configuration generation ${said.generation} excludes this node from the cluster (reported by ${said.by})`
     : undefined;
 }
 
@@ -206,7 +206,7 @@ export function deriveDiskCheck(
     kind: 'checked',
     position,
     ...(damaged === undefined ? {} : { damaged }),
-    why: isCut ? `${why}; entries that this agent saw earlier are missing` : why,
+    why: isCut ? `${why}; WAL entries that were present earlier are now missing` : why,
     forMs,
     remembered:
       highest === undefined ? undefined : { term: highest.term, index: highest.index, by: highest.by },
@@ -222,12 +222,12 @@ export function deriveHashFacts(read: readonly MemberHash[] | Error, voters: num
   if (groups.size === 1)
     return read.length === voters
       ? { kind: 'equal', voters }
-      : { kind: 'unclear', why: 'cannot compare keys because some voters are not responding' };
+      : { kind: 'unclear', why: 'cannot compare data between members because some voters are not responding' };
   const [largest] = [...groups.values()].sort((a, b) => b.length - a.length);
   if (largest === undefined || largest.length < quorum(voters))
     return {
       kind: 'unclear',
-      why: 'no quorum of voters has the same keys; an operator must choose which data to keep',
+      why: 'the voters have diverged and no majority agrees on the data; an operator must choose which data to keep',
     };
   return {
     kind: 'differ',

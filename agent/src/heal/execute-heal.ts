@@ -124,7 +124,7 @@ export const healExecutors: Executors = {
     // Data written by the current repair can always be quarantined.
     if (!known.joining && !isMarkedForQuarantine(observed, known))
       throw new Error(
-        `refusing to move ${spec.etcd.dataDir}: it is not the directory that was marked for quarantine`,
+        `refusing to move ${spec.etcd.dataDir} aside: it is not the same directory as when the repair began`,
       );
     await journal(act, { stage: 'quarantining' });
     await recordDataDir(host, spec, 'retired');
@@ -192,7 +192,7 @@ export const healExecutors: Executors = {
     const wal = await readWal(files, join(member, 'wal'));
     if (wal.kind !== 'present' || wal.memberId !== id)
       throw new Error(
-        `refusing to delete ${member}: it does not contain the data that member ${id} received`,
+        `refusing to delete ${member}: it does not contain the WAL of the new member ${id}`,
       );
     // After a power failure, this stage prevents etcd from starting on partly deleted data.
     await journal(act, { stage: 'stopping' });

@@ -193,7 +193,7 @@ export class Healer {
       return undefined;
     const disk = await this.observer.compareDisk(spec, identity);
     return disk.kind === 'checked' && disk.behind
-      ? `${disk.why}, but ${disk.remembered?.by ?? 'an agent'} recorded a later position`
+      ? `${disk.why}, but ${disk.remembered?.by ?? 'an agent'} recorded a later raft log position for this member`
       : undefined;
   }
 
@@ -220,7 +220,7 @@ export class Healer {
 
   private async loop(): Promise<void> {
     const { clock, log } = this.host;
-    await this.events.record('started', 'agent', 'the agent started monitoring').catch(() => {});
+    await this.events.record('started', 'agent', 'the agent started monitoring the cluster').catch(() => {});
     while (!this.closing) {
       let waitMs = idleMs;
       this.roundMs = this.nowMs;
@@ -229,7 +229,7 @@ export class Healer {
       try {
         waitMs = stillMs > 0 ? stillMs : await this.round();
       } catch (error) {
-        log.error({ err: error }, 'healing round failed');
+        log.error({ err: error }, 'healing loop iteration failed');
         waitMs = failedMs;
       }
       await clock.sleep(waitMs, this.wakeUp.signal).catch(() => {});
@@ -278,7 +278,7 @@ export class Healer {
               : assessment;
             const same = isDeepStrictEqual(again?.plan.decision?.step, step);
             if (again === undefined || !same || (await this.isOld(again))) {
-              this.host.log.info({ step }, 'skipping step: the plan was no longer valid under the lock');
+              this.host.log.info({ step }, 'skipping a healing step: it was no longer valid after the membership lock was acquired');
               return;
             }
             const turn =
@@ -294,7 +294,7 @@ export class Healer {
           },
         );
         if (locked.kind !== 'done') {
-          const reason = `${step.kind} is waiting for the lock: ${lockFailureReason(locked)}`;
+          const reason = `step ${step.kind} is waiting for the membership lock: ${lockFailureReason(locked)}`;
           await this.reportWaiting({ waiting: [{ rule, reason }] });
           return failedMs;
         }
@@ -326,7 +326,7 @@ export class Healer {
   /** Returns a reason if the assessment is too old to act on, for example because the agent was suspended. */
   whyOld({ atMs }: Pick<Assessment, 'atMs'>): string | undefined {
     const ageMs = Math.round(this.nowMs - atMs);
-    return ageMs > actWithinMs ? `the decision is based on a stale observation (${ageMs} ms old)` : undefined;
+    return ageMs > actWithinMs ? `the cluster status is too stale to act on (collected ${ageMs} ms ago)` : undefined;
   }
 
   /**
@@ -390,7 +390,7 @@ export class Healer {
       await this.events.record(
         'operator',
         'replaceMember',
-        `the replacement requested by ${by} at ${at} expired before it could start`,
+        `the member replacement requested by ${by} at ${at} expired before it could start`,
       );
     }
     if (this.nowMs - this.positionsAtMs < positionsMs) return;

@@ -75,7 +75,7 @@ export class KeyComparison {
     const { about } = this;
     this.running = true;
     const facts = await compare().catch((error: unknown) => {
-      this.host.log.warn({ err: error }, 'keys could not be compared');
+      this.host.log.warn({ err: error }, 'cannot compare data between members');
       return undefined;
     });
     this.running = false;

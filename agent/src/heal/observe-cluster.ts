@@ -241,7 +241,7 @@ export async function readHashes(
       })),
     );
     if (new Set(read.map(({ compactRevision }) => compactRevision)).size > 1)
-      return new Error('a compaction has not reached every voter yet, so their keys cannot be compared');
+      return new Error('a compaction has not reached every voter yet, so their data cannot be compared');
     return read.map(({ id, hash }) => ({ id, hash: String(hash) }));
   } catch (error) {
     if (error instanceof EtcdError) return error;

@@ -116,9 +116,9 @@ function sentences(observed: ObservedState): HealStatus['seen'] {
     [
       'files',
       files.kind === 'intact'
-        ? "the etcd files match the agent's copies"
+        ? "the etcd configuration and TLS files match the agent's copies"
         : files.kind === 'damaged'
-          ? `files differ from the agent's copies: ${files.which.join(', ')}`
+          ? `etcd configuration or TLS files differ from the agent's copies: ${files.which.join(', ')}`
           : files.why,
     ],
     ['certificate', me.certificate.why],

@@ -12,7 +12,7 @@ import * as z from 'zod';
 const configFileDefault = '/etc/etcd-agent/agent.yaml';
 
 const logLevels = ['trace', 'debug', 'info', 'warn', 'error'] as const;
-const accountName = z.string().regex(/^([a-z_][a-z0-9_-]{0,31})?$/, 'is not an account name');
+const accountName = z.string().regex(/^([a-z_][a-z0-9_-]{0,31})?$/, 'is not a valid user name');
 
 /** `host:port`, where the host is an IPv4 address or a bracketed IPv6 address. */
 const listenAddress = z
@@ -34,7 +34,7 @@ export const configSchema = z.strictObject({
   serviceManager: z.enum(['auto', 'systemd', 'process']).default('auto'),
   /** `auto` prefers a binary that the coordinator installed from a file, and falls back to the distribution's. */
   etcdBinary: z
-    .union([z.literal('auto'), pathSchema], { error: 'must be auto or a plain absolute path' })
+    .union([z.literal('auto'), pathSchema], { error: 'must be "auto" or an absolute path without special characters' })
     .default('auto'),
   /** Contains `etcd.conf` and etcd's PEM files. */
   etcdConfigDir: pathSchema.default('/etc/etcd'),

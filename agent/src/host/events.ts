@@ -60,7 +60,7 @@ export async function openEvents({ files, clock, log, path }: Options): Promise<
       // A full disk must not block a repair that could free up space.
       line = line
         .then(() => append(JSON.stringify(event)))
-        .catch((error: unknown) => log.error({ err: error }, 'an event could not be written'));
+        .catch((error: unknown) => log.error({ err: error }, 'cannot write to the event log'));
       await line;
     },
     read(after, limit) {

@@ -53,7 +53,7 @@ export async function beginUpload(
   throw new Fault(
     'failed',
     `${incoming} has ${sizeText(free)} free, but ${sizeText(wanted)} is needed to receive and ${purpose.verb} this file`,
-    `free up disk space for ${incoming}, then run the same command again`,
+    `free up disk space on the file system containing ${incoming}, then run the same command again`,
   );
 }
 

@@ -17,7 +17,7 @@ export async function explainInaccessible(
   // Use one drop-in per setting, because other paths may be blocked by other settings.
   const file = `${directory}/${closed.setting}.conf`;
   return {
-    why: `${path} is under ${closed.mountPoint}, which is blocked by ${closed.setting}= in etcd-agent.service`,
+    why: `the agent cannot use ${path} because ${closed.setting}= in etcd-agent.service restricts access to ${closed.mountPoint}`,
     next: `choose another ${setting}, or run on the host: mkdir -p ${directory} && printf '[Service]\\n${closed.setting}=no\\n' >${file} && systemctl daemon-reload && systemctl restart etcd-agent`,
   };
 }

@@ -185,7 +185,7 @@ export class Store {
     }
     const parsed = schema.safeParse(body);
     if (!parsed.success)
-      throw new StateError(path, 'does not have the expected shape', { cause: parsed.error });
+      throw new StateError(path, 'does not match the expected schema', { cause: parsed.error });
     return parsed.data;
   }
 

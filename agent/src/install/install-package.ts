@@ -56,7 +56,7 @@ export class PackageInstaller {
     });
     // The existing unit file prevents masking, so the package would start that unit immediately or at the next boot.
     if (choice.kind === 'available' && (await this.ownUnit()) === 'foreign') {
-      const why = `${ownUnitFile} exists although etcd is not installed: the unit cannot be masked, so the package would start it`;
+      const why = `${ownUnitFile} already exists and prevents masking the unit, so installing the package would start etcd before it is configured`;
       return { kind: 'unavailable', why };
     }
     return choice;

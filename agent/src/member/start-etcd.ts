@@ -31,7 +31,7 @@ export async function startEtcd(
   if (spec === undefined || spec.cluster.bootstrapId !== bootstrapId) {
     throw new Fault(
       'refused',
-      `this node has no spec for bootstrap ${bootstrapId}`,
+      `this node has not received its configuration for bootstrap ${bootstrapId}`,
       'Run coordinator bootstrap again.',
     );
   }
@@ -53,7 +53,7 @@ export async function startEtcd(
     if (joined || (record?.bootstrapId === bootstrapId && record.stage !== 'claimed')) {
       throw new Fault(
         'refused',
-        `data directory ${spec.etcd.dataDir} no longer contains the data of member ${spec.memberId}: starting it empty would lose acknowledged writes`,
+        `data directory ${spec.etcd.dataDir} no longer contains the data of member ${spec.memberId}: starting etcd without that data would lose acknowledged writes`,
         record?.stage === 'retired'
           ? 'The data was moved aside by --reset. Run coordinator bootstrap --reset to finish the reset and start over.'
           : `The agent will remove and re-add the member: coordinator explain ${spec.node}`,
@@ -67,7 +67,7 @@ export async function startEtcd(
   if (why !== undefined)
     throw new Fault(
       'refused',
-      `cannot start ${spec.node} on its existing data: ${why}`,
+      `cannot start ${spec.node} with its existing data: ${why}`,
       `coordinator explain ${spec.node}`,
     );
   await rememberFileSystem(host, spec.etcd.dataDir);
@@ -127,7 +127,7 @@ export async function quarantine(host: AgentHost, bootstrapId: string): Promise<
   if (view.kind !== 'missing' && view.kind !== 'empty' && !ours) {
     throw new Fault(
       'refused',
-      `data directory ${dataDir} does not belong to bootstrap ${bootstrapId} and was left alone`,
+      `data directory ${dataDir} was not created by this bootstrap (${bootstrapId}) and was left unchanged`,
     );
   }
   await services.stop(killMs);

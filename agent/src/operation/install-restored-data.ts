@@ -55,7 +55,7 @@ async function restoreDataDir(
   if (clusterId !== spec.cluster.clusterId || !nodes.includes(spec.node))
     throw new Fault(
       'refused',
-      `the members ${nodes.join(', ')} do not match cluster ${spec.cluster.clusterId}`,
+      `the members to restore (${nodes.join(', ')}) do not match this node's configuration for cluster ${spec.cluster.clusterId}`,
     );
   const owner = await etcdFileOwner(host);
   await files.makeDirectory(

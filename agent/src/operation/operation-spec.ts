@@ -22,7 +22,7 @@ export async function requireOperationSpec<K extends ClusterOperation['kind']>(
   const known = spec?.hold === undefined ? 'no operation' : `operation ${spec.hold.id} (${spec.hold.kind})`;
   throw new Fault(
     'refused',
-    `operation ${operation} is not active on this node: the member spec has ${known}`,
+    `operation ${operation} is not active on this node: ${known} is in progress`,
     'coordinator status shows the operation in progress and the command to resume it',
   );
 }

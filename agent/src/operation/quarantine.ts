@@ -26,7 +26,7 @@ export async function quarantineForOperation(
   if (content.kind === 'foreign')
     throw new Fault(
       'refused',
-      `${spec.etcd.dataDir}: ${content.why}; the data is not from an earlier incarnation of this cluster and was left alone`,
+      `${spec.etcd.dataDir}: ${content.why}; the data does not match any previous ID of this cluster and was left unchanged`,
       `inspect the directory, move it aside (mv ${spec.etcd.dataDir} ${spec.etcd.dataDir}.old), and run the same command again`,
     );
   await stopEtcd(host);
@@ -101,7 +101,7 @@ async function fileSystemOf(
 export async function observeOperation(host: AgentHost, operation: string): Promise<OperationView> {
   const spec = await effectiveSpec(host);
   if (spec === undefined)
-    throw new Fault('refused', 'this node has no member spec yet', 'coordinator bootstrap');
+    throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
   const [dataDir, kept, journal, fileSystem, freeBytes] = await Promise.all([
     host.store.dataDirRecord().then((record) => classifyDataDir(host.files, spec.etcd, { record, spec })),
     findQuarantine(host, spec, operation),

@@ -120,7 +120,7 @@ export class Preflight {
     // The coordinator may have disconnected while the listener was opening. Release the port for etcd.
     if (this.over) {
       server.close();
-      return { kind: 'failed', why: 'the link was closed' };
+      return { kind: 'failed', why: 'the coordinator disconnected' };
     }
     this.servers.push(server);
     clearTimeout(this.expiry);
@@ -147,7 +147,7 @@ async function unitFacts(
   { files }: AgentHost,
   unit: UnitReading | undefined,
 ): Promise<PreflightFacts['service']['unit']> {
-  if (unit === undefined) return { style: 'none', detail: 'the agent runs etcd itself' };
+  if (unit === undefined) return { style: 'none', detail: 'the agent runs etcd directly, without systemd' };
   switch (unit.kind) {
     case 'missing':
       return { style: 'none', detail: 'no etcd.service; it will be created' };

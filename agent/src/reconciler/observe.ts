@@ -44,7 +44,7 @@ export async function observeLocal(
   const [service, dataDir, conf, permit] = await Promise.all([
     lookAtService(),
     spec === undefined
-      ? ({ kind: 'unknown', why: 'this node has no spec yet' } as const)
+      ? ({ kind: 'unknown', why: 'this node has not been configured yet' } as const)
       : classifyDataDir(files, spec.etcd, { record, spec }),
     viewConf(host),
     files.exists(paths.firstStartPermit),
@@ -73,7 +73,7 @@ export async function observeNode(
   const [certificates, files, etcd, pending, facts] = await Promise.all([
     certificateViews(host),
     viewFiles(host, local.spec),
-    askEtcd ? viewEtcd(host, local) : ({ kind: 'notAsked', why: 'the caller asked for files only' } as const),
+    askEtcd ? viewEtcd(host, local) : ({ kind: 'notAsked', why: 'the request did not ask for the etcd status' } as const),
     spec !== undefined && runs ? pendingRestart(host, spec) : undefined,
     hostFacts(),
   ]);
@@ -115,7 +115,7 @@ export function viewSpec(spec: MemberSpec | undefined): NodeObservation['spec'] 
 
 /** Never rejects. Read errors are returned as `unknown`. */
 export async function viewFiles(host: AgentHost, spec: MemberSpec | undefined): Promise<FilesView> {
-  if (spec === undefined) return { kind: 'unknown', why: 'this node has no spec yet' };
+  if (spec === undefined) return { kind: 'unknown', why: 'this node has not been configured yet' };
   try {
     const facts = await filesFacts(host, spec, await completePems(host));
     return facts.kind === 'damaged' ? { ...facts, which: [...facts.which] } : facts;
@@ -126,9 +126,9 @@ export async function viewFiles(host: AgentHost, spec: MemberSpec | undefined): 
 
 /** Queries the local etcd through its client API. */
 async function viewEtcd(host: AgentHost, { spec, service }: LocalView): Promise<EtcdView> {
-  if (spec === undefined) return { kind: 'notAsked', why: 'no spec yet' };
+  if (spec === undefined) return { kind: 'notAsked', why: 'not configured yet' };
   if (service.kind !== 'active' && service.kind !== 'activating') {
-    return { kind: 'notAsked', why: `the service is ${service.kind}` };
+    return { kind: 'notAsked', why: `the etcd service is ${service.kind}` };
   }
   const credentials = await clientCredentials(host);
   if (credentials === undefined) return { kind: 'notAsked', why: 'no certificates yet' };

@@ -122,7 +122,7 @@ export async function startReconciler(
     const decided = plan(local);
     for (const step of decided.steps) {
       await execute(host, step);
-      log.info({ step }, 'done');
+      log.info({ step }, 'reconciliation step completed');
     }
     waiting = [...decided.waiting, ...(await trial.waiting())];
     await withdrawDiskVerified(view.service.kind);

@@ -55,7 +55,7 @@ export async function rehearseChains(
       }
 
   const version = parseEtcdVersion((await versionAt(binary)) ?? '');
-  if (version === undefined) return { kind: 'skipped', why: `${binary} is missing or does not run` };
+  if (version === undefined) return { kind: 'skipped', why: `${binary} is missing or cannot be executed` };
   const why = await diskSpaceProblem(host);
   if (why !== undefined) return { kind: 'skipped', why };
   for (const trust of trusts) {
@@ -154,7 +154,7 @@ function accept({ name, cert, authority }: Chain, role: TlsRole, trust: TrustedC
   const [issuer, root] = [readCertificate(cert).issuerCN, readCertificate(trust[authority]).subject.CN].map(
     (text) => JSON.stringify(text),
   );
-  return `accept the ${name} certificate issued by ${issuer} from a TLS ${role} under the root ${root}`;
+  return `accept the ${name} certificate (issuer ${issuer}, trusted root ${root}) from a TLS ${role}`;
 }
 
 /** Extracts the verification error from etcd's log, because the TLS peer receives only "bad certificate". */

@@ -128,7 +128,7 @@ export async function removeInterruptedRehearsals({ files, paths, services, log 
       await files.removeTree(join(paths.runDir, name));
     }
   } catch (error) {
-    log.warn({ err: error }, 'cannot clean up an interrupted rehearsal');
+    log.warn({ err: error }, 'cannot clean up the temporary etcd left by an interrupted configuration test');
   }
 }
 

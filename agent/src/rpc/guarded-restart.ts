@@ -98,7 +98,7 @@ async function judge(
   const { cluster, journal, own, fencedBy, me, data } = observed;
   const objection = version === undefined ? me.versionObjection : await healer.objectionToVersion(version);
   const guards: GuardView[] = [
-    guard('generation', spec.generation === generation, `this node has generation ${spec.generation}`),
+    guard('generation', spec.generation === generation, `this node has configuration generation ${spec.generation}`),
     guard(
       'noHold',
       spec.hold === undefined,
@@ -114,16 +114,16 @@ async function judge(
     guard(
       'notFenced',
       fencedBy === undefined || fencedBy <= spec.generation,
-      'no newer cluster was detected',
+      'this node must not belong to a cluster that has since been replaced by a restore or recovery',
     ),
     guard(
       'answers',
       own.kind === 'answers' || version !== undefined || repair === true,
-      own.kind === 'answers' ? 'etcd is responding' : 'etcd is not responding; healing will handle it',
+      own.kind === 'answers' ? 'etcd is responding' : 'etcd is not responding; the agent will try to recover it automatically',
     ),
     // Without a WAL, etcd could not start again after being stopped.
     guard('data', data.wal.kind === 'present', walWords[data.wal.kind]),
-    guard('version', objection === undefined, objection ?? 'the installed etcd can start on this data'),
+    guard('version', objection === undefined, objection ?? "the installed etcd version is compatible with this member's data"),
   ];
   // If the member has recovered since the request, the normal guards apply.
   const isRepair = repair === true && !('healthy' in own && own.healthy);
@@ -158,8 +158,8 @@ async function judge(
 
 const walWords = {
   present: "the member's data is present",
-  none: "the member's data is missing; healing will replace the member",
-  unreadable: "the member's data cannot be read; healing will handle it",
+  none: "the member's data is missing; the agent will replace the member automatically",
+  unreadable: "the member's data cannot be read; the agent will try to recover the member automatically",
 } as const;
 
 function guard(name: string, ok: boolean, reason: string): GuardView {
@@ -167,5 +167,5 @@ function guard(name: string, ok: boolean, reason: string): GuardView {
 }
 
 export function noSpec(): Fault {
-  return new Fault('refused', 'this node has no member spec yet', 'coordinator bootstrap');
+  return new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
 }

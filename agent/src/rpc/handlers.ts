@@ -114,7 +114,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
       await preflight.end();
       if ((await host.store.dataDirRecord())?.stage !== 'begun') onFirstStart();
       const outcome = await startEtcd(host, bootstrapId, () => healer.objectionToStart());
-      host.log.info({ bootstrapId, ...outcome }, 'etcd start');
+      host.log.info({ bootstrapId, ...outcome }, 'handled a request to start etcd');
       onStart();
       return outcome;
     }),
@@ -156,14 +156,14 @@ export async function applySpec(
   if (spec.cluster.name !== identity.cluster || spec.node !== identity.node) {
     throw new Fault(
       'refused',
-      `the spec is for ${spec.cluster.name}/${spec.node}, but this agent is ${identity.cluster}/${identity.node}`,
+      `the configuration is for ${spec.cluster.name}/${spec.node}, but this agent is ${identity.cluster}/${identity.node}`,
     );
   }
   const [known, current] = await Promise.all([host.store.spec(), effectiveSpec(host)]);
   if (known !== undefined && spec.generation < known.generation) {
     throw new Fault(
       'staleGeneration',
-      `generation ${spec.generation} is older than ${known.generation}, which ${spec.node} already has`,
+      `configuration generation ${spec.generation} is older than ${known.generation}, which ${spec.node} already has`,
       'Another coordinator has newer state. Use that coordinator, or copy its state: run coordinator state export FILE there, then coordinator --state NEWDIR state import FILE here.',
     );
   }
@@ -171,7 +171,7 @@ export async function applySpec(
   if (known !== undefined && spec.generation === known.generation && !same) {
     throw new Fault(
       'staleGeneration',
-      `generation ${spec.generation} was already applied with different content`,
+      `configuration generation ${spec.generation} was already applied with different content`,
     );
   }
   // If the operator replaced the stored cluster with this one, the operation or a repair will move the old data aside.
@@ -182,7 +182,7 @@ export async function applySpec(
     if (view.kind === 'ours') {
       throw new Fault(
         'refused',
-        `data from bootstrap ${known.cluster.bootstrapId} is still in ${known.etcd.dataDir}`,
+        `data from an earlier bootstrap (${known.cluster.bootstrapId}) is still in ${known.etcd.dataDir}`,
         `If the new bootstrap is unfinished, run coordinator bootstrap --reset to move the data aside. Otherwise, treat this host as reinstalled: move the old data and ${host.paths.stateDir} aside, then run coordinator token ${spec.node} --replace.`,
       );
     }

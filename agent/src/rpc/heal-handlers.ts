@@ -88,7 +88,7 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     await refuseDuringOperation(host);
     const seen = await healer.assess();
     if (seen === undefined)
-      throw new Fault('refused', 'this node has no member spec yet', 'coordinator bootstrap');
+      throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
     const { observed } = seen;
     if (observed.journal !== undefined) throw underWay(observed.journal);
     const guards = [...guardsToBegin(observed, myId(observed), false)];
@@ -117,11 +117,11 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
   async 'disk.accept'({ by }, { host, reconciler: { healer } }) {
     const spec = await healer.spec();
     if (spec === undefined)
-      throw new Fault('refused', 'this node has no member spec yet', 'coordinator bootstrap');
+      throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
     const { dataDir } = spec.etcd;
     const { id } = await host.machine.fileSystemOf(dataDir);
     await host.heal.change((memory) => ({ ...memory, fileSystem: { dataDir, id } }));
-    await healer.events.record('operator', 'acceptDisk', `${id} accepted for ${dataDir} by ${by}`);
+    await healer.events.record('operator', 'acceptDisk', `${by} accepted file system ${id} as the location of data directory ${dataDir}`);
     healer.wake();
     return { fileSystem: id };
   },

@@ -101,7 +101,7 @@ async function recordStep(
   await reconciler.healer.events.record(
     'operator',
     'operation',
-    `${name} for operation ${operation}`,
+    `completed step "${name}" of operation ${operation}`,
     evidence,
   );
 }

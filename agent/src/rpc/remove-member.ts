@@ -84,7 +84,7 @@ type Judgement =
 async function judge(id: MemberId, healer: Healer): Promise<Judgement> {
   const assessment = await healer.assess();
   if (assessment === undefined)
-    throw new Fault('refused', 'this node has no member spec yet', 'coordinator bootstrap');
+    throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
   const { cluster } = assessment.observed;
   if (cluster.kind === 'unknown') return cluster;
   if (!cluster.members.some((member) => member.id === id)) return { kind: 'gone' };

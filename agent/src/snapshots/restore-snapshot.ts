@@ -87,7 +87,7 @@ async function assertFreeSpace({ files }: Where, { file, dataDir }: RestoreReque
   throw new Fault(
     'failed',
     `restoring ${file} requires ${sizeText(wanted)}, but ${dataDir} has ${sizeText(free)} free`,
-    `free up disk space for ${dataDir}, then run the same command again`,
+    `free up disk space on the file system containing ${dataDir}, then run the same command again`,
   );
 }
 

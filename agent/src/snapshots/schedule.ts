@@ -87,7 +87,7 @@ export class SnapshotSchedule {
     if (decision.kind === 'wait') return;
     const own = seen.observation.endpoints.find(({ node }) => node === spec.node)?.admin;
     if (own === undefined) {
-      this.activity = 'a snapshot is due, but this node has no connection to its etcd';
+      this.activity = 'a snapshot is due, but the agent is not connected to the local etcd member';
       return;
     }
     try {

@@ -84,7 +84,7 @@ async function commitAll(files: Files, walDir: string): Promise<void> {
     }
   }
   const commit = reader.commitOfAll();
-  if (commit === undefined) throw new Fault('refused', 'cannot read the quarantined WAL to the end');
+  if (commit === undefined) throw new Fault('refused', 'cannot read the entire WAL in the quarantined data directory');
   const newest = await open(join(walDir, segments.at(-1)!), 'r+');
   try {
     await newest.truncate(commit.offset);
@@ -109,6 +109,6 @@ async function assertFreeSpace(files: Files, member: string, directory: string):
   throw new Fault(
     'failed',
     `a snapshot of ${member} requires ${sizeText(wanted)}, but ${directory} has ${sizeText(free)} free`,
-    `free up disk space for ${directory}, then run the same command again`,
+    `free up disk space on the file system containing ${directory}, then run the same command again`,
   );
 }

@@ -79,7 +79,7 @@ export class Snapshots {
     const store = await this.store();
     const spec = await effectiveSpec(this.host);
     if (spec === undefined)
-      throw new Fault('refused', 'this node has no member spec yet', 'coordinator bootstrap');
+      throw new Fault('refused', 'this node has not been configured yet', 'coordinator bootstrap');
     return this.task.run('copying the database', () => copyDatabase(this.host, store, spec.etcd.dataDir));
   }
 
@@ -89,7 +89,7 @@ export class Snapshots {
     const spec = await effectiveSpec(this.host);
     const kept = spec === undefined ? null : await findQuarantine(this.host, spec, operation);
     if (kept === null)
-      throw new Fault('refused', `operation ${operation} has moved no data aside on this node`);
+      throw new Fault('refused', `this node has no quarantined data directory from operation ${operation}`);
     return this.task.run('creating a snapshot of quarantined data', () =>
       snapshotQuarantine(this.host, store, kept.path),
     );

@@ -35,7 +35,7 @@ export async function startServingEtcd(
     if (end === undefined) return etcd;
     await etcd.kill();
     if (starts < startsMax && /address already in use/.test(end)) continue;
-    throw new Fault('refused', `${place.etcd} failed to start on this data: ${end}`);
+    throw new Fault('refused', `${place.etcd} failed to start with this data: ${end}`);
   }
 }
 

@@ -21,9 +21,9 @@ export interface StatusInputs {
 }
 
 export function statusLine({ identity, seen, waiting }: StatusFacts): string {
-  if (identity === undefined) return 'no identity yet: waiting for a join token and the coordinator';
+  if (identity === undefined) return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
   const who = `${identity.node} of ${identity.cluster}`;
-  if (seen === undefined) return `${who}: waiting for a coordinator to bootstrap or resume`;
+  if (seen === undefined) return `${who}: waiting for a coordinator to start or resume the bootstrap`;
   const reasons = [...seen.plan.waiting, ...waiting].map(({ rule, reason }) => `${rule}: ${reason}`);
   const waits = reasons.length === 0 ? '' : `; waiting on ${reasons.join('; ')}`;
   return `${who}, generation ${seen.spec.generation}: ${condition(seen)}${waits}`;

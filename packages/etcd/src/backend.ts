@@ -163,7 +163,7 @@ function parseJson(bytes: Uint8Array): object {
   } catch {
     // Reported below.
   }
-  throw new BoltError('a member entry is not valid JSON');
+  throw new BoltError('a member record in the database is not valid JSON');
 }
 
 function textsOf(value: unknown): string[] {

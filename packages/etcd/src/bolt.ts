@@ -153,7 +153,7 @@ export class BoltFile {
     if (id < 2 || id >= end) throw new BoltError(`page ${id} is out of range (the file has ${end} pages)`);
     let bytes = await readAll(this.readAt, id * pageBytes, pageBytes);
     const head = viewOf(bytes);
-    if (uint64(head, 0) !== BigInt(id)) throw new BoltError(`page ${id} has the ID of another page`);
+    if (uint64(head, 0) !== BigInt(id)) throw new BoltError(`page ${id} has the wrong page ID in its header`);
     const overflow = head.getUint32(12, true);
     const length = (1 + overflow) * pageBytes;
     if (id + overflow >= end || length > pageBytesMax)
@@ -337,5 +337,5 @@ function number(view: DataView, at: number): number {
 }
 
 function tooDeep(): BoltError {
-  return new BoltError(`a tree is more than ${depthMax} levels deep`);
+  return new BoltError(`a database B+tree is more than ${depthMax} levels deep`);
 }

@@ -101,7 +101,7 @@ class Variables {
   state(name: string): InitialClusterState {
     const text = this.required(name);
     if (text === 'new' || text === 'existing') return text;
-    if (text !== '') this.problems.push(`${name} ${JSON.stringify(text)} is neither new nor existing`);
+    if (text !== '') this.problems.push(`${name} ${JSON.stringify(text)} is neither "new" nor "existing"`);
     return 'new';
   }
 
@@ -109,7 +109,7 @@ class Variables {
     const text = this.take(name);
     if (text === undefined) return {};
     if (text === 'periodic' || text === 'revision') return { autoCompactionMode: text };
-    this.problems.push(`${name} ${JSON.stringify(text)} is neither periodic nor revision`);
+    this.problems.push(`${name} ${JSON.stringify(text)} is neither "periodic" nor "revision"`);
     return {};
   }
 

@@ -169,7 +169,7 @@ function checkNumbers(settings: EtcdConfSettings): string[] {
   }
   if (electionTimeout < heartbeatsPerElectionMin * heartbeatInterval) {
     problems.push(
-      `electionTimeout ${electionTimeout} ms is less than ${heartbeatsPerElectionMin} heartbeats of ${heartbeatInterval} ms`,
+      `electionTimeout ${electionTimeout} ms is less than ${heartbeatsPerElectionMin} times the heartbeat interval (${heartbeatInterval} ms)`,
     );
   }
   if (electionTimeout > electionTimeoutMsMax) {

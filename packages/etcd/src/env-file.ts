@@ -50,7 +50,7 @@ export function replaceValues(text: string, values: Readonly<Record<string, stri
   const assignments = parseEnvFile(text).lines.filter((line) => line.kind === 'assignment');
   const present = new Set(assignments.map(({ key }) => key));
   const missing = [...wanted.keys()].filter((key) => !present.has(key));
-  if (missing.length > 0) throw new RangeError(`not assigned in the file: ${missing.join(', ')}`);
+  if (missing.length > 0) throw new RangeError(`variables missing from the file: ${missing.join(', ')}`);
 
   let result = '';
   let kept = 0;

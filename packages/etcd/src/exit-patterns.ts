@@ -171,7 +171,7 @@ export const exitPatterns: readonly ExitPattern[] = [
 const corruptions: Readonly<Record<CorruptionCode, string>> = {
   walCrc: 'a WAL record is corrupt',
   walMissing: 'its WAL is empty or lacks entries that its snapshot requires',
-  snap: 'the database for its raft snapshot is missing',
+  snap: 'the database file for its raft snapshot is missing',
   bolt: 'its database is corrupt',
   boltFault: 'its database is truncated or unreadable',
   tocommit: 'its raft log has lost entries',

@@ -21,7 +21,7 @@ export function harmfulSettings({ maxRequestBytes = requestBytesMin, options = {
   });
   if (maxRequestBytes < requestBytesMin)
     problems.push(
-      `maxRequestBytes ${maxRequestBytes} rejects ordinary writes; the minimum is ${requestBytesMin} bytes`,
+      `maxRequestBytes ${maxRequestBytes} is too small for ordinary writes; the minimum is ${requestBytesMin} bytes`,
     );
   return problems;
 }
@@ -33,13 +33,13 @@ interface Rule {
 
 const periodicCheck: Rule = {
   matches: (value) => isSetBelow(durationMs(value), 1_000),
-  harm: 'keeps the leader busy with checks; the minimum is 1s',
+  harm: 'overloads the leader with periodic checks; the minimum is 1s',
 };
 
 const rules: Readonly<Record<string, Rule>> = {
   FEATURE_GATES: {
     matches: (value) => enablesAlphaGate(value, 'InitialCorruptCheck'),
-    harm: 'enables InitialCorruptCheck, which prevents every member from starting while one is corrupt; set InitialCorruptCheck=false',
+    harm: 'enables InitialCorruptCheck, which prevents all members from starting if any member is corrupt; set InitialCorruptCheck=false',
   },
   MAX_LEARNERS: {
     matches: (value) => integer(value) < 1,
@@ -55,7 +55,7 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   GRPC_KEEPALIVE_TIMEOUT: {
     matches: (value) => isSetBelow(durationMs(value), 1_000),
-    harm: 'disconnects clients after a brief delay; the minimum is 1s',
+    harm: 'disconnects clients that are briefly slow to respond; the minimum is 1s',
   },
   BCRYPT_COST: {
     matches: (value) => integer(value) > 15,
@@ -67,7 +67,7 @@ const rules: Readonly<Record<string, Rule>> = {
   },
   BACKEND_BATCH_INTERVAL: {
     matches: (value) => isSetBelow(durationMs(value), 1),
-    harm: 'keeps etcd busy with commits; the minimum is 1ms',
+    harm: 'overloads etcd with backend commits; the minimum is 1ms',
   },
   CORRUPT_CHECK_TIME: periodicCheck,
   COMPACT_HASH_CHECK_TIME: periodicCheck,

@@ -20,7 +20,7 @@ const reserved: readonly (readonly [reason: string, names: string])[] = [
   ],
   ['emulates the v2 API on v3 data, which etcd 3.6 and later do not support', 'EXPERIMENTAL_ENABLE_V2V3'],
   [
-    'prevents every member from starting while one has diverged; the agents already detect and replace a diverged member',
+    "prevents all members from starting if any member's data has diverged; the agents already detect and replace a diverged member",
     'EXPERIMENTAL_INITIAL_CORRUPT_CHECK',
   ],
 ];
@@ -45,7 +45,7 @@ export function whyReserved(variable: string, value = ''): string | undefined {
   const name = /\bInitialCorruptCheck=true/.test(value)
     ? 'EXPERIMENTAL_INITIAL_CORRUPT_CHECK'
     : variable.slice('ETCD_'.length);
-  if (keys[name] !== undefined) return `has a dedicated topology key: etcd.${keys[name]}`;
+  if (keys[name] !== undefined) return `must be set with the topology key etcd.${keys[name]}`;
   const isNamed = (each: string) => (each.endsWith('*') ? name.startsWith(each.slice(0, -1)) : name === each);
   return reserved.find(([, names]) => names.split(' ').some(isNamed))?.[0];
 }

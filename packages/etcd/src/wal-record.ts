@@ -101,18 +101,18 @@ export class FieldReader {
     if (this.at >= this.message.length) return false;
     const tag = this.varint();
     if (typeof tag !== 'number' || tag < 8 || tag > 0xffff)
-      throw new Malformed('a record has an invalid field number');
+      throw new Malformed('a protobuf message has an invalid field number');
     this.field = tag >>> 3;
     this.number = this.varint();
     this.string = undefined;
     if ((tag & 7) === 2) {
       if (this.number > this.message.length - this.at)
-        throw new Malformed('a field is longer than its record');
+        throw new Malformed('a field extends past the end of its protobuf message');
       const end = this.at + Number(this.number);
       this.string = this.message.subarray(this.at, end);
       this.at = end;
     } else if ((tag & 7) !== 0) {
-      throw new Malformed('a record has a field with an unexpected wire type');
+      throw new Malformed('a protobuf message has a field with an unexpected wire type');
     }
     return true;
   }
@@ -122,13 +122,13 @@ export class FieldReader {
   }
 
   uint64(): number | bigint {
-    if (this.string !== undefined) throw new Malformed(`field ${this.field} of a record is not a number`);
+    if (this.string !== undefined) throw new Malformed(`field ${this.field} of a protobuf message is not a number`);
     return this.number;
   }
 
   bytes(): Uint8Array {
     if (this.string === undefined)
-      throw new Malformed(`field ${this.field} of a record is a number, expected bytes`);
+      throw new Malformed(`field ${this.field} of a protobuf message is a number, expected bytes`);
     return this.string;
   }
 
@@ -137,7 +137,7 @@ export class FieldReader {
     let factor = 1;
     for (let length = 1; length <= exactVarintBytes; length++) {
       const byte = this.message[this.at++];
-      if (byte === undefined) throw new Malformed('a number in a record is truncated');
+      if (byte === undefined) throw new Malformed('a varint in a protobuf message is truncated');
       value += (byte & 0x7f) * factor;
       if (byte < 0x80) return value;
       factor *= 128;
@@ -149,13 +149,13 @@ export class FieldReader {
     let value = BigInt(low);
     for (let length = exactVarintBytes; length < varintBytesMax; length++) {
       const byte = this.message[this.at++];
-      if (byte === undefined) throw new Malformed('a number in a record is truncated');
+      if (byte === undefined) throw new Malformed('a varint in a protobuf message is truncated');
       value |= BigInt(byte & 0x7f) << BigInt(7 * length);
       if (byte >= 0x80) continue;
       if (value <= 0xffff_ffff_ffff_ffffn) return value;
       break;
     }
-    throw new Malformed('a number in a record is too long');
+    throw new Malformed('a varint in a protobuf message is too long');
   }
 }
 

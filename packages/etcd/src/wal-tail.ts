@@ -68,7 +68,7 @@ export class WalTailReader {
   feed(chunk: Uint8Array): void {
     if (this.stopped === 'unwritten' && !isZero(chunk)) {
       // Writes reached the disk out of order. etcd treats the zeros as the end of the log and clears the rest.
-      this.stopped = { torn: true, why: 'records follow an unwritten gap' };
+      this.stopped = { torn: true, why: 'the WAL has a zero-filled gap followed by more records' };
     }
     if (this.stopped !== 'no') return;
     this.pending.push(chunk);
@@ -90,7 +90,7 @@ export class WalTailReader {
     const broken = this.brokenEnd();
     // etcd writes only to the newest segment, so an older one cannot have a torn write.
     if (broken !== undefined)
-      this.stopped = { torn: false, why: `${broken.why}, and a later segment follows` };
+      this.stopped = { torn: false, why: `${broken.why} (in an older WAL segment, so this is not a torn write)` };
     if (typeof this.stopped === 'object') return;
     this.stopped = 'no';
     this.pending = [];
@@ -184,7 +184,7 @@ export class WalTailReader {
       this.crc = crc;
       return;
     }
-    if (this.crc === undefined) throw new Malformed('the first record is not a checksum');
+    if (this.crc === undefined) throw new Malformed('the first WAL record is not a checksum record');
     const sum = crc32c(data, this.crc);
     if (sum !== crc) throw new Malformed('checksum mismatch');
     this.crc = sum;

@@ -96,7 +96,7 @@ function* algorithms({ x509: { publicKey }, extensions, issuer }: Link): Problem
   if (signatureAlgorithmFor(publicKey) === undefined)
     yield fatal(
       `has a weak or unsupported key (${describeKey(publicKey)})`,
-      `use a CA with another key: ${signingKinds}`,
+      `use a CA with a supported key type: ${signingKinds}`,
     );
   else if (!hasPlainEncoding(publicKey, extensions.publicKeyInfo))
     yield fatal(
@@ -143,7 +143,7 @@ function* encoding({ x509, extensions, issuer }: Link): Problems {
     yield fatal('has an empty subject', reissue('with a subject'));
   if (issuer !== undefined && !issuerName.equals(issuer.extensions.subjectName))
     yield fatal(
-      `encodes its issuer name differently from the subject of ${displayName(issuer)}, and etcd compares the bytes`,
+      `encodes its issuer name differently from the subject of ${displayName(issuer)}, but etcd requires a byte-for-byte match`,
       reissue('by the issuer certificate in this chain'),
     );
   for (const oid of unknownCritical)
@@ -202,7 +202,7 @@ function* constraints(link: Link): Problems {
       )
     : warning(
         `has name constraints (${text})`,
-        "keep every node's address, ips and dns within them; pki.defaultHosts: [] omits localhost, 127.0.0.1 and the node name",
+        "make sure that every node's address, ips and dns values satisfy the name constraints; to omit localhost, 127.0.0.1 and the node name from certificates, set pki.defaultHosts: []",
       );
 }
 

@@ -94,11 +94,11 @@ function readAt(bytes: Buffer, offset: number): Tlv {
   let start = offset + 2;
   if (first >= 0x80) {
     const count = first & 0x7f;
-    if (count === 0 || count > 3) throw new DerError('a length is indefinite or too large');
+    if (count === 0 || count > 3) throw new DerError('a DER length field is indefinite or too large');
     if (start + count > bytes.length) throw new DerError('unexpected end of data');
     length = bytes.readUIntBE(start, count);
     if (length < 0x80 || (count > 1 && length < 2 ** (8 * (count - 1))))
-      throw new DerError('a length is not minimally encoded');
+      throw new DerError('a DER length field is not minimally encoded');
     start += count;
   }
   const end = start + length;

@@ -17,7 +17,7 @@ export function parseExpiry(text: string): number {
   const fail = (why: string): never => {
     throw new PkiError('badExpiry', `bad expiry ${JSON.stringify(text.slice(0, 40))}: ${why}`);
   };
-  if (/^[+-]/.test(text)) fail('it must be greater than zero and have no sign');
+  if (/^[+-]/.test(text)) fail('it must be greater than zero, with no leading + or - sign');
   if (/^[\d.hms]*\d[dwyDWY]/.test(text)) {
     fail('days, weeks and years are not supported; use hours, for example 8760h for one year');
   }

@@ -42,7 +42,7 @@ export function blockIfAccessDenied({ access }: ObservedState, outcome: HealOutc
     return outcome;
   return block(
     `${outcome.rule}/access`,
-    `would run ${outcome.step.kind} (${outcome.why}); ${refusal(access)}`,
+    `cannot run step ${outcome.step.kind} (${outcome.why}): ${refusal(access)}`,
     outcome.evidence,
   );
 }

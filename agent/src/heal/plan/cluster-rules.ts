@@ -17,7 +17,7 @@ export function disarmCorrupt(observed: ObservedState): HealOutcome {
   return step(
     'disarmCorrupt',
     { kind: 'disarm', alarms },
-    `all ${hashes.voters} voters have the same keys again`,
+    `all ${hashes.voters} voters have the same data again`,
   );
 }
 
@@ -31,9 +31,9 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
   const orphan = cluster.members.find(({ id }) => (durations[`orphan:${id}`] ?? 0) > 0);
   if (orphan === undefined) return nothing;
   const silentMs = durations[`orphan:${orphan.id}`] ?? 0;
-  const what = `entry ${orphan.id} of ${orphan.node || 'an unknown node'} (${orphan.started ? orphan.role : 'unstarted'}) belongs to a node that has been unreachable for ${timeText(silentMs)}`;
+  const what = `member ${orphan.id} (${orphan.started ? orphan.role : 'unstarted'}) belongs to ${orphan.node || 'an unknown node'}, which has been unreachable for ${timeText(silentMs)}`;
   if (silentMs < policy.orphanMs)
-    return report('removeOrphan', `${what}; it will be removed after ${timeText(policy.orphanMs)}`, {
+    return report('removeOrphan', `${what}; the member will be removed after ${timeText(policy.orphanMs)}`, {
       silentMs,
     });
   if (!isFirstHealthyVoter(observed)) return nothing;
@@ -65,7 +65,7 @@ export function quorumLost(observed: ObservedState): HealOutcome {
   if (access.kind === 'refused' && (cluster.reading ?? 0) > 0) return nothing;
   return report(
     'quorumLost',
-    `linearizable reads are failing: ${cluster.why}; healing is limited to starting etcd on its own intact data`,
+    `linearizable reads are failing: ${cluster.why}; until they recover, the agent can only start etcd, and only if the local data is intact`,
     {
       answering: cluster.answering,
     },
@@ -78,7 +78,7 @@ export function noSpace({ cluster }: ObservedState): HealOutcome {
   if (full.length === 0) return nothing;
   return report(
     'noSpace',
-    `NOSPACE is active, raised by ${full.map(({ memberId }) => memberId).join(', ')}: compact, defragment each member, then disarm the alarm; it does not trigger a member replacement`,
+    `a NOSPACE alarm was raised by ${full.map(({ memberId }) => memberId).join(', ')}: compact the keyspace, defragment each member, then disarm the alarm; the agents do not replace members because of this alarm`,
   );
 }
 

@@ -53,7 +53,7 @@ function restoreBefore(observed: ObservedState, journal: Journal): HealOutcome |
   return act(
     journal,
     { kind: 'restoreFiles' },
-    `files differ from the agent's copies: ${files.which.join(', ')}`,
+    `etcd configuration or TLS files differ from the agent's copies: ${files.which.join(', ')}`,
   );
 }
 
@@ -118,18 +118,18 @@ function beforeRemoval(
 ): HealOutcome {
   const { own, durations, me, policy, access } = observed;
   if (journal.rule === 'rejoinDataGone' && dataOf(observed, oldId))
-    return act(journal, { kind: 'abandonRepair' }, 'the data has reappeared');
+    return act(journal, { kind: 'abandonRepair' }, "the member's missing data has reappeared");
   const serves = own.kind === 'answers' && own.memberId === oldId && own.healthy;
   if (journal.rule === 'rejoinCorrupt' && serves)
-    return act(journal, { kind: 'abandonRepair' }, 'etcd is serving from this data again');
+    return act(journal, { kind: 'abandonRepair' }, 'etcd is serving requests again with its existing data');
   // Cached denials expire, so continuing the repair would stop this member repeatedly.
   if (journal.stage === 'removing' && serves && access.kind === 'refused')
     return act(journal, { kind: 'abandonRepair' }, guardAccess(observed).reason);
   if (journal.rule === 'rejoinHashDiffers' && observed.hashes.kind === 'equal')
-    return act(journal, { kind: 'abandonRepair' }, 'all members have the same keys again');
+    return act(journal, { kind: 'abandonRepair' }, 'all members have the same data again');
   const stopping: readonly Guard[] = [
     guardPause(observed),
-    { guard: 'mode', ok: policy.mode === 'heal', reason: `mode is ${policy.mode}` },
+    { guard: 'mode', ok: policy.mode === 'heal', reason: `healing.mode is ${policy.mode}` },
     { guard: 'wanted', ok: me.unwantedBy === undefined, reason: me.unwantedBy ?? '' },
     guardAccess(observed),
     guardQuorumWithout(cluster, oldId),
@@ -190,7 +190,7 @@ function beforeAdd(
   if (data.content && !journal.joining && !isMarkedForQuarantine(observed, journal)) {
     return block(
       'resumeRepair',
-      `${journal.condemned?.path} is not the directory that was marked for quarantine; inspect it, and move it aside manually if it is not needed`,
+      `${journal.condemned?.path} is not the same directory as when the repair began; inspect it, and move it aside manually if it is not needed`,
     );
   }
   if (data.content) return act(journal, { kind: 'quarantineData' }, 'the data belongs to a removed member');
@@ -200,7 +200,7 @@ function beforeAdd(
     return act(
       journal,
       { kind: 'adoptEntry', id: entry.id },
-      'reusing the existing member entry for this node',
+      'this node is already in the member list; reusing its member ID',
     );
   }
   const failed = failing(guardAdd(cluster, observed, oldId));
@@ -283,7 +283,7 @@ function afterAdd(
       'the new member lost its data after it started serving',
     );
   if (data.wal.kind === 'none' && journal.joining && isStopped(observed))
-    return takeBack(observed, journal, cluster, newId, 'the new member may have run, but it has no WAL');
+    return takeBack(observed, journal, cluster, newId, 'the new member has no WAL but may already have run, so it cannot be restarted safely');
   if (data.wal.kind === 'none' && data.fileSystem === 'other')
     return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
   if (data.wal.kind === 'none') return firstStart(observed, journal, cluster, newId);
@@ -306,7 +306,7 @@ function afterAdd(
     if (BigInt(own.appliedIndex) * 10n < BigInt(cluster.leaderIndex) * 9n) {
       return block(
         'resumeRepair',
-        `the learner has applied ${own.appliedIndex} of ${cluster.leaderIndex} entries`,
+        `the learner has applied ${own.appliedIndex} of ${cluster.leaderIndex} raft entries`,
       );
     }
     return guard.ok
@@ -315,7 +315,7 @@ function afterAdd(
   }
   return own.healthy
     ? act(journal, { kind: 'finishRepair', id: newId }, 'the new member serves linearizable reads')
-    : block('resumeRepair', `waiting for a linearizable read through member ${newId}`);
+    : block('resumeRepair', `waiting for member ${newId} to serve a linearizable read`);
 }
 
 /**
@@ -332,7 +332,7 @@ function startsLate(
 ): string | undefined {
   const isLate = (durations.nameCame ?? 0) >= nameMsMax && service.vainRestarts === 0 && !service.hasAnswered;
   return isLate && guardQuorumWithout(cluster, newId).ok
-    ? 'the snapshot has arrived, and a restart avoids a startup delay of several seconds'
+    ? "the new member has received the leader's snapshot; restarting etcd avoids a startup delay of several seconds"
     : undefined;
 }
 
@@ -359,7 +359,7 @@ function takeBack(
     return act(
       journal,
       { kind: 'removeReceived', id: newId },
-      `${why}; deleting the received data to free disk space for the next attempt (${formatGuardReasons([room])})`,
+      `${why}; deleting the new member's data to free disk space for the next attempt (${formatGuardReasons([room])})`,
     );
   return act(journal, { kind: 'takeBack', id: newId }, why);
 }
@@ -382,7 +382,7 @@ function firstStart(
     return act(
       journal,
       { kind: 'stopEtcd' },
-      `etcd has not written a WAL ${timeText(service.forMs)} after starting`,
+      `etcd started ${timeText(service.forMs)} ago but has not written a WAL`,
     );
   }
   const stale = cluster.local.filter(
@@ -390,16 +390,16 @@ function firstStart(
   );
   if (cluster.local.length === 0 || stale.length > 0) {
     const who = stale.map(({ node }) => node).join(', ') || 'a peer';
-    return block('resumeRepair', `waiting for ${who} to list the new member`);
+    return block('resumeRepair', `waiting for the new member to appear in the member list on ${who}`);
   }
-  return act(journal, { kind: 'startJoin', id: newId }, 'every reachable peer lists the new member', {
+  return act(journal, { kind: 'startJoin', id: newId }, 'the new member is in the member list on every reachable peer', {
     peers: cluster.local.length,
   });
 }
 
 function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState): string | undefined {
   if (disk.kind === 'checked' && disk.behind)
-    return `the new member's disk is behind its last recorded position (${disk.why})`;
+    return `the new member has lost raft log entries (${disk.why})`;
   if (stalledMs >= policy.joinStallMs)
     return `the new member has received no data for ${timeText(stalledMs)}`;
   const dies = service.kind === 'restarting' || service.kind === 'failed';

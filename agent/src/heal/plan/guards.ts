@@ -98,10 +98,10 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     view(
       'mode',
       policy.mode === 'heal',
-      policy.mode === 'heal' ? 'healing is on' : 'mode is watch, so no action is taken',
+      policy.mode === 'heal' ? 'healing is on' : 'healing.mode is watch, so problems are reported but not repaired',
     ),
     guardPause(observed),
-    view('wanted', me.unwantedBy === undefined, me.unwantedBy ?? 'this node belongs in the cluster'),
+    view('wanted', me.unwantedBy === undefined, me.unwantedBy ?? 'this node is configured as a cluster member'),
     view(
       'watched',
       watchedMs >= policy.watchMs,
@@ -118,19 +118,19 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     view(
       'service',
       service.kind !== 'missing' && service.kind !== 'masked',
-      `the service is ${service.kind}`,
+      `the etcd service is ${service.kind}`,
     ),
     view(
       'files',
       observed.files.kind !== 'lost',
-      observed.files.kind === 'lost' ? observed.files.why : 'the etcd files can be written',
+      observed.files.kind === 'lost' ? observed.files.why : 'the etcd configuration and TLS files can be written',
     ),
   ];
   guards.push(
     view(
       'journalRoom',
       me.stateBytes >= journalBytesMin,
-      `${sizeText(me.stateBytes)} free for the journal, ${sizeText(journalBytesMin)} needed`,
+      `${sizeText(me.stateBytes)} free in the agent's state directory, ${sizeText(journalBytesMin)} needed to record repair progress`,
     ),
   );
   if (cluster.kind === 'unknown') return [...guards, view('quorum', false, cluster.why)];
@@ -153,7 +153,7 @@ export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: KnownCl
   return view(
     'room',
     me.freeBytes >= room,
-    `${sizeText(me.freeBytes)} free for the new data, ${sizeText(room)} needed`,
+    `${sizeText(me.freeBytes)} of disk space free, ${sizeText(room)} needed for a new copy of the data`,
   );
 }
 
@@ -222,7 +222,7 @@ export function guardFlapping(observed: ObservedState): Guard {
     return view(
       'notFlapping',
       false,
-      `the fault recurred within ${timeText(policy.holdMs)} after ${broken} repairs in the last 24 hours; an operator must investigate`,
+      `${broken} repairs in the last 24 hours were each followed by another failure within ${timeText(policy.holdMs)}; an operator must investigate`,
     );
   }
   const waitMs = coolDownMs * 2 ** (broken - 1) - (wallMs - last.endedMs);
@@ -265,7 +265,7 @@ function inFlight(flying: readonly ClusterMember[]): Guard {
   return view(
     'nothingInFlight',
     flying.length === 0,
-    flying.length === 0 ? 'no other member is joining' : `${names} is joining`,
+    flying.length === 0 ? 'no other member is joining' : `another member is joining: ${names}`,
   );
 }
 

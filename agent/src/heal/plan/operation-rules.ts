@@ -21,13 +21,13 @@ export function fence(observed: ObservedState): HealOutcome {
   );
   if (newer?.kind !== 'up') {
     if (fencedBy === undefined || fencedBy <= me.generation) return nothing;
-    const seen = `a peer reported a different cluster at generation ${fencedBy}`;
+    const seen = `a peer reported a newer configuration (generation ${fencedBy}) with a different cluster ID`;
     return isStopped(observed)
       ? block('fence', `${seen}: waiting for the coordinator`)
       : step('fence', { kind: 'stopEtcd' }, seen, { generation: fencedBy });
   }
   const { generation, clusterId } = newer.view;
-  const why = `${newer.node} has generation ${generation} of cluster ${clusterId}, but this node has generation ${me.generation} of cluster ${me.clusterId}`;
+  const why = `${newer.node} has a newer configuration for cluster ${clusterId} (generation ${generation}), but this node is still configured for cluster ${me.clusterId} (generation ${me.generation})`;
   return isStopped(observed) && fencedBy === generation
     ? block('fence', `${why}: waiting for the coordinator`)
     : step('fence', { kind: 'stopEtcd' }, why, { generation });

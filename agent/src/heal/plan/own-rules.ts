@@ -93,7 +93,7 @@ export function restoreFiles(observed: ObservedState): HealOutcome {
     return step(
       'restoreFiles',
       { kind: 'restoreFiles' },
-      `files differ from the agent's copies: ${files.which.join(', ')}`,
+      `etcd configuration or TLS files differ from the agent's copies: ${files.which.join(', ')}`,
     );
   if (files.kind === 'intact') return nothing;
   return isEtcdRunning(observed) ? report('restoreFiles', files.why) : block('restoreFiles', files.why);
@@ -147,18 +147,18 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
   if (service.forMs < waitMs)
     return block(
       `${rule}/${crashCause(observed)}`,
-      `start attempt ${service.failedStarts + 1} in ${timeText(waitMs - service.forMs)}: ${observed.exits.text.slice(0, 200)}`,
+      `etcd failed to start; attempt ${service.failedStarts + 1} in ${timeText(waitMs - service.forMs)}: ${observed.exits.text.slice(0, 200)}`,
       whereItSays(observed),
     );
   if (disk.kind === 'notChecked' || disk.forMs > comparedMsMax)
-    return step(rule, { kind: 'checkDisk' }, "comparing the WAL with this member's last recorded position");
+    return step(rule, { kind: 'checkDisk' }, "checking that this member's WAL has not lost any entries");
   if (disk.behind)
-    return block(`${rule}/diskBehind`, `${disk.why}, which is behind this member's last recorded position`);
+    return block(`${rule}/diskBehind`, `${disk.why}, which is behind this member's last recorded raft log position`);
   const asks = asksOn(observed);
   if (asks !== undefined)
     return block(
       `${rule}/askingOthers`,
-      `asking the other agents for this member's last position: ${asks.why}; starting anyway in ${timeText(asks.forMs)}; ${disk.why}`,
+      `waiting for the other agents to confirm that this member's data is not stale (${disk.why}): ${asks.why}; etcd will be started anyway in ${timeText(asks.forMs)}`,
       Object.fromEntries(
         peers.flatMap((peer) => (peer.kind === 'silent' ? [[peer.node, peer.why.slice(0, 200)]] : [])),
       ),
@@ -166,7 +166,7 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
   return step(
     rule,
     { kind: 'startEtcd' },
-    `${disk.why}, and no agent recorded a later position${notAsked(observed)}`,
+    `${disk.why}, and no agent recorded a later raft log position for this member${notAsked(observed)}`,
     {
       asked: peers.filter(({ kind }) => kind === 'up').length,
     },
@@ -190,7 +190,7 @@ function asksOn(observed: ObservedState): { readonly forMs: number; readonly why
   if (alone) return wait(inAllMs, 'no agent is responding, and no quorum is reachable');
   return wait(
     Math.min(someUnaskedMsMax - (durations.someUnasked ?? 0), inAllMs),
-    `no quorum is reachable; still waiting for ${namesOf(silent)}, which may have formed the last quorum with this node`,
+    `no quorum is reachable; still waiting for ${namesOf(silent)}, which may have a record of this member's latest writes`,
   );
 }
 
@@ -237,10 +237,10 @@ export function unhang(observed: ObservedState): HealOutcome {
   if (silentMs < policy.hangMs) return waits(`it will be restarted after ${timeText(policy.hangMs)}`);
   if (service.upMs < uptimeMs)
     return waits(
-      `the last restart did not help, so the next is delayed until etcd has run for ${timeText(uptimeMs)}`,
+      `the last restart did not help, so etcd will not be restarted again until it has run for ${timeText(uptimeMs)}`,
     );
   if (seesIt !== undefined)
-    return waits(`${seesIt.node} reports it as healthy, so check the connection from this agent to etcd`);
+    return waits(`${seesIt.node} reports this member as healthy, so check the connection from this agent to etcd`);
   if (observed.data.busy !== '') return waits(`its database is busy (${observed.data.busy})`);
   if ((me.ioPressure ?? 0) > ioPressureMax)
     return waits(`the host is stalled on disk I/O ${me.ioPressure}% of the time`);

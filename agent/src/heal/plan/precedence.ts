@@ -48,9 +48,9 @@ export function guardPrecedence(
   const unheard = peers.filter((peer) => !hasLooked(peer) && serves(peer));
   const claiming = peers.filter((peer) => hasLooked(peer) && claimOf(peer.view) !== 'none' && votes(peer));
   const before = [...unheard, ...claiming.filter((peer) => !goesBefore(me.node, own.claim, peer))];
-  if (before.length > 0) return turn(false, `${namesOf(before)} may be about to stop its member too`);
+  if (before.length > 0) return turn(false, `etcd may also be about to stop on ${namesOf(before)}`);
   if (claiming.length > 0 && own.forMs < claimMsMin)
-    return turn(false, `${namesOf(claiming)} may not have seen yet that this member is about to stop`);
+    return turn(false, `waiting for ${namesOf(claiming)} to detect that this member is about to stop`);
   return turn(true, 'no other member is about to stop');
 }
 
@@ -71,7 +71,7 @@ function turn(ok: boolean, reason: string): Guard {
   return {
     guard: 'turn',
     ok,
-    reason: ok ? reason : `the lock is unavailable because etcd is rejecting writes; ${reason}`,
+    reason: ok ? reason : `the membership lock is unavailable because etcd is rejecting writes; ${reason}`,
   };
 }
 

@@ -72,7 +72,7 @@ function rejoinFormer(observed: ObservedState): RejoinFinding {
 function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
   const { wal } = data;
   if (!data.begunForOther || wal.kind !== 'present' || wal.clusterId !== me.clusterId) return nothing;
-  const why = `etcd started with an empty data directory to join another cluster, but received member ID ${wal.memberId} from its peers`;
+  const why = `etcd was started with an empty data directory to join a different cluster, but joined this cluster as existing member ${wal.memberId} instead`;
   return found(wal.memberId, why, {});
 }
 
@@ -111,7 +111,7 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
     return block(
       'newDisk',
       data.fileSystem === 'other'
-        ? 'the data directory has no data and is on a different file system, so a volume may be unmounted; if this is the correct disk, run: coordinator node accept-disk NODE'
+        ? 'the data directory has no data and is on a different file system than before, so a volume may be unmounted; if this is the correct disk, run: coordinator node accept-disk NODE'
         : 'the agent has no record of which file system held the data; if this is the correct disk, run: coordinator node accept-disk NODE',
     );
   }
@@ -151,14 +151,14 @@ function rejoinCorrupt(observed: ObservedState): RejoinFinding {
   if (exits.corruptInARow < enough)
     return report(
       'rejoinCorrupt',
-      `${exits.corruptInARow} of ${enough} starts failed with: ${exits.text.slice(0, 200)}`,
+      `${exits.corruptInARow} of ${enough} attempts to start etcd failed with: ${exits.text.slice(0, 200)}`,
       evidence,
     );
   return found(
     oldId,
     exits.code === 'foundDamaged'
       ? `etcd failed to start ${exits.corruptInARow} times with an unrecognized error, and ${exits.text}`
-      : `${exits.corruptInARow} starts failed with a data corruption error (${exits.code})`,
+      : `etcd failed to start ${exits.corruptInARow} times with a data corruption error (${exits.code})`,
     evidence,
   );
 }
@@ -179,7 +179,7 @@ function rejoinRolledBack(observed: ObservedState): RejoinFinding {
   if (stale)
     return found(
       me.memberId,
-      "the data belongs to this node's previous member, from before the last repair",
+      'the data belongs to the member ID that this node had before its last repair',
       {},
     );
   if (disk.kind !== 'checked' || !disk.behind) return nothing;
@@ -205,7 +205,7 @@ function rejoinBehind(
     rememberedIndex: remembered?.index ?? '',
     by: remembered?.by ?? '',
   };
-  const others = remembered === undefined ? '' : `, but ${remembered.by} recorded index ${remembered.index}`;
+  const others = remembered === undefined ? '' : `, but ${remembered.by} previously saw this member at index ${remembered.index}`;
   const why = `${end}${others}: ${damaged ? 'etcd would discard the remaining entries' : 'the disk was rolled back'}`;
   const id = myId(observed);
   if (cluster.kind === 'unknown')
@@ -244,7 +244,7 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
     const inMs = policy.removedMs - removedMs;
     return report(
       'rejoinRemoved',
-      `member ${id} is no longer in the member list; it rejoins in ${timeText(inMs)}`,
+      `member ${id} is no longer in the member list; this node will rejoin in ${timeText(inMs)}`,
       {
         removedMs,
       },
@@ -276,25 +276,25 @@ function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const alarmed = hasCorruptAlarm(cluster);
   // Without an alarm, a full comparison runs only after two members were found to differ.
   if (hashes.kind === 'unclear' && !alarmed)
-    return report('corruptAlarm', `the members have different keys; ${hashes.why}`);
+    return report('corruptAlarm', `the data differs between members; ${hashes.why}`);
   if (hashes.kind !== 'differ') return nothing;
   const id = myId(observed);
   const [other, ...more] = hashes.others;
   if (other !== id || more.length > 0)
     return report(
       'corruptAlarm',
-      `the keys on ${hashes.others.join(', ')} differ from those on ${hashes.agreeing} other members`,
+      `the data on ${hashes.others.join(', ')} differs from the data on ${hashes.agreeing} other members`,
     );
   const differsMs = durations.hashDiffers ?? 0;
   const evidence = { agreeing: hashes.agreeing, differsMs };
   if (differsMs < policy.evidenceMs)
     return report(
       'rejoinHashDiffers',
-      `this member's keys differ from those on ${hashes.agreeing} other members`,
+      `this member's data differs from the data on ${hashes.agreeing} other members`,
       evidence,
     );
   return {
-    ...found(id, `only this member's keys differ; the other ${hashes.agreeing} members agree`, evidence),
+    ...found(id, `only this member's data differs; the other ${hashes.agreeing} members agree`, evidence),
     alarmed,
   };
 }

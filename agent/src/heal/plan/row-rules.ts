@@ -31,7 +31,7 @@ export function memberRows({ rows, cluster, durations, journal }: ObservedState)
     ? step('memberRows', { kind: 'writeRow', id: voter.id }, why, evidence)
     : report(
         'memberRows',
-        `${why}; an upgrade to etcd 3.6 would fail or bring back these stale entries`,
+        `${why}; an upgrade to etcd 3.6 would fail or reinstate this outdated membership`,
         evidence,
       );
 }

@@ -12,6 +12,6 @@ export function flipToExisting({ hasSpec, dataDir, confState }: Local): RuleOutc
   if (dataDir.kind === 'ours' && dataDir.hasWal) return { kind: 'step', step: { kind: 'flipConf' } };
   return {
     kind: 'waiting',
-    reason: 'the cluster state in etcd.conf stays "new" until etcd has written its WAL',
+    reason: 'the initial cluster state in etcd.conf stays "new" until etcd has written its WAL',
   };
 }

@@ -11,7 +11,7 @@ export function retireFirstStartPermit({ firstStartPermit, dataDir, etcdMoves }:
   if (!firstStartPermit) return { kind: 'nothing' };
   if (dataDir.hasWal)
     return { kind: 'step', step: { kind: 'removePermit', why: 'etcd has written its WAL' } };
-  if (!etcdMoves) return { kind: 'step', step: { kind: 'removePermit', why: 'no start is in progress' } };
+  if (!etcdMoves) return { kind: 'step', step: { kind: 'removePermit', why: 'etcd is not being started' } };
   return {
     kind: 'waiting',
     reason: 'etcd is starting on an empty data directory and has not written its WAL yet',

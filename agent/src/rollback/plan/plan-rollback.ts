@@ -65,7 +65,7 @@ export function quotaReason({
   lowersQuota,
 }: Pick<TrialFacts, 'observed' | 'lowersQuota'>): string | undefined {
   const isFull = cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === 'NOSPACE');
-  return lowersQuota && isFull ? 'etcd raised the NOSPACE alarm with the lower quota' : undefined;
+  return lowersQuota && isFull ? 'etcd raised the NOSPACE alarm after the quota was lowered' : undefined;
 }
 
 function crashReason({ observed, versions }: TrialFacts): string | undefined {

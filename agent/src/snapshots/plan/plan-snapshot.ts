@@ -59,7 +59,7 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
     return wait('this node cannot serve linearizable reads, or a repair or operation is in progress');
   if (situation.watchedMs < watchMsMin)
     return wait(
-      `this agent has observed the cluster for ${timeText(situation.watchedMs)} of the required ${timeText(watchMsMin)}`,
+      `this agent has monitored the cluster for only ${timeText(situation.watchedMs)}; ${timeText(watchMsMin)} is required before it takes a snapshot`,
     );
   const retryMs = Math.min(retryMsMin * 2 ** situation.failures, retryMsMax, policy.everyMs);
   if (situation.failures > 0 && situation.failedAgoMs < retryMs)

@@ -32,7 +32,7 @@ export class LockedError extends Error {
     /** The holder's stated reason for taking the lock. */
     readonly purpose: string,
   ) {
-    super(`${path} is held by process ${holderPid} since ${since.toISOString()} (${purpose})`);
+    super(`${path} has been held by process ${holderPid} since ${since.toISOString()} (${purpose})`);
   }
 }
 
@@ -95,7 +95,7 @@ export async function lockHolder(path: string): Promise<LockHolder | undefined> 
       'inspect',
       path,
       'EAGAIN',
-      `the lock holder was still changing after ${roundsMax} attempts`,
+      `the lock kept changing owners; gave up after ${roundsMax} attempts`,
     );
   });
 }

@@ -77,7 +77,7 @@ async function* messagesIn(stream: ClientHttp2Stream, lost: Promise<never>): Asy
     rest = bytes.subarray(at);
     if (messages.length > 0) yield messages;
   }
-  if (rest.length > 0) throw unavailable('the stream ended within a message');
+  if (rest.length > 0) throw unavailable('the stream ended in the middle of a message');
 }
 
 /**

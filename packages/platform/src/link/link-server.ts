@@ -92,7 +92,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
       refuse(
         socket,
         401,
-        `this agent speaks ${admission.subprotocol}; check that both sides run the same version`,
+        `this agent requires protocol ${admission.subprotocol}; check that both sides run the same version`,
       );
       return;
     }

@@ -41,7 +41,7 @@ export function lossyDestination(target: number | string): LogDestination {
 }
 
 function lostLine(count: number): string {
-  const msg = `${count} lines before this one could not be written`;
+  const msg = `${count} earlier log lines could not be written`;
   return `${JSON.stringify({ level: 'warn', time: new Date().toISOString(), msg })}\n`;
 }
 

@@ -63,7 +63,7 @@ export async function startCondition(
   if (unit.diskVerifiedFile !== undefined && verified?.bootId !== (await bootId())) {
     return {
       kind: 'unmet',
-      why: `the disk has not been verified for this boot (${unit.diskVerifiedFile} is missing or stale)`,
+      why: `the agent has not verified the data directory since the host booted (${unit.diskVerifiedFile} is missing or stale)`,
     };
   }
   const walDir = walDirectory(unit);
@@ -81,7 +81,7 @@ export async function startCondition(
   }
   return {
     kind: 'unmet',
-    why: `no write-ahead log in ${walDir}${wal || ''} and no permit at ${unit.firstStartPermitFile}`,
+    why: `no write-ahead log in ${walDir}${wal || ''}, and the agent has not authorized starting with an empty data directory (${unit.firstStartPermitFile} is missing)`,
   };
 }
 

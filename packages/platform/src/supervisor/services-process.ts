@@ -172,7 +172,7 @@ class Supervisor implements ServiceManager {
   start(): Promise<void> {
     return this.enqueue(async () => {
       if (this.record.unit === undefined) {
-        throw new ServiceError('start', 'no unit is installed', false);
+        throw new ServiceError('start', 'the etcd service has not been configured', false);
       }
       if (this.phase.kind === 'running') {
         await this.save({ wanted: true });
@@ -257,7 +257,7 @@ class Supervisor implements ServiceManager {
       this.follow(watchAdopted(found, clock, options.pollMs ?? 500, closing.signal), new Date(startedAt));
       this.logger.info(
         { pid: found.pid, by: child.kind === 'running' ? 'identity' : 'marker' },
-        'adopted etcd',
+        'resumed supervising a running etcd process',
       );
     } else {
       // `wanted` without a child means that a start was refused or that an earlier agent already detected the exit.
@@ -316,7 +316,7 @@ class Supervisor implements ServiceManager {
     } catch (error) {
       if (this.phase.kind === 'running') {
         // etcd is running and only the record is stale. The next agent can still find etcd by the saved marker.
-        this.logger.error({ err: error }, 'failed to update the supervision record');
+        this.logger.error({ err: error }, 'failed to update the process supervisor state file');
       } else {
         this.scheduleRestart({
           kind: 'notStarted',

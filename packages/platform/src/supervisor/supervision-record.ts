@@ -49,7 +49,7 @@ export async function loadRecord(files: Files, stateFile: string): Promise<Super
   } catch {
     // Invalid JSON and an invalid record produce the same error below.
   }
-  const detail = `${stateFile} is not a supervision record; make sure that etcd is not running, then remove the file`;
+  const detail = `${stateFile} is not a valid process supervisor state file; make sure that etcd is not running, then remove the file`;
   throw new ServiceError('supervise', detail, false);
 }
 

@@ -99,7 +99,7 @@ export function stateFromProperties(
       return refused
         ? {
             kind: 'conditionFailed',
-            why: "the unit's start conditions were not met (the disk has not been verified for this boot, the write-ahead log changed after verification, or there is no write-ahead log and no permit)",
+            why: "the unit's start conditions were not met (the agent has not verified the data directory since the host booted, or the write-ahead log changed after verification or is unexpectedly missing)",
           }
         : {
             kind: 'inactive',

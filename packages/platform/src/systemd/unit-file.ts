@@ -41,23 +41,23 @@ export function renderDropIn(unit: EtcdUnit): string {
   return [
     unitFileHead,
     '[Unit]',
-    '# An etcd that ends three times within a minute is not mended by a fourth try: it stays "failed" until the agent, which',
-    '# knows its data and its peers, starts it again, more and more slowly. Should the agent be gone as well: systemd restarts',
-    '# that one for ever (etcd-agent.service), so it is back within seconds.',
+    '# If etcd exits three times within a minute, systemd stops restarting it and the unit stays "failed".',
+    '# etcd-agent then checks the data and the other members, and restarts etcd with an increasing delay.',
+    '# If the agent also exits, systemd always restarts it within seconds (see etcd-agent.service).',
     `StartLimitIntervalSec=${startLimitSeconds}`,
     `StartLimitBurst=${startLimitBurst}`,
-    '# The first line clears all others.',
+    '# The empty assignment clears all inherited conditions.',
     'ConditionPathExists=',
     ...diskVerifiedCondition(unit),
-    '# Either a write-ahead log or a permit: never on an empty directory by itself.',
+    '# Start only if a write-ahead log exists or the agent has authorized starting with an empty data directory.',
     `ConditionPathExistsGlob=|${path('walDir', walDirectory(unit))}/*.wal`,
     `ConditionPathExists=|${path('permitFile', unit.firstStartPermitFile)}`,
     '',
     '[Service]',
     'Type=notify',
-    '# What a unit of the distribution, or of a former administrator, would have done around etcd, and where.',
+    '# Clear hooks and execution settings inherited from the base unit or earlier drop-ins.',
     ...resetSettings.map((name) => `${name}=`),
-    '# Wherever they are set, systemd.conf included: etcd dials its peers itself, and reads one configuration.',
+    '# Unset proxy variables and variables that conflict with etcd.conf, even if they are set system-wide.',
     `UnsetEnvironment=${proxyVariables.join(' ')}`,
     `UnsetEnvironment=${[...conflictingVariables, ...(unit.walDir === undefined ? ['ETCD_WAL_DIR'] : [])].join(' ')}`,
     'DynamicUser=no',
@@ -65,7 +65,7 @@ export function renderDropIn(unit: EtcdUnit): string {
     ...startRecord(unit),
     'ExecStart=',
     `ExecStart=${quoted(path('binary', unit.binary))}`,
-    '# Wins over Environment=, which a drop-in of an operator may have (GOMAXPROCS, GODEBUG, more settings of etcd).',
+    '# Variables in the environment file override those set with Environment= in other drop-ins.',
     'EnvironmentFile=',
     `EnvironmentFile=${path('environmentFile', unit.environmentFile)}`,
     // The base unit may specify a missing directory, which would fail the start. etcd does not write to its working
@@ -76,12 +76,12 @@ export function renderDropIn(unit: EtcdUnit): string {
     ...(unit.user !== undefined && unit.group === undefined
       ? ['Group=']
       : optional('Group', unit.group, account)),
-    '# The permit is for one start: it ends with it, even where the agent has died meanwhile.',
+    '# Delete the file that authorizes starting with an empty data directory, so it cannot be reused if the agent crashes.',
     `ExecStartPost=-+${removeProgram} -f ${quoted(path('permitFile', unit.firstStartPermitFile))}`,
     ...endVerificationAtStop(unit),
     'Restart=always',
     'RestartSec=100ms',
-    '# etcd says READY only when it has joined, which may need other hosts: no deadline for that.',
+    '# Disable the start timeout: etcd reports READY only after it joins the cluster, which may depend on other hosts.',
     'TimeoutStartSec=0',
     `LimitNOFILE=${openFilesMax}`,
     '',
@@ -97,12 +97,12 @@ function startChecks(unit: EtcdUnit): string[] {
   const walDir = plainPath('walDir', walDirectory(unit));
   const firstStartPermitFile = plainPath('permitFile', unit.firstStartPermitFile);
   return [
-    '# The same, for a systemd that does not ask the conditions of a unit again when it restarts it.',
+    '# Repeat the empty data directory check, because newer systemd versions skip unit conditions on automatic restarts.',
     `ExecCondition=+${run(walOrPermitScript({ walDir, firstStartPermitFile }))}`,
     ...(unit.diskVerifiedFile === undefined
       ? []
       : [
-          '# And the log must be the one that the agent has seen, with all that it had then.',
+          '# Check that the write-ahead log has not been replaced or truncated since the agent verified it.',
           `ExecCondition=+${run(diskVerifiedScript(verifiedDiskOf(unit, unit.diskVerifiedFile)))}`,
         ]),
   ];
@@ -117,7 +117,7 @@ function startRecord(unit: EtcdUnit): string[] {
     trustFiles: (unit.trustFiles ?? []).map((each) => plainPath('trustFiles', each)),
   });
   return [
-    '# What etcd reads only now: whatever differs later waits for the next start.',
+    '# Record the binary, CAs and settings that etcd starts with, so the agent can detect changes that require a restart.',
     `ExecStartPre=-+${run(script)}`,
   ];
 }
@@ -143,7 +143,7 @@ function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
   return diskVerifiedFile === undefined
     ? []
     : [
-        '# The agent makes this when it has seen that the disk is not an older one than the peers remember; a boot ends it.',
+        '# The agent creates this file after verifying that the disk was not rolled back. The file does not survive a reboot.',
         `ConditionPathExists=${path('clearanceFile', diskVerifiedFile)}`,
       ];
 }
@@ -158,7 +158,7 @@ function endVerificationAtStop(unit: EtcdUnit): string[] {
   const place = verifiedDiskOf(unit, unit.diskVerifiedFile);
   const stays = `case "$SERVICE_RESULT" in ${failures}) (${diskVerifiedScript(place)}) ;; *) false ;; esac`;
   return [
-    '# Whoever stops etcd may put another disk in its place: the next start waits until the agent has looked.',
+    '# The disk could be replaced while etcd is stopped, so require the agent to verify it again before the next start.',
     `ExecStopPost=-+${run(`${stays} || ${removeProgram} -f "${place.diskVerifiedFile}"`)}`,
   ];
 }
@@ -204,7 +204,7 @@ function plainPath(name: string, value: string): string {
   if (!tame || value.split('/').some((part) => part === '..' || part === '.')) {
     throw new ServiceError(
       'configure',
-      `${name} ${JSON.stringify(value)} is not a plain absolute path`,
+      `${name} ${JSON.stringify(value)} must be a normalized absolute path without special characters`,
       false,
     );
   }
@@ -213,7 +213,7 @@ function plainPath(name: string, value: string): string {
 
 function account(name: string, value: string): string {
   if (!/^[a-z_][a-z0-9_-]{0,31}$/i.test(value)) {
-    throw new ServiceError('configure', `${name} ${JSON.stringify(value)} is not an account name`, false);
+    throw new ServiceError('configure', `${name} ${JSON.stringify(value)} is not a valid account name`, false);
   }
   return value;
 }

@@ -10,7 +10,7 @@ export const sandboxFileName = '00-etcd-agent-sandbox.conf';
 const head = [
   '# Written by etcd-agent, which replaces it. What you set in a drop-in of your own (systemctl edit etcd) wins over this.',
   '[Service]',
-  "# The variables of the distribution's unit. Here, and not with etcd's command line, so that those of your own drop-ins stay.",
+  "# Clear the variables set by the distribution's unit. This file is loaded first, so variables in your drop-ins are kept.",
   'Environment=',
 ];
 
@@ -18,7 +18,7 @@ const head = [
 const always = [
   'NoNewPrivileges=yes',
   'CapabilityBoundingSet=',
-  '# Data and keys: for nobody else, not in a new file and not in a dump.',
+  '# Protect data and keys: make new files private and disable core dumps.',
   'UMask=0077',
   'LimitCORE=0',
   'PrivateDevices=yes',
@@ -28,7 +28,7 @@ const always = [
   'ProtectKernelLogs=yes',
   'ProtectKernelModules=yes',
   'ProtectKernelTunables=yes',
-  '# Not ProcSubset=pid: Go reads /proc/sys/net/core/somaxconn, and metrics /proc/stat.',
+  '# ProcSubset=pid is omitted because etcd reads /proc/sys/net/core/somaxconn and, for metrics, /proc/stat.',
   'ProtectProc=invisible',
   'RestrictAddressFamilies=AF_UNIX AF_INET AF_INET6 AF_NETLINK',
   'RestrictNamespaces=yes',
@@ -39,7 +39,7 @@ const always = [
   'KeyringMode=private',
   'SystemCallArchitectures=native',
   'SystemCallErrorNumber=EPERM',
-  '# What is forbidden, not what is allowed: an old systemd leaves out groups that it does not know.',
+  '# Use a deny list: older systemd versions ignore unknown system call groups, which would break an allow list.',
   'SystemCallFilter=~@clock @cpu-emulation @debug @module @mount @obsolete @privileged @raw-io @reboot @resources @swap',
 ];
 
@@ -58,7 +58,7 @@ export function renderSandbox({ dataDir, walDir }: Pick<EtcdUnit, 'dataDir' | 'w
   const data = walDir === undefined ? [dataDir] : [dataDir, walDir];
   const closed = closing.map(({ setting, places }) => {
     const place = places.find((each) => data.some((path) => isWithin(path, each)));
-    return place === undefined ? setting : `# Not ${setting}: etcd's data lies under ${place}.`;
+    return place === undefined ? setting : `# ${setting} is omitted because etcd stores its data in ${place}.`;
   });
   return [...head, ...closed, ...always, ''].join('\n');
 }

@@ -23,8 +23,8 @@ export interface ProofContext {
  */
 export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
   const secretBytes = Buffer.from(secret, 'base64url');
-  if (secretBytes.length !== 16) throw new RangeError('the secret has the wrong length');
-  if (exporter.length !== exporterBytes) throw new RangeError('exporter has the wrong length');
+  if (secretBytes.length !== 16) throw new RangeError('the join token secret has the wrong length');
+  if (exporter.length !== exporterBytes) throw new RangeError('the TLS exporter value has the wrong length');
   return new Uint8Array(hkdfSync('sha256', secretBytes, exporter, info, 32));
 }
 

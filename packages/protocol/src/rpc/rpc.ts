@@ -72,7 +72,7 @@ export function rpcClient<T extends MethodTable>(
   channel.onClose(end);
 
   function end(code: number, reason: string): void {
-    closed ??= new LinkError('closed', reason === '' ? `the link was closed (${code})` : reason, code);
+    closed ??= new LinkError('closed', reason === '' ? `the connection was closed (code ${code})` : reason, code);
     for (const call of [...open.values()]) call.fail(closed);
   }
 
@@ -181,7 +181,7 @@ export function serveRpc<T extends MethodTable, Context>(
     if (error instanceof Fault) return error;
     // Log unexpected errors locally and return a generic fault, because the details may be sensitive.
     events.onError?.(method, error);
-    return new Fault('internal', `${method} failed inside the agent`, "See the agent's log.");
+    return new Fault('internal', `${method} failed with an internal agent error`, "See the agent's log.");
   }
 
   function reply(id: number, fault: Fault): void {
