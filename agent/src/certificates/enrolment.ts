@@ -170,7 +170,9 @@ async function checkCoordinator(
   }
   const key = enrolmentKey(token.secret, channel.exportKey(exporterLabel, exporterBytes));
   if (!proofsEqual(params.proof, coordinatorProof(key, token, token.agentCaSha256))) {
-    throw new Refusal('the caller could not prove that it has the join token: its secret is wrong, or the connection is being intercepted');
+    throw new Refusal(
+      'the caller could not prove that it has the join token: its secret is wrong, or the connection is being intercepted',
+    );
   }
 }
 

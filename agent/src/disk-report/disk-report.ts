@@ -161,7 +161,8 @@ async function reportDatabase(
   const path = databaseOf(dataDir);
   try {
     const status = await host.files.stat(path);
-    if (status.kind !== 'file') return { kind: 'notRead', why: `${path} is not a regular file (${status.kind})` };
+    if (status.kind !== 'file')
+      return { kind: 'notRead', why: `${path} is not a regular file (${status.kind})` };
     const backend = await readDatabase(host, dataDir);
     const { revision, consistentIndex } = backend;
     const known = BigInt(consistentIndex) > BigInt(commit) ? consistentIndex : commit;

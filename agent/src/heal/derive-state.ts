@@ -222,7 +222,10 @@ export function deriveHashFacts(read: readonly MemberHash[] | Error, voters: num
   if (groups.size === 1)
     return read.length === voters
       ? { kind: 'equal', voters }
-      : { kind: 'unclear', why: 'cannot compare data between members because some voters are not responding' };
+      : {
+          kind: 'unclear',
+          why: 'cannot compare data between members because some voters are not responding',
+        };
   const [largest] = [...groups.values()].sort((a, b) => b.length - a.length);
   if (largest === undefined || largest.length < quorum(voters))
     return {

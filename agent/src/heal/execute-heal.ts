@@ -191,9 +191,7 @@ export const healExecutors: Executors = {
     const member = join(spec.etcd.dataDir, 'member');
     const wal = await readWal(files, join(member, 'wal'));
     if (wal.kind !== 'present' || wal.memberId !== id)
-      throw new Error(
-        `refusing to delete ${member}: it does not contain the WAL of the new member ${id}`,
-      );
+      throw new Error(`refusing to delete ${member}: it does not contain the WAL of the new member ${id}`);
     // After a power failure, this stage prevents etcd from starting on partly deleted data.
     await journal(act, { stage: 'stopping' });
     act.stillFresh();

@@ -278,7 +278,10 @@ export class Healer {
               : assessment;
             const same = isDeepStrictEqual(again?.plan.decision?.step, step);
             if (again === undefined || !same || (await this.isOld(again))) {
-              this.host.log.info({ step }, 'skipping a healing step: it was no longer valid after the membership lock was acquired');
+              this.host.log.info(
+                { step },
+                'skipping a healing step: it was no longer valid after the membership lock was acquired',
+              );
               return;
             }
             const turn =
@@ -326,7 +329,9 @@ export class Healer {
   /** Returns a reason if the assessment is too old to act on, for example because the agent was suspended. */
   whyOld({ atMs }: Pick<Assessment, 'atMs'>): string | undefined {
     const ageMs = Math.round(this.nowMs - atMs);
-    return ageMs > actWithinMs ? `the cluster status is too stale to act on (collected ${ageMs} ms ago)` : undefined;
+    return ageMs > actWithinMs
+      ? `the cluster status is too stale to act on (collected ${ageMs} ms ago)`
+      : undefined;
   }
 
   /**

@@ -32,7 +32,9 @@ export async function pruneQuarantines(
       await files.removeTree(path);
       log.info(
         { path, bytes },
-        old ? 'deleted a quarantined data directory because its retention period expired' : 'deleted a quarantined data directory to stay within the size limit for quarantined data',
+        old
+          ? 'deleted a quarantined data directory because its retention period expired'
+          : 'deleted a quarantined data directory to stay within the size limit for quarantined data',
       );
     } else {
       keptBytes += bytes;

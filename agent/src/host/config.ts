@@ -34,7 +34,9 @@ export const configSchema = z.strictObject({
   serviceManager: z.enum(['auto', 'systemd', 'process']).default('auto'),
   /** `auto` prefers a binary that the coordinator installed from a file, and falls back to the distribution's. */
   etcdBinary: z
-    .union([z.literal('auto'), pathSchema], { error: 'must be "auto" or an absolute path without special characters' })
+    .union([z.literal('auto'), pathSchema], {
+      error: 'must be "auto" or an absolute path without special characters',
+    })
     .default('auto'),
   /** Contains `etcd.conf` and etcd's PEM files. */
   etcdConfigDir: pathSchema.default('/etc/etcd'),

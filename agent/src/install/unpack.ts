@@ -66,7 +66,8 @@ async function unpackArchive(file: string, into: string, limits: UnpackLimits): 
   try {
     for await (const entry of archive) {
       entries += 1;
-      if (entries > limits.entriesMax) throw new UnpackError(`the archive has more than ${limits.entriesMax} entries`);
+      if (entries > limits.entriesMax)
+        throw new UnpackError(`the archive has more than ${limits.entriesMax} entries`);
       const name = programName(entry.header, limits);
       if (name === undefined) {
         entry.resume();

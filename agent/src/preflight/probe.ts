@@ -103,7 +103,9 @@ function readGreeting(text: string, nonce: string): Outcome {
     if (greeting.nonce === nonce && typeof greeting.sourceAddress === 'string') {
       return { kind: 'reached', sourceAddress: withoutIpv4Prefix(greeting.sourceAddress) };
     }
-    return failed('another program is listening on that port: the preflight check received an unexpected response');
+    return failed(
+      'another program is listening on that port: the preflight check received an unexpected response',
+    );
   } catch {
     return { kind: 'connected' };
   }

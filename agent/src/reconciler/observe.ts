@@ -73,7 +73,9 @@ export async function observeNode(
   const [certificates, files, etcd, pending, facts] = await Promise.all([
     certificateViews(host),
     viewFiles(host, local.spec),
-    askEtcd ? viewEtcd(host, local) : ({ kind: 'notAsked', why: 'the request did not ask for the etcd status' } as const),
+    askEtcd
+      ? viewEtcd(host, local)
+      : ({ kind: 'notAsked', why: 'the request did not ask for the etcd status' } as const),
     spec !== undefined && runs ? pendingRestart(host, spec) : undefined,
     hostFacts(),
   ]);

@@ -70,7 +70,10 @@ export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnTyp
   };
   return [
     ['write a key', () => admin.put('rehearsal', 'x'.repeat(typicalValueBytes))],
-    ['grant the lock that agents use for membership changes', () => admin.lock(membershipLock.key, 'rehearsal', serveMsMax / 1000)],
+    [
+      'grant the lock that agents use for membership changes',
+      () => admin.lock(membershipLock.key, 'rehearsal', serveMsMax / 1000),
+    ],
     ['add a learner', addLearner],
     ['run without raising an alarm', expectNoAlarm],
   ];

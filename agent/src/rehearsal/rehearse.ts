@@ -16,7 +16,8 @@ export async function rehearse(
   cancelled: Promise<void>,
 ): Promise<RehearsalResult> {
   const version = parseEtcdVersion((await versionAt(binary)) ?? '');
-  if (version === undefined) return { kind: 'failed', problems: [`${binary} is missing or cannot be executed`] };
+  if (version === undefined)
+    return { kind: 'failed', problems: [`${binary} is missing or cannot be executed`] };
   // etcd ignores an unknown variable, but rejects the equivalent flag.
   const rejected = await optionProblems(binary, settings.options ?? {});
   if (rejected.length > 0) return { kind: 'failed', problems: rejected };

@@ -98,7 +98,11 @@ async function judge(
   const { cluster, journal, own, fencedBy, me, data } = observed;
   const objection = version === undefined ? me.versionObjection : await healer.objectionToVersion(version);
   const guards: GuardView[] = [
-    guard('generation', spec.generation === generation, `this node has configuration generation ${spec.generation}`),
+    guard(
+      'generation',
+      spec.generation === generation,
+      `this node has configuration generation ${spec.generation}`,
+    ),
     guard(
       'noHold',
       spec.hold === undefined,
@@ -119,11 +123,17 @@ async function judge(
     guard(
       'answers',
       own.kind === 'answers' || version !== undefined || repair === true,
-      own.kind === 'answers' ? 'etcd is responding' : 'etcd is not responding; the agent will try to recover it automatically',
+      own.kind === 'answers'
+        ? 'etcd is responding'
+        : 'etcd is not responding; the agent will try to recover it automatically',
     ),
     // Without a WAL, etcd could not start again after being stopped.
     guard('data', data.wal.kind === 'present', walWords[data.wal.kind]),
-    guard('version', objection === undefined, objection ?? "the installed etcd version is compatible with this member's data"),
+    guard(
+      'version',
+      objection === undefined,
+      objection ?? "the installed etcd version is compatible with this member's data",
+    ),
   ];
   // If the member has recovered since the request, the normal guards apply.
   const isRepair = repair === true && !('healthy' in own && own.healthy);

@@ -121,7 +121,11 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     const { dataDir } = spec.etcd;
     const { id } = await host.machine.fileSystemOf(dataDir);
     await host.heal.change((memory) => ({ ...memory, fileSystem: { dataDir, id } }));
-    await healer.events.record('operator', 'acceptDisk', `${by} accepted file system ${id} as the location of data directory ${dataDir}`);
+    await healer.events.record(
+      'operator',
+      'acceptDisk',
+      `${by} accepted file system ${id} as the location of data directory ${dataDir}`,
+    );
     healer.wake();
     return { fileSystem: id };
   },

@@ -84,7 +84,8 @@ async function commitAll(files: Files, walDir: string): Promise<void> {
     }
   }
   const commit = reader.commitOfAll();
-  if (commit === undefined) throw new Fault('refused', 'cannot read the entire WAL in the quarantined data directory');
+  if (commit === undefined)
+    throw new Fault('refused', 'cannot read the entire WAL in the quarantined data directory');
   const newest = await open(join(walDir, segments.at(-1)!), 'r+');
   try {
     await newest.truncate(commit.offset);

@@ -21,7 +21,8 @@ export interface StatusInputs {
 }
 
 export function statusLine({ identity, seen, waiting }: StatusFacts): string {
-  if (identity === undefined) return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
+  if (identity === undefined)
+    return 'not enrolled yet: waiting for a join token and a connection from the coordinator';
   const who = `${identity.node} of ${identity.cluster}`;
   if (seen === undefined) return `${who}: waiting for a coordinator to start or resume the bootstrap`;
   const reasons = [...seen.plan.waiting, ...waiting].map(({ rule, reason }) => `${rule}: ${reason}`);

@@ -122,7 +122,8 @@ export class FieldReader {
   }
 
   uint64(): number | bigint {
-    if (this.string !== undefined) throw new Malformed(`field ${this.field} of a protobuf message is not a number`);
+    if (this.string !== undefined)
+      throw new Malformed(`field ${this.field} of a protobuf message is not a number`);
     return this.number;
   }
 

@@ -90,7 +90,10 @@ export class WalTailReader {
     const broken = this.brokenEnd();
     // etcd writes only to the newest segment, so an older one cannot have a torn write.
     if (broken !== undefined)
-      this.stopped = { torn: false, why: `${broken.why} (in an older WAL segment, so this is not a torn write)` };
+      this.stopped = {
+        torn: false,
+        why: `${broken.why} (in an older WAL segment, so this is not a torn write)`,
+      };
     if (typeof this.stopped === 'object') return;
     this.stopped = 'no';
     this.pending = [];

@@ -283,7 +283,13 @@ function afterAdd(
       'the new member lost its data after it started serving',
     );
   if (data.wal.kind === 'none' && journal.joining && isStopped(observed))
-    return takeBack(observed, journal, cluster, newId, 'the new member has no WAL but may already have run, so it cannot be restarted safely');
+    return takeBack(
+      observed,
+      journal,
+      cluster,
+      newId,
+      'the new member has no WAL but may already have run, so it cannot be restarted safely',
+    );
   if (data.wal.kind === 'none' && data.fileSystem === 'other')
     return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
   if (data.wal.kind === 'none') return firstStart(observed, journal, cluster, newId);
@@ -392,14 +398,18 @@ function firstStart(
     const who = stale.map(({ node }) => node).join(', ') || 'a peer';
     return block('resumeRepair', `waiting for the new member to appear in the member list on ${who}`);
   }
-  return act(journal, { kind: 'startJoin', id: newId }, 'the new member is in the member list on every reachable peer', {
-    peers: cluster.local.length,
-  });
+  return act(
+    journal,
+    { kind: 'startJoin', id: newId },
+    'the new member is in the member list on every reachable peer',
+    {
+      peers: cluster.local.length,
+    },
+  );
 }
 
 function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState): string | undefined {
-  if (disk.kind === 'checked' && disk.behind)
-    return `the new member has lost raft log entries (${disk.why})`;
+  if (disk.kind === 'checked' && disk.behind) return `the new member has lost raft log entries (${disk.why})`;
   if (stalledMs >= policy.joinStallMs)
     return `the new member has received no data for ${timeText(stalledMs)}`;
   const dies = service.kind === 'restarting' || service.kind === 'failed';

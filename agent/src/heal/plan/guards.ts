@@ -98,10 +98,16 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     view(
       'mode',
       policy.mode === 'heal',
-      policy.mode === 'heal' ? 'healing is on' : 'healing.mode is watch, so problems are reported but not repaired',
+      policy.mode === 'heal'
+        ? 'healing is on'
+        : 'healing.mode is watch, so problems are reported but not repaired',
     ),
     guardPause(observed),
-    view('wanted', me.unwantedBy === undefined, me.unwantedBy ?? 'this node is configured as a cluster member'),
+    view(
+      'wanted',
+      me.unwantedBy === undefined,
+      me.unwantedBy ?? 'this node is configured as a cluster member',
+    ),
     view(
       'watched',
       watchedMs >= policy.watchMs,
@@ -123,7 +129,9 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
     view(
       'files',
       observed.files.kind !== 'lost',
-      observed.files.kind === 'lost' ? observed.files.why : 'the etcd configuration and TLS files can be written',
+      observed.files.kind === 'lost'
+        ? observed.files.why
+        : 'the etcd configuration and TLS files can be written',
     ),
   ];
   guards.push(

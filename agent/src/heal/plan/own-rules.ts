@@ -153,7 +153,10 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
   if (disk.kind === 'notChecked' || disk.forMs > comparedMsMax)
     return step(rule, { kind: 'checkDisk' }, "checking that this member's WAL has not lost any entries");
   if (disk.behind)
-    return block(`${rule}/diskBehind`, `${disk.why}, which is behind this member's last recorded raft log position`);
+    return block(
+      `${rule}/diskBehind`,
+      `${disk.why}, which is behind this member's last recorded raft log position`,
+    );
   const asks = asksOn(observed);
   if (asks !== undefined)
     return block(
@@ -240,7 +243,9 @@ export function unhang(observed: ObservedState): HealOutcome {
       `the last restart did not help, so etcd will not be restarted again until it has run for ${timeText(uptimeMs)}`,
     );
   if (seesIt !== undefined)
-    return waits(`${seesIt.node} reports this member as healthy, so check the connection from this agent to etcd`);
+    return waits(
+      `${seesIt.node} reports this member as healthy, so check the connection from this agent to etcd`,
+    );
   if (observed.data.busy !== '') return waits(`its database is busy (${observed.data.busy})`);
   if ((me.ioPressure ?? 0) > ioPressureMax)
     return waits(`the host is stalled on disk I/O ${me.ioPressure}% of the time`);

@@ -123,7 +123,11 @@ function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutco
   if (startsIt.includes(outcome.step.kind) && isStartRequested(observed)) return outcome;
   if (servesAbandoned.includes(outcome.rule)) return outcome;
   const pause = guardPause(observed);
-  const why = pause.ok ? (observed.policy.mode === 'watch' ? 'healing.mode is watch' : undefined) : pause.reason;
+  const why = pause.ok
+    ? observed.policy.mode === 'watch'
+      ? 'healing.mode is watch'
+      : undefined
+    : pause.reason;
   if (why === undefined) return outcome;
   // A pending etcd.conf update must not hide the reports of later rules.
   const say = outcome.step.kind === 'restoreFiles' ? report : block;

@@ -205,7 +205,10 @@ function rejoinBehind(
     rememberedIndex: remembered?.index ?? '',
     by: remembered?.by ?? '',
   };
-  const others = remembered === undefined ? '' : `, but ${remembered.by} previously saw this member at index ${remembered.index}`;
+  const others =
+    remembered === undefined
+      ? ''
+      : `, but ${remembered.by} previously saw this member at index ${remembered.index}`;
   const why = `${end}${others}: ${damaged ? 'etcd would discard the remaining entries' : 'the disk was rolled back'}`;
   const id = myId(observed);
   if (cluster.kind === 'unknown')

@@ -97,7 +97,8 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   rejoinDataGone: { cause: "the member's data is gone", next: watch },
   newDisk: {
-    cause: 'the data directory is empty and is on a different file system than before; the volume may not be mounted',
+    cause:
+      'the data directory is empty and is on a different file system than before; the volume may not be mounted',
     next: ({ node }) => [
       `if the volume is missing, mount it on ${node}`,
       `if the disk was replaced intentionally: ${coordinator()} node accept-disk ${node}`,
@@ -118,7 +119,8 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   rejoinHashDiffers: { cause: "this member's keys differ from those of the other members", next: watch },
   corruptAlarm: {
-    cause: "another member's keys differ from those of the majority; that member will be replaced automatically",
+    cause:
+      "another member's keys differ from those of the majority; that member will be replaced automatically",
     next: () => [`to watch progress: ${coordinator()} heal status`],
   },
   replaceMember: { cause: 'an operator requested replacement of this member', next: watch },
@@ -192,7 +194,10 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     cause: 'the member failed again after its last repair, so the next repair is delayed',
     next: watch,
   },
-  certificate: { cause: "the node's certificates are missing, expired or not valid yet", next: newCertificates },
+  certificate: {
+    cause: "the node's certificates are missing, expired or not valid yet",
+    next: newCertificates,
+  },
   access: { cause: accessCause, next: giveRole },
   address: {
     cause: 'this host does not have the address listed in the topology',
@@ -232,7 +237,10 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
       `if that member does not come back: ${coordinator()} member remove NODE`,
     ],
   },
-  oldEntryGone: { cause: "this node's previous member has not been removed from the member list yet", next: watch },
+  oldEntryGone: {
+    cause: "this node's previous member has not been removed from the member list yet",
+    next: watch,
+  },
   turn: { cause: 'another member may be about to stop, and only one can stop at a time', next: watch },
   otherDisk: {
     cause:
@@ -251,8 +259,11 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     next: ({ node }) => [`to allow etcd to start, on ${node}: systemctl unmask etcd; systemctl enable etcd`],
   },
   versionSkipped: {
-    cause: 'the installed etcd is more than one minor version newer than the one that last ran, so the agent will not start it',
-    next: ({ node }) => [`on ${node}: install an etcd release that is only one minor version newer than the one that last ran`],
+    cause:
+      'the installed etcd is more than one minor version newer than the one that last ran, so the agent will not start it',
+    next: ({ node }) => [
+      `on ${node}: install an etcd release that is only one minor version newer than the one that last ran`,
+    ],
   },
   noService: {
     cause: 'etcd is not installed on this host, or its service unit is missing',
@@ -273,7 +284,8 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
     next: onItsHost((dataDir) => `ls -la ${dataDir}; dmesg | tail`),
   },
   diskBehind: {
-    cause: "the member's raft log is behind its last recorded position or its WAL is corrupt, so the agent will not start etcd",
+    cause:
+      "the member's raft log is behind its last recorded position or its WAL is corrupt, so the agent will not start etcd",
     next: ({ node }) => [
       ...lostQuorum(),
       `if no other node has newer data, back up the data directory, then start etcd anyway on ${node}: echo >/run/etcd-agent/cleared && systemctl start etcd`,

@@ -42,7 +42,10 @@ export async function recover(context: CommandContext, flags: RecoverFlags): Pro
   const files = outcome.result.saved.map((each) => each.file).join(', ');
   return {
     ...view,
-    notes: [`saved a snapshot of each surviving member for use with ${coordinator()} restore FILE: ${files}`, ...notes],
+    notes: [
+      `saved a snapshot of each surviving member for use with ${coordinator()} restore FILE: ${files}`,
+      ...notes,
+    ],
   };
 }
 

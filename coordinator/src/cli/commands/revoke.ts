@@ -47,7 +47,9 @@ export async function certsRevoke(
       ...(silent.length === 0 ? [] : [`to send the revocation again: ${coordinator()} certs renew --due`]),
       `established connections stay open; to close them: ${coordinator()} restart`,
       ...(operator
-        ? [`earlier state exports contain the revoked key; to create a new export: ${coordinator()} state export FILE`]
+        ? [
+            `earlier state exports contain the revoked key; to create a new export: ${coordinator()} state export FILE`,
+          ]
         : []),
     ],
   };

@@ -27,7 +27,9 @@ export function healingTable(order: readonly string[], answers: Answers<HealStat
     const status = statuses.get(name);
     if (status === undefined) return [];
     const pause =
-      status.pause === null ? [] : [`healing on ${name} is paused by ${status.pause.by}: ${status.pause.reason}`];
+      status.pause === null
+        ? []
+        : [`healing on ${name} is paused by ${status.pause.by}: ${status.pause.reason}`];
     return [...pause, ...status.waiting.map((each) => `${name} ${waitingText(each)}`)];
   });
   const head = ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKED BY'];

@@ -34,8 +34,11 @@ export function auditCommands(): void {
         }),
       ),
     );
-  command(audit, 'show <id>', "show an operation's plan and steps, and the cluster state before and after it ran").action(
-    (id: string) =>
-      runCommand(async () => (await import('../commands/audit.js')).auditShow(await context(), id)),
+  command(
+    audit,
+    'show <id>',
+    "show an operation's plan and steps, and the cluster state before and after it ran",
+  ).action((id: string) =>
+    runCommand(async () => (await import('../commands/audit.js')).auditShow(await context(), id)),
   );
 }

@@ -73,7 +73,11 @@ export function clusterCommands(): void {
       duration,
       soakMsDefault,
     )
-    .option('--remove <nodes...>', 'permanently remove these nodes, which must no longer be listed in the topology file', [])
+    .option(
+      '--remove <nodes...>',
+      'permanently remove these nodes, which must no longer be listed in the topology file',
+      [],
+    )
     .option('-y, --yes', 'restart or remove members without asking for confirmation')
     .option('--confirm <name>', 'cluster name; required with --yes to change addresses without a quorum')
     .action((options: ApplyOptions) =>

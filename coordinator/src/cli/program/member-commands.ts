@@ -43,9 +43,12 @@ export function memberCommands(): void {
     runCommand(async () => (await import('../commands/explain.js')).explain(await context(), node)),
   );
   const node = commandGroup('node', 'confirm changes to a host, such as a new disk');
-  command(node, 'accept-disk <node>', 'confirm that the data directory is intentionally on a new, empty disk').action(
-    (name: string) =>
-      runCommand(async () => (await import('../commands/node.js')).acceptDisk(await context(), name)),
+  command(
+    node,
+    'accept-disk <node>',
+    'confirm that the data directory is intentionally on a new, empty disk',
+  ).action((name: string) =>
+    runCommand(async () => (await import('../commands/node.js')).acceptDisk(await context(), name)),
   );
 }
 

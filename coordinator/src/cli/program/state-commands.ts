@@ -21,7 +21,10 @@ export function stateCommands(): void {
       ),
     );
   command(state, 'refresh', 'update a stale state directory from the agents without changing the cluster')
-    .option('-f, --file <file>', "topology file with the current addresses; needed if every agent's address has changed")
+    .option(
+      '-f, --file <file>',
+      "topology file with the current addresses; needed if every agent's address has changed",
+    )
     .option('--dry-run', 'print the differences without making changes')
     .action((options: { file?: string; dryRun?: boolean }) =>
       runCommand(async () => (await import('../commands/state.js')).refresh(await context(), options)),

@@ -82,7 +82,9 @@ export function refuseOlderState({ generation }: ClusterRecord, { links }: Reach
   throw new Failure({
     exit: 'refused',
     what: `this state directory is stale: it has configuration generation ${generation}`,
-    where: ahead.map(({ nodeAddress, hello }) => `${nodeAddress.name} has configuration generation ${hello.generation}`),
+    where: ahead.map(
+      ({ nodeAddress, hello }) => `${nodeAddress.name} has configuration generation ${hello.generation}`,
+    ),
     ...refusals.stateStale(),
   });
 }

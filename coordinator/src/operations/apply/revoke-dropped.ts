@@ -63,9 +63,13 @@ export async function revokeDropped(
   const missed = [...failures, ...(await enforceRevocations(state, links))];
   const ledger = await readLedger(state);
   const incomplete = enrolled.flatMap((name) => {
-    if (!isRecorded(ledger, name)) return [`some certificates issued to ${name} are not recorded in the state directory`];
+    if (!isRecorded(ledger, name))
+      return [`some certificates issued to ${name} are not recorded in the state directory`];
     const entries = shared.filter(({ node }) => node === name);
-    return entries.map(({ serial }) => `a certificate issued to ${name} shares serial number ${serial} with another certificate that is in use`);
+    return entries.map(
+      ({ serial }) =>
+        `a certificate issued to ${name} shares serial number ${serial} with another certificate that is in use`,
+    );
   });
   return [
     ...incomplete.map(

@@ -60,7 +60,9 @@ export async function distributeLatestSnapshot(
       quarantine?.log === undefined ? [] : [{ link: voters[at]!, log: quarantine.log }],
     )
     .sort((a, b) => comparePositions(b.log, a.log));
-  const where = [`the WAL is readable on ${logs.length} of ${sources.length} members; at least ${quorum} are required`];
+  const where = [
+    `the WAL is readable on ${logs.length} of ${sources.length} members; at least ${quorum} are required`,
+  ];
   for (const { link } of logs.filter((_, skipped) => logs.length - skipped >= quorum)) {
     report.note(`from ${link.nodeAddress.name}`);
     try {

@@ -39,18 +39,20 @@ export async function takeSnapshot(
 ): Promise<TakenSnapshot> {
   const source = await findSource(cluster, what.from);
   const { directory, nameOf } = await snapshotTarget(cluster, what);
-  const saved = await progress.phase(`Save a snapshot from ${source.name} (${sourceRoleLabels[source.role]})`, async (report) =>
-    saveSnapshot({
-      endpoint: source.endpoint,
-      node: source.name,
-      credentials: await readAdminCredentials(cluster.state),
-      directory,
-      nameOf,
-      onProgress: byPercent(percentStep, (percent, total) =>
-        report.note(`${percent}% of ${sizeText(total)}`),
-      ),
-      signal: what.signal,
-    }),
+  const saved = await progress.phase(
+    `Save a snapshot from ${source.name} (${sourceRoleLabels[source.role]})`,
+    async (report) =>
+      saveSnapshot({
+        endpoint: source.endpoint,
+        node: source.name,
+        credentials: await readAdminCredentials(cluster.state),
+        directory,
+        nameOf,
+        onProgress: byPercent(percentStep, (percent, total) =>
+          report.note(`${percent}% of ${sizeText(total)}`),
+        ),
+        signal: what.signal,
+      }),
   );
   const noted = { ...saved, verified: null };
   return { ...noted, source, ...(await note(cluster, noted)) };

@@ -97,7 +97,11 @@ export async function readAuthority(
         'the key does not match the certificate',
         'the files come from different state directories',
       );
-    if (!read.isCA) throw broken(`${certificateFile} is not a CA certificate`, 'the file may have been replaced with the wrong certificate');
+    if (!read.isCA)
+      throw broken(
+        `${certificateFile} is not a CA certificate`,
+        'the file may have been replaced with the wrong certificate',
+      );
     if (!certificates.every((each) => certificates.some((other) => isSignedBy(each, other))))
       throw broken(`${certificateFile} is not signed by its own key`, 'the file is damaged or was altered');
     if (read.notAfter <= now && !mayBeExpired)

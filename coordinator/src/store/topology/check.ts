@@ -130,7 +130,8 @@ function pkiSources({ pki }: TopologyFile): Finding[] {
 function certifiedLoopback({ pki, etcd, nodes }: TopologyFile): Finding[] {
   const isOmitted = pki.defaultHosts?.includes('127.0.0.1') === false;
   const listens = nodes.some((node) => (node.listenClient ?? etcd.listenClient)?.includes('127.0.0.1'));
-  const message = 'omits 127.0.0.1, but the address is kept in the server certificates because listenClient includes it';
+  const message =
+    'omits 127.0.0.1, but the address is kept in the server certificates because listenClient includes it';
   return isOmitted && listens ? [warning(['pki', 'defaultHosts'], message)] : [];
 }
 

@@ -70,7 +70,9 @@ const ownCaSchema = z
       .min(1)
       .max(64)
       .optional()
-      .describe('Program that reads a CSR and prints the signed certificate. Alternative to the key setting.'),
+      .describe(
+        'Program that reads a CSR and prints the signed certificate. Alternative to the key setting.',
+      ),
     requests: pathSchema
       .optional()
       .describe('Directory where CSRs are written for manual signing. Alternative to the key setting.'),

@@ -213,7 +213,11 @@ function plainPath(name: string, value: string): string {
 
 function account(name: string, value: string): string {
   if (!/^[a-z_][a-z0-9_-]{0,31}$/i.test(value)) {
-    throw new ServiceError('configure', `${name} ${JSON.stringify(value)} is not a valid account name`, false);
+    throw new ServiceError(
+      'configure',
+      `${name} ${JSON.stringify(value)} is not a valid account name`,
+      false,
+    );
   }
   return value;
 }

@@ -58,7 +58,9 @@ export function renderSandbox({ dataDir, walDir }: Pick<EtcdUnit, 'dataDir' | 'w
   const data = walDir === undefined ? [dataDir] : [dataDir, walDir];
   const closed = closing.map(({ setting, places }) => {
     const place = places.find((each) => data.some((path) => isWithin(path, each)));
-    return place === undefined ? setting : `# ${setting} is omitted because etcd stores its data in ${place}.`;
+    return place === undefined
+      ? setting
+      : `# ${setting} is omitted because etcd stores its data in ${place}.`;
   });
   return [...head, ...closed, ...always, ''].join('\n');
 }

@@ -42,7 +42,9 @@ export function probeTls(
     socket.on('data', () => finish());
     // etcd checks its revocation list after the handshake, and disconnects without an alert.
     socket.on('end', () =>
-      finish(certificate && 'the connection was closed after the handshake; the client certificate may be revoked'),
+      finish(
+        certificate && 'the connection was closed after the handshake; the client certificate may be revoked',
+      ),
     );
     socket.on('close', () => finish());
   });

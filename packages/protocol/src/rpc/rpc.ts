@@ -72,7 +72,11 @@ export function rpcClient<T extends MethodTable>(
   channel.onClose(end);
 
   function end(code: number, reason: string): void {
-    closed ??= new LinkError('closed', reason === '' ? `the connection was closed (code ${code})` : reason, code);
+    closed ??= new LinkError(
+      'closed',
+      reason === '' ? `the connection was closed (code ${code})` : reason,
+      code,
+    );
     for (const call of [...open.values()]) call.fail(closed);
   }
 

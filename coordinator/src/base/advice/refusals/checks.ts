@@ -41,6 +41,8 @@ export const checkRefusals = {
   }),
   notReachable: () => ({ next: 'open the port in the firewalls between the hosts' }),
   otherSourceAddress: () => ({
-    next: applied("set the node's address to the reported source address, or add that address to the node's ips list in the topology"),
+    next: applied(
+      "set the node's address to the reported source address, or add that address to the node's ips list in the topology",
+    ),
   }),
 };

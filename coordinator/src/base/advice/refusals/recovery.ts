@@ -33,7 +33,8 @@ export const recoveryRefusals = {
     next: `${coordinator()} recover --from NODE   # one of ${nodes.join(', ')}`,
   }),
   survivorNotStarted: ({ node, dataDir }: { node: string; dataDir: string }) => ({
-    cause: "the surviving member's database is missing the latest WAL entries, which only its own etcd can apply",
+    cause:
+      "the surviving member's database is missing the latest WAL entries, which only its own etcd can apply",
     next: [
       `${coordinator()} explain ${node}`,
       `to recover from another node: ${coordinator()} recover --from NODE`,

@@ -5,7 +5,9 @@ const edit = (what: string) => `edit your topology file to ${what}, then ${coord
 
 export const rehearsalRefusals = {
   rehearsalFailed: () => ({ next: edit('correct the etcd settings') }),
-  cannotListen: () => ({ next: edit('use addresses that are assigned to the host and ports that are not in use') }),
+  cannotListen: () => ({
+    next: edit('use addresses that are assigned to the host and ports that are not in use'),
+  }),
   peerUnreachable: () => ({
     next: `open the port in the firewalls between the hosts; or ${edit('correct the address')}`,
   }),

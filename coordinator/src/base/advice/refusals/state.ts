@@ -66,7 +66,8 @@ export const stateRefusals = {
     next: `use the state directory in which the CAs were changed, or an export made after the CA change: coordinator --state NEWDIR state import FILE\n${noCopy}`,
   }),
   ownCertificate: () => ({
-    cause: 'the certificate is corrupt, has expired, or was not issued by the agent CA in this state directory',
+    cause:
+      'the certificate is corrupt, has expired, or was not issued by the agent CA in this state directory',
     next: `restore the state directory from a backup, or ${importCopy}`,
   }),
   ownCertificateExpired: () => ({ next: `${coordinator()} certs renew` }),

@@ -50,7 +50,8 @@ export function parseProbe(stdout: string): ProbeReading {
     else values.set(key, value.trim());
   }
   if (!values.has('begin')) return { kind: 'unreadable', why: 'the host inspection script did not run' };
-  if (!values.has('end')) return { kind: 'unreadable', why: 'the output of the host inspection script was truncated' };
+  if (!values.has('end'))
+    return { kind: 'unreadable', why: 'the output of the host inspection script was truncated' };
   const value = (key: string) => (values.get(key) === '' ? undefined : values.get(key));
   return {
     kind: 'probe',

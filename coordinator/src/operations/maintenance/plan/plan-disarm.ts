@@ -43,5 +43,7 @@ function chosen(alarms: readonly Alarm[], type: string | undefined): readonly Al
 
 function reasonsOf(kind: string, { state, quotaBytes, hashes }: DisarmInputs): string[] {
   if (kind === 'NOSPACE') return noSpaceReasons(state.members, quotaBytes);
-  return kind === 'CORRUPT' ? corruptReasons(hashes) : [`this version of the coordinator cannot check the cause of a ${kind} alarm`];
+  return kind === 'CORRUPT'
+    ? corruptReasons(hashes)
+    : [`this version of the coordinator cannot check the cause of a ${kind} alarm`];
 }

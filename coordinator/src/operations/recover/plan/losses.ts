@@ -30,7 +30,9 @@ export function lossesOf(survivor: Survivor, nodes: readonly ObservedNode[]): Lo
 
 function keptOf({ node, memberId, committed, report: { served } }: Survivor): Losses['kept'] {
   if (served === null)
-    return { notKnown: `the agent on ${node} has never recorded a successful read from the local etcd member` };
+    return {
+      notKnown: `the agent on ${node} has never recorded a successful read from the local etcd member`,
+    };
   if (served.memberId !== memberId)
     return {
       notKnown: `the last read recorded by the agent on ${node} was served by its previous member ${served.memberId}`,

@@ -11,7 +11,9 @@ export function authWarnings(
   const { enabled } = snapshot;
   const changes =
     before === undefined
-      ? [`authentication is ${enabled ? 'enabled' : 'disabled'}; the cluster's current setting could not be read for comparison`]
+      ? [
+          `authentication is ${enabled ? 'enabled' : 'disabled'}; the cluster's current setting could not be read for comparison`,
+        ]
       : authChanges(before, snapshot);
   if (enabled) changes.push('users, passwords and permissions revert to those in the snapshot');
   return [

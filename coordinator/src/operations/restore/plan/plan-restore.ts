@@ -113,7 +113,8 @@ export function planRestore(
   const bumpRevision = facts.bumpRevision ?? (facts.canBump ? requiredRevisionBump(highest, revision) : 0);
   const goesBack = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
   // The computed amount grows with every write, and the steps must not change while the operator reads them.
-  const raised = facts.bumpRevision === undefined ? 'above any revision that clients have seen' : `by ${bumpRevision}`;
+  const raised =
+    facts.bumpRevision === undefined ? 'above any revision that clients have seen' : `by ${bumpRevision}`;
   return {
     kind: 'restore',
     nodes,

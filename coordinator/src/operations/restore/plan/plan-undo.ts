@@ -102,7 +102,8 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   const rebuilds = facts.moved === true || (served && !facts.begun && facts.canBump);
   const source = rebuilds && facts.switchesTo === undefined ? furthest(dataNodes, needed) : undefined;
   if (facts.moved === true && source === undefined) {
-    const what = "the pre-restore data still uses the members' previous addresses, and the cluster cannot be rebuilt from it";
+    const what =
+      "the pre-restore data still uses the members' previous addresses, and the cluster cannot be rebuilt from it";
     return { kind: 'refuse', refusals: [{ what, ...advice.undoAfterMove() }] };
   }
   return {
