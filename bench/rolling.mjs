@@ -64,7 +64,8 @@ async function measureRehearsal(member) {
   const added = async (...flags) => {
     const baseline = await apply({}, '--dry-run');
     const { wallMs, lines } = await apply({ ETCD_MAX_TXN_OPS: 256 }, ...flags);
-    if (!lines.some(({ text }) => /^Rehears.*: done/.test(text))) throw new Error('apply did not rehearse');
+    if (!lines.some(({ text }) => /^Test the etcd settings .*: done/.test(text)))
+      throw new Error('apply did not rehearse');
     await apply({}, '--no-restart', '--yes');
     return wallMs - baseline.wallMs;
   };

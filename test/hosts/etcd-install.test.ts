@@ -80,7 +80,7 @@ function tell(lab: Lab): void {
       ]);
       expect(messages[0]!.message).toMatch(/bootstrap.* etcd-server, etcd-client with apt$/);
       // The package would start what an administrator has left there.
-      expect(messages[2]!.message).toContain('cannot be masked');
+      expect(messages[2]!.message).toContain('prevents masking');
       expect(unitOf(findings, 'etcd1')).toMatchObject({
         result: 'warn',
         message: expect.stringContaining('no longer read'),

@@ -458,7 +458,7 @@ function tell(lab: Lab): void {
       const waits = async (host: Host, why: RegExp) => {
         await until(`${host.name} says what it waits for`, 30_000, async () => {
           const text = await property(host, 'etcd-agent', 'StatusText');
-          const said = /waiting on startEtcd: asking the other agents(.*)$/.exec(text)?.[1] ?? '';
+          const said = /waiting on startEtcd: waiting for the other agents(.*)$/.exec(text)?.[1] ?? '';
           return why.test(said) ? { value: text } : { notYet: text };
         });
         expect(await property(host, 'etcd', 'ActiveState')).toBe('inactive');

@@ -635,7 +635,7 @@ function tell(lab: Lab): void {
       expect(await property(etcd0, 'etcd', 'ActiveState')).toBe('inactive');
       expect((await callServices(etcd0, `await see('state');`)).state).toMatchObject({
         kind: 'conditionFailed',
-        why: expect.stringContaining('not been verified'),
+        why: expect.stringContaining('has not verified'),
       });
       await etcd0.must('systemctl', 'enable', '--now', 'etcd-agent');
       await healthy(lab);

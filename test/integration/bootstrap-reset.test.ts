@@ -78,7 +78,7 @@ describe('a reset that is cut short', () => {
     for (const node of others) node.pauseAgent();
     let mark = newestEvent(old);
     await old.startAgent();
-    const asks = /^waiting startEtcd asking the other agents .*: no agent is responding/;
+    const asks = /^waiting startEtcd waiting for the other agents .*: no agent is responding/;
     await waitFor('why it waits', () => eventLines(old, mark).some((line) => asks.test(line)), 30_000);
     for (const node of others) node.resumeAgent();
     await waitFor('the fence', () => eventLines(old, mark).includes('done fence stopEtcd'));
@@ -89,12 +89,12 @@ describe('a reset that is cut short', () => {
     for (const node of others) node.pauseAgent();
     mark = newestEvent(old);
     await old.startAgent();
-    const waits = /^waiting fence a peer reported .* generation \d+: waiting for the coordinator$/;
+    const waits = /^waiting fence a peer reported .*generation \d+.*: waiting for the coordinator$/;
     await waitFor('why it waits', () => eventLines(old, mark).some((line) => waits.test(line)));
     for (const node of others) node.resumeAgent();
 
     // What the coordinator wants it to be, it may not be told over data of the former cluster.
-    expectEnd(await cluster.bootstrap(), 6, /data from bootstrap \S+ is still in /, /token etcd2 --replace/);
+    expectEnd(await cluster.bootstrap(), 6, /earlier bootstrap \S+ is still in /, /token etcd2 --replace/);
     expect(old.etcdPids()).toEqual([]);
     expect(dataOf(old)).toEqual(data);
     const { clusterId } = cluster.record()!;

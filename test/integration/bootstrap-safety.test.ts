@@ -128,7 +128,7 @@ describe('a finished cluster', () => {
     const { peer } = cluster.nodes[2]!.ports;
     const before = { pids: cluster.etcdPids(), record: cluster.record() };
     writeFileSync(file, topologyOf(cluster).replace(`peerPort: ${peer}`, `peerPort: ${peer + 1}`));
-    expectEnd(await cluster.bootstrap(), 6, 'revert the topology');
+    expectEnd(await cluster.bootstrap(), 6, 'revert your changes');
     expect({ pids: cluster.etcdPids(), record: cluster.record() }).toEqual(before);
     writeFileSync(file, topologyOf(cluster));
   });

@@ -201,7 +201,7 @@ test('peer certificates without clientAuth are a TLS failure, not a lost quorum'
   await exitsWith(7);
   expectEnd(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
   const status = await cluster.coordinator(['status']);
-  expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM| recover/);
+  expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM|(coordinator|--state \S+) recover/);
   expectEnd(await pasteNext(status), 0);
   await exitsWith(0);
 });

@@ -70,7 +70,7 @@ test('init keeps the file, by its hash; a dry run and check say where it would g
   expect(code).toBe(0);
   const { findings } = JSON.parse(stdout) as { findings: { check: string; message: string }[] };
   expect(findings.filter(({ check }) => check === 'etcd').map(({ message }) => message)).toEqual(
-    cluster.nodes.map((node) => expect.stringContaining(`bootstrap will upload the file to ${etcds(node)}`)),
+    cluster.nodes.map((node) => expect.stringContaining(`bootstrap will upload etcd to ${etcds(node)}`)),
   );
   const dry = await install('--dry-run');
   expectEnd(dry, 0, 'nothing was changed');

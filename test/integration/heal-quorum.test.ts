@@ -63,7 +63,7 @@ test('two of three without power: the third does nothing; one that is back waits
   const mark = newestEvent(third);
   await world.round(async () => {
     await Promise.all([powerOff(first), powerOff(second)]);
-    await world.explains(third, 'healing is limited to starting etcd');
+    await world.explains(third, 'can only start etcd');
     await sleep(quietMs);
     expect(eventLines(third, mark).filter((line) => !line.startsWith('waiting'))).toEqual([]);
     const beforeStart = newestEvent(first);

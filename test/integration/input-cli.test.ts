@@ -93,7 +93,7 @@ describe('the command line', () => {
       outcome,
       2,
       /^error: there is no node etcd9 in this cluster; nothing was changed$/m,
-      /^ {2}cause: its nodes are etcd0, etcd1, etcd2$/m,
+      /^ {2}cause: the cluster's nodes are etcd0, etcd1, etcd2$/m,
       /^ {2}next: {2}coordinator --state \S+ token NODE$/m,
     );
   });
@@ -217,7 +217,7 @@ describe('an edited topology that is applied', () => {
     expectFailure(
       await cluster.coordinator(['apply', '-f', file]),
       6,
-      /fixed when the CAs were created; nothing was changed$/m,
+      /immutable once the CAs have been created; nothing was changed$/m,
       /^ {2}where: name: "test" -> "other"$/m,
       /--state NEWDIR init -f/,
     );

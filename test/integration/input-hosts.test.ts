@@ -189,7 +189,7 @@ describe('a host', () => {
       check: 'clock',
       next: expect.stringMatching(/^on etcd1: chronyc makestep/),
     });
-    const told = /^\+(\d+\.\d+) s from this host \(± (\d+\.\d+) s\)$/.exec(finding!.message);
+    const told = /^\+(\d+\.\d+) s offset from this host \(± (\d+\.\d+) s\)$/.exec(finding!.message);
     const [aheadS, uncertainS] = [Number(told?.[1]), Number(told?.[2])];
     expect(Math.abs(aheadS - 10), finding!.message).toBeLessThanOrEqual(uncertainS + 0.05);
     await refusedBootstrap();
@@ -296,7 +296,7 @@ describe('a node reached from another address than its certificate names', () =>
         check: 'source-address',
         result: 'fail',
         message: expect.stringMatching(/^etcd0 sees .* from 127\.0\.0\.1, .* covers 127\.0\.0\.2$/),
-        next: expect.stringMatching(/^use that address .* ips in the topology/),
+        next: expect.stringMatching(/^set the node's address .* ips list in the topology/),
       },
     ]);
   });
@@ -311,7 +311,7 @@ describe('an agent told to listen on an address that its host does not have', ()
     const outcome = await only.agentCommand(['run'], { timeoutMs: 20_000 });
     expect(outcome.code, describeOutcome(outcome)).toBe(1);
     expect(outcome.stderr).toContain('cannot listen on 192.0.2.1:2400: the address is not assigned');
-    expect(outcome.stderr).toContain('next: set listen in agent.yaml, or --listen ADDRESS:PORT');
+    expect(outcome.stderr).toContain('next: set "listen" in agent.yaml, or pass --listen ADDRESS:PORT');
     expect(existsSync(only.dataDir)).toBe(false);
   });
 

@@ -104,7 +104,7 @@ test('three nodes get other addresses, one after the other, also when the comman
     // It knows the nodes where they were: an operator on another host, say.
     const old = await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--yes'], { stateDir: copy });
     expect(old.code, describeOutcome(old)).toBe(6);
-    expect(old.stderr).toContain('this state is stale');
+    expect(old.stderr).toContain('state directory is stale');
     const again = await apply(text, '--yes');
     expect(again.code, describeOutcome(again)).toBe(0);
     for (const [node, address] of places) node.address = address;

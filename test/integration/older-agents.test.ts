@@ -49,7 +49,7 @@ withAgentsOf('9bfa68d', () => {
 
   test('a settings change proceeds, with a warning that it is not rehearsed', async () => {
     const pids = cluster.etcdPids();
-    expectEnd(await apply(withSetting), 0, /not rehearsed/);
+    expectEnd(await apply(withSetting), 0, /not tested in advance/);
     for (const node of cluster.nodes) expect(node.confValue('ETCD_SNAPSHOT_COUNT')).toBe('5000');
     expect(restartedSince(pids)).toEqual(['etcd0', 'etcd1', 'etcd2']);
   });
@@ -91,7 +91,7 @@ withAgentsOf('9bfa68d', () => {
   });
 
   test('certificates are renewed, and the CAs are rotated', async () => {
-    expectEnd(await cluster.coordinator(['certs', 'renew']), 0, /not rehearsed/);
+    expectEnd(await cluster.coordinator(['certs', 'renew']), 0, /not tested with etcd/);
     await cluster.must(['certs', 'rotate-ca', '--yes'], { timeoutMs: 150_000 });
     await cluster.must(['certs', 'rotate-ca', '--finish', '--yes']);
     for (const node of cluster.nodes) expectEnd(await cluster.etcdctl(['get', 'key'], [node]), 0);

@@ -245,7 +245,7 @@ describe('playground break', () => {
   // The commands of README.md, the demo and the next but one wipe a member too.
   thoroughTest('--wipe of the leader: it comes back as a new member, and its steps are told', async () => {
     const outcome = await breakIt('leader', '--wipe', '-o', 'json');
-    expectEnd(outcome, 0, 'removed the old member entry', 'promoted to voter');
+    expectEnd(outcome, 0, 'removed the old member', 'promoted to voter');
     const told = JSON.parse(outcome.stdout);
     expect(told.memberAfter).not.toBe(told.memberBefore);
     expect(told.members.map((member: { id: string }) => member.id)).toContain(told.memberAfter);

@@ -32,7 +32,7 @@ test(
       ...cluster.nodes.map((node) => node.read('etc', 'etcd.pem')),
     ];
     const before = configuration();
-    expect((await cluster.must([...apply, '--dry-run'], patient)).stdout).toContain('most advanced log');
+    expect((await cluster.must([...apply, '--dry-run'], patient)).stdout).toContain('most up-to-date');
     expectEnd(await cluster.coordinator([...apply, '--yes'], patient), 2);
     expect(configuration()).toEqual(before);
 

@@ -42,7 +42,7 @@ const metricsAt = (port: number) => `options: { ETCD_LISTEN_METRICS_URLS: "http:
 describe('bootstrap', () => {
   test.each([
     ['options: { ETCD_LOG_LEVEL: verbose }', /etcd0: etcd 3.6.17 exited: .*verbose/],
-    ['options: { ETCD_MAX_TXN_OPS: 0 }', /etcd0: .*lock: .*too many operations/],
+    ['options: { ETCD_MAX_TXN_OPS: 0 }', /etcd0: .*grant the lock.*: .*too many operations/],
     ['quotaBackendBytes: 8192', /etcd0: .*write a key: .*database space exceeded/],
     ['maxRequestBytes: 32', /etcd0: maxRequestBytes 32/],
     [
@@ -69,8 +69,8 @@ describe('bootstrap', () => {
         0,
       );
       const outcome = await cluster.bootstrap('--dry-run');
-      expectEnd(outcome, 0, 'Rehearse on etcd0: done');
-      expect(outcome.stderr).not.toContain('not rehearsed');
+      expectEnd(outcome, 0, 'Test the etcd settings on etcd0: done');
+      expect(outcome.stderr).not.toContain('not tested in advance');
       expect(leftovers()).toEqual([]);
     },
   );
@@ -105,7 +105,11 @@ describe('a running member', () => {
 
   test('may keep the ports that it holds, and is not disturbed by the rehearsal', async () => {
     const before = [node.etcdPid(), node.read('etc', 'etcd.conf')];
-    expectEnd(await apply(`snapshotCount: 5000, ${metrics}`, '--dry-run'), 0, 'Rehearse on etcd0: done');
+    expectEnd(
+      await apply(`snapshotCount: 5000, ${metrics}`, '--dry-run'),
+      0,
+      'Test the etcd settings on etcd0: done',
+    );
     expect([node.etcdPid(), node.read('etc', 'etcd.conf')]).toEqual(before);
   });
 

@@ -44,7 +44,7 @@ test('its etcd is stopped when its agent sees the others, and not started when i
   for (const node of others) node.pauseAgent();
   mark = newestEvent(away);
   await away.startAgent();
-  const waits = /^waiting fence a peer reported .* generation \d+: waiting for the coordinator$/;
+  const waits = /^waiting fence a peer reported .*generation \d+.*: waiting for the coordinator$/;
   await waitFor('why it waits', () => eventLines(away, mark).some((line) => waits.test(line)));
   expect(away.etcdPids()).toEqual([]);
   for (const node of others) node.resumeAgent();
@@ -53,7 +53,7 @@ test('its etcd is stopped when its agent sees the others, and not started when i
 test('told by restore --resume it rejoins by the ordinary repair, and its former data is moved aside', async () => {
   const repairs = repairsOf(away).length;
   const outcome = await world.cluster.must(['restore', '--resume']);
-  expect(outcome.stdout).toMatch(/etcd2 now has generation/);
+  expect(outcome.stdout).toMatch(/etcd2 now has configuration generation/);
   await world.healing.orTold(waitFor('the repair', () => repairsOf(away).length > repairs, 60_000));
   expect(repairsOf(away).at(-1)).toMatchObject({ rule: 'rejoinFormer' });
   await world.settled();

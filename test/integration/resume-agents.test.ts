@@ -115,7 +115,7 @@ describe.concurrent('an agent that hangs', () => {
       expect(outcome.code, describeOutcome(outcome)).not.toBe(0);
       expectEnd(outcome, outcome.code ?? 0, 'etcd1', 'next:');
       // Either the request times out, or missed pings close the link first.
-      expect(outcome.stderr).toMatch(/\w+\.\w+ timed out after \d+ ms|the link was closed/);
+      expect(outcome.stderr).toMatch(/\w+\.\w+ timed out after \d+ ms|the connection was closed \(code/);
       expect(outcome.signal).toBeNull();
       const node = cluster.nodes[1]!;
       node.resumeAgent();

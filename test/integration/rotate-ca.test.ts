@@ -101,7 +101,7 @@ test('after a key was stolen, the command killed at each step and run again: nob
   const { cluster } = world;
   const former = join(cluster.dir, 'former');
   await cluster.must(['certs', 'client', 'former', '--out', former]);
-  const steps = ['Issue and rehearse', 'Install the agent', 'Install the etcd', 'Restart '];
+  const steps = ['Issue and test', 'Install the agent', 'Install the etcd', 'Restart '];
   let writer: Writer | undefined;
   await world.expectQuorumDuring(async () => {
     for (const step of steps)

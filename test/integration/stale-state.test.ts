@@ -81,7 +81,7 @@ test('no plan is made from a stale state', async () => {
 test('status names a stale state, and the printed command catches up with ports, settings and nodes', async () => {
   const status = await on('copy', 'status');
   expectEnd(status, 3);
-  expect(status.stdout).toContain('this state is stale');
+  expect(status.stdout).toContain('state directory is stale');
   expect(status.stdout.match(/ healthy /g)).toHaveLength(3);
   expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM|recover/);
 

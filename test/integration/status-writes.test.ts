@@ -36,7 +36,7 @@ test('status leaves the revision unchanged, and is degraded if a member serves r
   expectEnd(
     await cluster.coordinator(['apply', '-f', cluster.topologyFile, '--dry-run']),
     0,
-    'not rehearsed',
+    'not tested in advance',
   );
   cluster.writeTopology(good.replace('etcd: {', '$& maxRequestBytes: 1572864,'));
   await cluster.must(['apply', '-f', cluster.topologyFile, '--yes']);

@@ -85,7 +85,7 @@ test('a TLS failure is not reported as lost quorum', async (context) => {
   for (const command of [...commands, 'data list', `snapshot save ${cluster.dir}`]) {
     const outcome = await cluster.coordinator(command.split(' '));
     expectEnd(outcome, 7);
-    expect(output(outcome)).not.toMatch(/NO QUORUM| recover/);
+    expect(output(outcome)).not.toMatch(/NO QUORUM|(coordinator|--state \S+) recover/);
   }
 
   await expire(cluster, join(node.stateDir, 'certificates', 'etcd.pem'), join(node.confDir, 'etcd.pem'));
@@ -94,7 +94,9 @@ test('a TLS failure is not reported as lost quorum', async (context) => {
   const isBlind = async () => (await cluster.coordinator(['heal', 'status'])).stdout.includes('quorumLost');
   await waitFor('the agent to fail its reads', isBlind, 60_000, 500);
   for (const command of ['explain etcd0', 'check', 'events'])
-    expect(output(await cluster.coordinator(command.split(' ')))).not.toContain(' recover');
+    expect(output(await cluster.coordinator(command.split(' ')))).not.toMatch(
+      /(coordinator|--state \S+) recover/,
+    );
   const status = await cluster.coordinator(['status']);
   expectEnd(status, 7);
   expect(status.stdout).toContain('etcd0: TLS failure: certificate has expired');
@@ -134,7 +136,7 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
   for (const command of [['state', 'import', ...sealed], ['status']]) {
     const outcome = await cluster.coordinator(command, { stateDir });
     expect(/next: .*/.exec(outcome.stderr)?.[0]).toContain('after the CA change');
-    expect(output(outcome)).not.toMatch(/NO QUORUM| recover| token |state refresh/);
+    expect(output(outcome)).not.toMatch(/NO QUORUM| recover\b| token |state refresh/);
   }
 
   for (const command of [
@@ -150,10 +152,12 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
   await waitFor('the member to rejoin', hasJoined, 90_000, 500);
   const stale = await cluster.coordinator(['status']);
   expect(stale.code).toBe(3);
-  expect(stale.stdout).toMatch(/etcd1: stale trust: .*etcd CA/);
+  expect(stale.stdout).toMatch(/etcd1: outdated CA bundle: .*etcd CA/);
   expectEnd(await pasteNext(stale), 0);
   expectEnd(await pasteNext(await cluster.must(['status']), '--yes'), 0);
-  expect(output(await cluster.must(['status']))).not.toMatch(/stale trust|certs renew|--pending| recover/);
+  expect(output(await cluster.must(['status']))).not.toMatch(
+    /outdated CA bundle|certs renew|--pending| recover/,
+  );
 
   const refused = await cluster.coordinator(['member', 'replace', missedAll.name, '--yes']);
   await followEnrolment(cluster, missedAll, refused);

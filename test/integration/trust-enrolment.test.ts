@@ -121,7 +121,7 @@ describe('a token', () => {
     const text = await tokenFor(node.name);
     await putToken(encodeToken({ ...read(text), secret: Buffer.alloc(16, 7).toString('base64url') }));
     await node.startAgent();
-    await expectRefused(/the caller does not have the token secret/);
+    await expectRefused(/could not prove that it has the join token/);
     await putToken(text);
     await expectEnrolled();
   });
@@ -283,7 +283,7 @@ describe('a man in the middle', () => {
   // The strongest there is: it has stolen the coordinator's link key and relays a coordinator that holds the token.
   it("with the coordinator's own papers fails over the proof, which is of one connection only", async () => {
     const frames = await throughRelay(papersOfCoordinator(cluster));
-    await expectRefused(/the caller does not have the token secret/);
+    await expectRefused(/could not prove that it has the join token/);
     expect(frames.some((text) => text.includes('"enrolment.prove"'))).toBe(true);
     expect(frames.some((text) => text.includes('CERTIFICATE REQUEST'))).toBe(false);
     await afterwardsItEnrols();
@@ -338,7 +338,7 @@ describe('a node that was enrolled before', () => {
 });
 
 const tokenAdvice = () =>
-  `coordinator --state ${cluster.stateDir} token ${node.name} > F, copy F to that host, then run there: etcd-agent enrol --token-file F`;
+  `coordinator --state ${cluster.stateDir} token ${node.name} > F, copy the file F to the host, then run on that host: etcd-agent enrol --token-file F`;
 
 async function requestOf(CN: string): Promise<{ request: string; publicKeySha256: string }> {
   const key = await generateKey({ algo: 'ecdsa', size: 256 });

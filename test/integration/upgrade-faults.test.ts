@@ -77,7 +77,7 @@ describe.runIf(has('3.5.16', '3.5.36', '3.6.17'))('from etcd 3.5 to 3.6 and back
     await world.round(() => wipe(node(2), 'killed'), { repaired: [node(2)] });
     await node(0).endAgent();
     await node(0).startAgent();
-    expectEnd(await upgrade('--dry-run'), 6, 'etcd0: the member list in its database is wrong', '3.5.32');
+    expectEnd(await upgrade('--dry-run'), 6, /etcd0: the member list .* is wrong/, '3.5.32');
   });
 
   test('the advised patch release opens that gate', async () => {

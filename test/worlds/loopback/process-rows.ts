@@ -110,7 +110,7 @@ export function tellProcessRows(version: EtcdVersion): void {
     // A server older than 3.4 does not tell of its alarms: agents ask it once a minute.
     await waitFor(
       'the report',
-      () => eventLines(other!, mark).some((line) => /^waiting noSpace NOSPACE/.test(line)),
+      () => eventLines(other!, mark).some((line) => /^waiting noSpace .*NOSPACE/.test(line)),
       90_000,
     );
     expect(repairsOf(node!)).toHaveLength(repairs);

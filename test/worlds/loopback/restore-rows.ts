@@ -306,7 +306,7 @@ export function tellRestoreRows(version: EtcdVersion): void {
     const outcome = await world().undo('--timeout', '30s');
     expect(outcome.code, describeOutcome(outcome)).toBe(3);
     expect(outcome.stderr).toMatch(
-      /etcd1 is back in its previous state but is not healthy: coordinator --state \S+ explain etcd1/,
+      /etcd1 was rolled back but is not healthy: coordinator --state \S+ explain etcd1/,
     );
     expect(world().cluster.record()!.clusterId).toBe(former);
     await world().settled();
