@@ -143,7 +143,7 @@ describe.each(['apt', 'dnf'] as const)('an installation by %s', (manager) => {
     host.ownUnit = '[Service]\nExecStart=/opt/etcd\n';
     await expect(host.installer().install()).rejects.toMatchObject({
       kind: 'refused',
-      message: expect.stringContaining('it cannot be masked'),
+      message: expect.stringContaining('prevents masking the unit'),
     });
     expect(host).toMatchObject({ effects: 0, tried: [] });
     expect(await host.installer().unfinished()).toBe(false);

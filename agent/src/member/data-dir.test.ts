@@ -171,7 +171,7 @@ describe('starting', () => {
   it('is refused for another bootstrap than the one of the spec', async () => {
     await host.store.saveSpec(spec());
     await expect(startEtcd(host, otherBootstrapId)).rejects.toThrow(
-      `no spec for bootstrap ${otherBootstrapId}`,
+      `not received its configuration for bootstrap ${otherBootstrapId}`,
     );
     expect(started).toBe(0);
   });
@@ -203,11 +203,11 @@ describe('moving aside', () => {
     await host.store.saveSpec(spec());
     await claimDataDir(host, spec(), undefined);
     writeFileSync(join(dataDir(), 'something'), 'kept');
-    await expect(quarantine(host, otherBootstrapId)).rejects.toThrow(/left alone/);
+    await expect(quarantine(host, otherBootstrapId)).rejects.toThrow(/left unchanged/);
     rmSync(host.paths.dataDirRecord);
     // Simulate a restarted agent with an empty cache.
     host = { ...host, store: new Store(linuxFiles, host.paths) };
-    await expect(quarantine(host, bootstrapId)).rejects.toThrow(/left alone/);
+    await expect(quarantine(host, bootstrapId)).rejects.toThrow(/left unchanged/);
     expect(readFileSync(join(dataDir(), 'something'), 'utf8')).toBe('kept');
   });
 

@@ -71,7 +71,7 @@ it.each<[Method, object, string, string]>([
     'member.replace',
     { dryRun: false, by: 'ann' },
     'replaceMember',
-    'refused a request from ann: this node has no',
+    'refused a request from ann: this node has not been configured yet',
   ],
   [
     'member.remove',
@@ -83,7 +83,7 @@ it.each<[Method, object, string, string]>([
     'disk.accept',
     { by: 'ann' },
     'acceptDisk',
-    'refused a request from ann: this node has no member spec yet',
+    'refused a request from ann: this node has not been configured yet',
   ],
   [
     'heal.pause',
@@ -95,7 +95,7 @@ it.each<[Method, object, string, string]>([
     'etcd.start',
     { bootstrapId: 'x' },
     'etcd.start',
-    'refused a request from coordinator: this node has no spec for bootstrap x',
+    'refused a request from coordinator: this node has not received its configuration for bootstrap x',
   ],
 ])('%s that is refused with a fault', async (method, params, rule, text) => {
   const { answer, events } = await call(method, params, undefined);

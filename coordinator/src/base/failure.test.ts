@@ -81,7 +81,7 @@ describe('an error on the way to a node', () => {
       { nodeAddress: n1, failure: nodeFailure(n1, new DialError('identity', 'it is agent n7')) },
     ]);
     expect(failure.exitCode).toBe(exitCodes.identity);
-    expect(failure.parts.what).toBe('2 nodes cannot be used');
+    expect(failure.parts.what).toBe('the operation failed on 2 nodes');
     expect(failure.parts.where!.map((line) => /n\d/.exec(line)![0])).toEqual(['n0', 'n1']);
     expect(failure.parts.next!.split('\n')).toHaveLength(2);
   });

@@ -105,7 +105,7 @@ describe('a bbolt file', () => {
     newer[4096 + 16 + 30]! ^= 1;
     // The older meta page in this file points to an invalid page.
     await expect(everything(await BoltFile.open(readAtOf(newer)))).rejects.toThrow(
-      /not a branch or leaf page|another/,
+      /not a branch or leaf page|wrong page ID/,
     );
     newer[16 + 30]! ^= 1;
     await expect(BoltFile.open(readAtOf(newer))).rejects.toThrow('both meta pages are invalid');

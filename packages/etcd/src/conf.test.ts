@@ -166,7 +166,11 @@ describe('etcd.conf', () => {
     ['a relative data directory', { dataDir: 'etcd' }, /not an absolute path/],
     ['a name with a separator', { name: 'a,b' }, /name "a,b" is empty or contains/],
     ['an empty token', { initialClusterToken: '' }, /initialClusterToken/],
-    ['an election shorter than five heartbeats', { heartbeatInterval: 501 }, /less than 5 heartbeats/],
+    [
+      'an election shorter than five heartbeats',
+      { heartbeatInterval: 501 },
+      /less than 5 times the heartbeat/,
+    ],
     ['an election beyond 50 s', { electionTimeout: 50_001 }, /more than 50000 ms/],
     ['a fraction of a byte', { quotaBackendBytes: 1.5 }, /whole number/],
     [

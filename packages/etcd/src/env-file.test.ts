@@ -128,7 +128,7 @@ describe('environment files', () => {
   });
 
   it('replacing a variable that is not assigned is refused, also when a comment mentions it', () => {
-    expect(() => replaceValues('#STATE=new\nA=1\n', { STATE: 'existing' })).toThrow(/not assigned.*STATE/);
+    expect(() => replaceValues('#STATE=new\nA=1\n', { STATE: 'existing' })).toThrow(/missing.*STATE/);
   });
 });
 

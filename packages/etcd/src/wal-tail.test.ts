@@ -211,7 +211,7 @@ describe('the unfinished end of a WAL', () => {
     const tail = read([segment.subarray(0, segment.length - 3), next]);
     expect(tail).toMatchObject({
       kind: 'corrupt',
-      why: expect.stringMatching(/truncated, and a later segment/),
+      why: expect.stringMatching(/truncated \(in an older WAL segment/),
     });
   });
 });
@@ -269,7 +269,7 @@ describe('a damaged WAL', () => {
     });
     expect(read([first.done().subarray(first.ends[0]!.at)])).toEqual({
       kind: 'corrupt',
-      why: expect.stringMatching(/first record/),
+      why: expect.stringMatching(/first WAL record/),
     });
   });
 

@@ -30,7 +30,7 @@ describe('parseExpiry', () => {
   });
 
   test('refuses a negative expiry, which cfssl turns into a certificate that ends before it begins', () => {
-    expect(() => parseExpiry('-1h')).toThrow('no sign');
+    expect(() => parseExpiry('-1h')).toThrow('no leading + or - sign');
   });
 
   test('refuses what is longer than cfssl can hold', () => {

@@ -16,7 +16,7 @@ describe('what is only reported', () => {
     [
       'NOSPACE',
       { cluster: cluster([0, 1, 2], [0, 1, 2], { alarms: [{ memberId: id(1), type: 'NOSPACE' }] }) },
-      /NOSPACE is active/,
+      /NOSPACE alarm was raised/,
     ],
     [
       'a silent host',

@@ -101,10 +101,7 @@ describe('a repair under way', () => {
 
   it('does not move aside a directory that is not the condemned one', () => {
     const other = data({ wal: { kind: 'none' }, dir: { dev: 1, ino: 99 } });
-    waits(
-      repairing({ data: other, cluster: cluster([0, 1], [0, 1]) }),
-      /not the directory that was marked for quarantine/,
-    );
+    waits(repairing({ data: other, cluster: cluster([0, 1], [0, 1]) }), /not the same directory/);
   });
 
   it('moves the data of the removed member aside though its directory has another device number since a boot', () => {
@@ -161,7 +158,7 @@ describe('a repair under way', () => {
   it('adds nothing where what failed tries have left takes the room: no join would end', () => {
     waits(
       repairing({ me: me({ freeBytes: 100 * 1024 * 1024 }), cluster: cluster([0, 1], [0, 1]) }),
-      /100 MiB free for the new data, 160 MiB needed/,
+      /100 MiB of disk space free, 160 MiB needed/,
     );
   });
 
@@ -170,7 +167,7 @@ describe('a repair under way', () => {
     const others = { ...cluster([0, 1], [0, 1]), leaderDbBytes: 148 * mib };
     const disk = (free: number) => repairing({ me: me({ freeBytes: free * mib }), cluster: others });
     expect(stepOf(disk(400))).toMatchObject({ kind: 'addMember' });
-    waits(disk(300), /300 MiB free for the new data, 308 MiB needed/);
+    waits(disk(300), /300 MiB of disk space free, 308 MiB needed/);
   });
 
   it('takes an unstarted entry of its own for its own', () => {
@@ -216,7 +213,7 @@ describe('a repair under way', () => {
       const stale = [everywhere[0]!, { node: 'etcd1', ids: [id(0), id(1), id(2)] }];
       waits(
         joining({ cluster: cluster([0, 1], [0, 1], { members: list, local: stale }) }),
-        /waiting for etcd1 to list/,
+        /appear in the member list on etcd1/,
       );
     });
 

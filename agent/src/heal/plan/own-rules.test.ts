@@ -66,12 +66,12 @@ describe('etcd down with its data intact', () => {
     const started = { step: { kind: 'startEtcd' }, why: expect.stringContaining('no other agent') };
 
     it('is started after five seconds where the others have a quorum', () => {
-      waits(alone(4_900), /asking the other agents.*no agent is responding/);
+      waits(alone(4_900), /waiting for the other agents.*no agent is responding/);
       expect(planHeal(alone(5_000)).decision).toMatchObject(started);
     });
 
     it('waits five minutes where they have none: on an older disk it could take back what was acknowledged', () => {
-      waits(alone(299_000, { cluster: lost }), /no agent is responding.*starting anyway in 1 s/);
+      waits(alone(299_000, { cluster: lost }), /no agent is responding.*started anyway in 1 s/);
       expect(planHeal(alone(300_000, { cluster: lost })).decision).toMatchObject(started);
     });
 
@@ -105,7 +105,7 @@ describe('etcd down with its data intact', () => {
     it('waits a minute where the silent ones may have been a quorum with it, while those that answer were away', () => {
       waits(
         some({ unasked: 59_000, someUnasked: 59_000 }, one),
-        /waiting for etcd0, which.*starting anyway in 1 s/,
+        /waiting for etcd0, which.*started anyway in 1 s/,
       );
       expect(planHeal(some({ unasked: 60_000, someUnasked: 60_000 }, one)).decision).toMatchObject({
         step: { kind: 'startEtcd' },
@@ -219,7 +219,7 @@ describe('etcd that ends again and again', () => {
   const dying = stopped({ kind: 'restarting' });
 
   it('in a message of damaged data, three times, is replaced', () => {
-    waits(observed({ ...dying, exits: ends(2, 'walCrc') }), /2 of 3 starts failed/);
+    waits(observed({ ...dying, exits: ends(2, 'walCrc') }), /2 of 3 attempts to start/);
     expect(stepOf(observed({ ...dying, exits: ends(3, 'walCrc') }))).toEqual({
       kind: 'beginRepair',
       oldId: id(2),
@@ -260,7 +260,7 @@ describe('etcd that runs and does not answer', () => {
     const sights = [{ node: 'etcd2', agent: 'up', agentForMs: 1, etcd: 'healthy', etcdForMs: 1 }] as const;
     waits(
       observed({ ...silentFor(11_000), peers: [peer(0, { sights: [...sights] }), peer(1)] }),
-      /etcd0 reports it as healthy/,
+      /etcd0 reports this member as healthy/,
     );
   });
 
@@ -275,7 +275,7 @@ describe('etcd that runs and does not answer', () => {
         service: { ...observed().service, vainRestarts, failedStarts: 9, upMs },
       });
     expect(stepOf(started(0, 61_000))).toEqual({ kind: 'restartEtcd' });
-    waits(started(1, 100_000), /until etcd has run for 2 min/);
+    waits(started(1, 100_000), /until it has run for 2 min/);
     expect(stepOf(started(1, 121_000))).toEqual({ kind: 'restartEtcd' });
     waits(started(2, 121_000), /run for 4 min/);
     waits(started(20, 1_900_000), /run for 32 min/);

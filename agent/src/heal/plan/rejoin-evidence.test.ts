@@ -62,7 +62,7 @@ describe('data gone', () => {
       { me: me({ certificate: { usable: false, why: 'expired' } }) },
       /certificate: expired/,
     ],
-    ['without room for the data', { me: me({ freeBytes: 1_000_000 }) }, /room: 977 KiB free/],
+    ['without room for the data', { me: me({ freeBytes: 1_000_000 }) }, /room: 977 KiB of disk space free/],
     ['not wanted any more', { me: me({ unwantedBy: 'generation 7 does not want it' }) }, /generation 7/],
     [
       'while another member joins',
@@ -71,7 +71,7 @@ describe('data gone', () => {
           members: [member(0), member(1), member(2), member(3, { role: 'learner' })],
         }),
       },
-      /etcd3 \(learner\) is joining/,
+      /joining: etcd3 \(learner\)/,
     ],
     ['with one healthy voter left', { cluster: cluster([0, 1, 2], [0]) }, /quorum: 1 of 3 .* 2 needed/],
     ['of two voters', { cluster: cluster([0, 2], [0]) }, /quorum: at least three/],
@@ -150,7 +150,7 @@ describe('removed by other hands', () => {
     });
 
   it('rejoins after a minute', () => {
-    waits(gone({ durations: { removed: 10_000 } }), /rejoins in 50 s/);
+    waits(gone({ durations: { removed: 10_000 } }), /rejoin in 50 s/);
     expect(stepOf(gone())).toEqual({ kind: 'beginRepair', oldId: id(2) });
   });
 
@@ -210,7 +210,7 @@ describe('keys that differ without an alarm', () => {
 
   it('replace the member that differs alone, and no other', () => {
     expect(stepOf(differing([2]))).toEqual({ kind: 'beginRepair', oldId: id(2) });
-    waits(differing([1]), /corruptAlarm: the keys on .*1 differ/);
+    waits(differing([1]), /corruptAlarm: the data on .*1 differ/);
   });
 
   it('replace nobody without the others, or where no entry could be added again', () => {

@@ -67,7 +67,7 @@ it.each<[string, SnapshotSituation, RegExp]>([
   [
     'an agent that has just begun',
     situation(node('a', null), [], { watchedMs: 5_000 }),
-    /observed the cluster for 5 s/,
+    /monitored the cluster for only 5 s/,
   ],
 ])('with %s', (_what, given, said) => {
   const decision = planSnapshot(given);

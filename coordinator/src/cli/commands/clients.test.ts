@@ -118,7 +118,7 @@ it('warns if a signer ignores --expiry, and writes nothing if it fails', async (
 it('writes no files for a certificate that OpenSSL rejects', async () => {
   await initWithCompany(`signer: [${path('sign')}]`);
   writeFileSync(path('extensions'), 'extendedKeyUsage = clientAuth\nnsCertType = server\n');
-  await expect(issue()).rejects.toThrow('failed their rehearsal; nothing was changed');
+  await expect(issue()).rejects.toThrow('failed a pre-installation test; nothing was changed');
   expect([existsSync(path('app')), await readIssued(state)]).toEqual([false, []]);
 });
 

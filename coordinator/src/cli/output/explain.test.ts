@@ -220,7 +220,7 @@ it('the table of all nodes has a row for those that do not answer, and a line fo
     ['n2', 'no response', '-', '-', '-', '-', '-'],
   ]);
   expect(shown.slice(5)).toEqual([
-    'n0 is paused by ann@admin1: disk swap',
+    'healing on n0 is paused by ann@admin1: disk swap',
     'n1 waiting (rejoinDataGone): no WAL; quorum: 1 of 3 voters healthy [healthy=1 needed=2]',
   ]);
 });

@@ -15,7 +15,7 @@ it('a decision is told with its reason, and its end not again', () => {
 
 it('a step of the repair is told when it is done, and not when it is decided', () => {
   expect(words('decided', 'removeMember: quorum: 2 other voters of 3 healthy, 2 needed')).toBeUndefined();
-  expect(words('done', 'removeMember')).toBe('removed the old member entry');
+  expect(words('done', 'removeMember')).toBe('removed the old member from the cluster');
 });
 
 it('what fails and what is waited for is told as it was written down', () => {

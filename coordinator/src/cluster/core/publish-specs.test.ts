@@ -70,7 +70,7 @@ describe('telling the agents', () => {
     const published = publish(cluster, { ...record, unwanted: ['n2'] }, fakeConnections(links), keep);
     await expect(published).rejects.toMatchObject({
       exitCode: 6,
-      parts: { where: ['n1 has generation 5'] },
+      parts: { where: ['n1 has configuration generation 5'] },
     });
     expect([(await readClusterRecord(cluster.state))?.unwanted, sent, kept]).toEqual([[], [], false]);
   });

@@ -99,7 +99,7 @@ describe('the preflight', () => {
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'n1', check: 'clock', result });
     expect(finding!.message).toContain(
-      `${offsetMs > 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s from this host`,
+      `${offsetMs > 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s offset from this host`,
     );
     expect(finding!.next).toMatch(/chronyc|timedatectl/);
   });
@@ -226,7 +226,7 @@ describe('the preflight', () => {
     expect(findings.map(({ check }) => check)).toEqual(['address', 'port-client', 'port-peer']);
     expect(findings[0]).toMatchObject({
       result: 'fail',
-      message: '10.0.0.11 is not on this host, which has 127.0.0.1, 10.0.0.99',
+      message: '10.0.0.11 is not assigned to this host, whose addresses are 127.0.0.1, 10.0.0.99',
       next: 'correct the address in your topology file, then coordinator apply -f FILE',
     });
   });
@@ -339,7 +339,7 @@ describe('the preflight', () => {
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'n1', check: 'source-address', result: 'fail' });
     expect(finding!.message).toBe(
-      "n0 sees this node connect from 10.9.9.9; n2 sees this node connect from 10.9.9.9, but the node's certificate only covers 10.0.0.11",
+      "n0 sees this node's connections coming from 10.9.9.9; n2 sees this node's connections coming from 10.9.9.9, but the node's certificate only covers 10.0.0.11",
     );
   });
 

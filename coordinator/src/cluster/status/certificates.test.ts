@@ -9,7 +9,7 @@ it('names the certificate that expires first', () => {
     certificate('etcd1', 'peer', '2027-01-02T08:00:00.000Z'),
   ];
   expect(certificateLine(certificates)).toBe(
-    'certificates: the first of 2 expires on 2027-01-02: peer (etcd1)',
+    'certificates: 2 in total; the earliest expires on 2027-01-02: peer (etcd1)',
   );
 });
 

@@ -50,7 +50,7 @@ describe('the members found', () => {
 
   it('may have another id once the cluster can have healed, and not in a first start', () => {
     expect(() => assertMembers(view(repaired), record)).not.toThrow();
-    expect(() => assertMembers(view(repaired), first)).toThrow('does not match the cluster record');
+    expect(() => assertMembers(view(repaired), first)).toThrow('does not match the one recorded');
   });
 
   it.each<[string, (members: Member[]) => Member[], RegExp]>([

@@ -32,7 +32,7 @@ const refusal = (where: string) => ({ parts: { exit: 'refused', where: [expect.s
 
 test('older agents proceed with a warning that names them', async () => {
   expect(await rehearseOn([current, { 'etcd.tryOptions': { problems: [] } }, {}])).toEqual([
-    expect.stringMatching(/not rehearsed on n1, n2: .*too old .*roll them back/),
+    expect.stringMatching(/not tested in advance on n1, n2: .*too old .*roll them back/),
   ]);
 });
 

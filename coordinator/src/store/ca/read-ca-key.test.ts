@@ -35,7 +35,7 @@ it.each([
     key.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-128-cbc', passphrase: 'secret' }),
   ],
   ['belongs to "Root"', 'cause', root.key],
-  ['matches no certificate', 'cause', other.key],
+  ['does not match any certificate', 'cause', other.key],
 ])('names the cause: %s', async (text, part, content) => {
   await expect(read(content)).rejects.toMatchObject({
     parts: { exit: 'usage', [part]: expect.stringContaining(text) },

@@ -100,7 +100,7 @@ it('rejects a program that still signs with the previous CA', async () => {
 it('says that the cert file lacks the intermediate', async () => {
   const { program } = signers(await signedBy(current));
   await expect(signExternally(program, { known: root.certificate, chain: '' }, asked)).rejects.toThrow(
-    /"Issuing".*cert file lacks this intermediate/,
+    /"Issuing".*add its certificate at the top of the cert file/,
   );
 });
 

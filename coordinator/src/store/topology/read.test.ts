@@ -99,7 +99,7 @@ describe('a topology', () => {
     [
       'one port for two doors of a node',
       nodes('{ name: a, address: 10.0.0.1, peerPort: 2379 }'),
-      "c.yaml:3: nodes[0].peerPort 10.0.0.1 port 2379 is already a's clientPort",
+      "c.yaml:3: nodes[0].peerPort 10.0.0.1 port 2379 is already in use as a's clientPort",
     ],
     [
       'an election timeout that etcd would refuse',
@@ -116,7 +116,7 @@ describe('a topology', () => {
       '{ name: b, address: 10.0.0.1, agentPort: 3400, clientPort: 2380, peerPort: 3380, dataDir: /b }',
     );
     expect(problems(text)).toContain(
-      "c.yaml:4: nodes[1].clientPort 10.0.0.1 port 2380 is already a's peerPort",
+      "c.yaml:4: nodes[1].clientPort 10.0.0.1 port 2380 is already in use as a's peerPort",
     );
   });
 

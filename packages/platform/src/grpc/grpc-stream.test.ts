@@ -77,7 +77,7 @@ it.each<[string, (stream: ServerHttp2Stream) => void, RegExp]>([
   [
     'an end within a message is none',
     answering(message(several[2]!).subarray(0, 500), { 'grpc-status': '0' }, 9),
-    /^14 UNAVAILABLE: .*within a message/,
+    /^14 UNAVAILABLE: .*in the middle of a message/,
   ],
   [
     'an end without a status is none',

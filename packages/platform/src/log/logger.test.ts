@@ -126,7 +126,7 @@ test('a log that cannot be written ends nothing; once it can, it says how much i
   log.info('written');
   const lines = readFileSync(path, 'utf8').trim().split('\n');
   expect(lines.map((line) => JSON.parse(line).msg)).toEqual([
-    '1 lines before this one could not be written',
+    '1 earlier log lines could not be written',
     'written',
   ]);
 });

@@ -107,7 +107,7 @@ test.each([
   ],
   [
     `${loaded}ActiveState=inactive\nResult=success\nConditionResult=no\nConditionTimestampMonotonic=7\n`,
-    { kind: 'conditionFailed', why: expect.stringContaining('permit') },
+    { kind: 'conditionFailed', why: expect.stringContaining('start conditions were not met') },
   ],
   [
     'LoadState=bad-setting\nLoadError=org.x "Unit has a bad setting"\n',

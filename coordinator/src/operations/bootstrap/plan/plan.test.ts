@@ -239,7 +239,9 @@ describe('a node that was removed on purpose', () => {
         for (const name of situation.record?.unwanted ?? []) {
           for (const kind of ['enrol', 'certify', 'start', 'verify'] as const)
             expect(nodesOf(situation, kind)).not.toContain(name);
-          const data = refusals(situation).filter((line) => line.startsWith(`${name} was a started member`));
+          const data = refusals(situation).filter((line) =>
+            line.startsWith(`${name} previously ran as a member`),
+          );
           expect(data).toEqual([]);
         }
       }),
@@ -305,7 +307,7 @@ it('a finished cluster whose node has lost its data is left to the agent there',
   );
   const plan = planBootstrap(healthy(3, { nodes }));
   expect(plan.kind === 'refuse' && plan.refusals.map(({ next }) => next)).toEqual([
-    expect.stringMatching(/without a bootstrap.*coordinator explain n2$/),
+    expect.stringMatching(/no bootstrap is needed.*coordinator explain n2$/),
   ]);
 });
 
@@ -426,7 +428,7 @@ describe('a bootstrap of', () => {
       linked(snapshotOf(nodeAddress, record, index === 2 ? {} : fresh), nodeAddress),
     );
     expect(refusals(situation(nodes, { record: undefined }))).toEqual([
-      'n2 has a member spec (generation 3) from a bootstrap that is not recorded in this state directory',
+      'n2 is already configured (generation 3) by a bootstrap that is not recorded in this state directory',
     ]);
   });
 

@@ -45,7 +45,7 @@ it.each<[Application, string]>([
 });
 
 it.each(['3.4.20', '3.4.21', '3.5.5'])('refuses on etcd %s, but can disable', (version) => {
-  expect(refusal(facts({}, version))?.what).toContain('diverges');
+  expect(refusal(facts({}, version))?.what).toContain('becomes inconsistent');
   expect(planDisable(facts({ access: { ...access, enabled: true } }, version)).steps).toContain('disable');
 });
 

@@ -73,7 +73,7 @@ it.each<[string, ClusterState, RegExp]>([
   [
     'one lags',
     sight([three[0]!, three[1]!, member('etcd2', { appliedIndex: '90000' })]),
-    /10000 entries behind/,
+    /10000 raft entries behind/,
   ],
 ])('nobody is taken out of service while %s', (_name, seen, why) => {
   expect(blockers(seen)).toEqual([expect.stringMatching(why)]);

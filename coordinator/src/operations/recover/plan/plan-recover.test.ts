@@ -273,30 +273,30 @@ describe('the screen', () => {
     expect(recoveryScreen('prod', plan)).toMatchInlineSnapshot(`
       "Cluster prod has no quorum, and too few of its 5 voters have data to form one.
 
-      NODE   ETCD     REVISION  COMMITTED  LOG ENDS AT   LOG WRITTEN               COMPLETE UNTIL
-      etcd0  runs     150       160        162 (term 2)  2026-01-31T10:00:00.000Z  2026-01-31T10:00:00.000Z
+      NODE   ETCD     REVISION  COMMITTED  LAST INDEX    LOG WRITTEN               COMPLETE UNTIL
+      etcd0  running  150       160        162 (term 2)  2026-01-31T10:00:00.000Z  2026-01-31T10:00:00.000Z
       etcd1  stopped  >= 146    158        158 (term 2)  2026-01-31T10:00:00.000Z  2026-01-31T10:00:00.000Z
       etcd2: there is no WAL in /var/lib/etcd
       etcd3: abandoned: etcd3 (10.0.0.13:2400) does not answer
       etcd4: abandoned: etcd4 (10.0.0.14:2400) does not answer; etcd is still running
 
-      Recommended: etcd0: it has the highest commit index (160, compared with 158 on etcd1), so it has all of the other survivors' committed entries.
+      Recommended: etcd0: it has the highest commit index (160, compared with 158 on etcd1), so it has every write committed on the other surviving members.
 
       If you recover from etcd0:
         - All writes acknowledged before 2026-01-31T10:00:00.000Z (etcd0's clock) are kept. An unknown number of later writes may be lost.
-        - At least 10 entries in the log will be lost: the agent on etcd0 saw member a000000000000004 at index 170, but etcd0 has only committed up to 160.
-        - 2 entries at the end of the log on etcd0 were never marked as committed and will be discarded. This may include acknowledged writes.
-        - etcd3, etcd4 cannot form a quorum, but clients that connect only there may read stale data until the agent is back.
+        - At least 10 entries in the raft log will be lost: the agent on etcd0 saw member a000000000000004 at index 170, but etcd0 has only committed up to 160.
+        - 2 entries at the end of the raft log on etcd0 were never marked as committed and will be discarded. This may include acknowledged writes.
+        - etcd3, etcd4 cannot form a quorum, but clients connected only to those hosts may read stale data until the agents there are back online.
         - etcd is still running on etcd4: stop it first.
 
       Steps:
-        1. start etcd on etcd1 so that the snapshot includes the latest log entries
+        1. start etcd on etcd1 so that the snapshot includes the latest raft log entries
         2. save a snapshot of etcd0, etcd1 to this host, one file per node
         3. test the snapshot of etcd0 on every participating node
         4. move all data on etcd0, etcd1, etcd2 aside; nothing is deleted
         5. restore that snapshot on etcd0, etcd1, etcd2 with a new cluster ID
         6. start all members and compare their keys
-      To use another survivor: --from etcd1
+      To recover from another node: --from etcd1
       etcd3, etcd4: will rejoin automatically once back online.
       Initial members: etcd0, etcd1, etcd2."
     `);

@@ -8,7 +8,13 @@ const on = { enabled: true, users: [{ name: 'app', roles: ['reader'] }] };
 it.each([
   ['stays disabled', { ...on, enabled: false }, off, '3.7.4', /^$/],
   ['is disabled, according to the record', { enabled: true }, off, '3.7.4', /is disabled, so/],
-  ['cannot be compared', undefined, off, '3.7.4', /is disabled; the current setting cannot be read/],
+  [
+    'cannot be compared',
+    undefined,
+    off,
+    '3.7.4',
+    /is disabled; the cluster's current setting could not be read/,
+  ],
   ['is enabled', off, on, '3.7.4', /is enabled, so.*user app is added/],
   [
     'changes roles',
@@ -17,7 +23,7 @@ it.each([
     '3.7.4',
     /app has the roles \[reader]/,
   ],
-  ['is unsafe', on, on, '3.5.5', /diverges/],
+  ['is unsafe', on, on, '3.5.5', /becomes inconsistent/],
 ])('the plan of a restore in which authentication %s', (_, before, snapshot, version, text) => {
   expect(authWarnings(before, snapshot, parseEtcdVersion(version)!).join()).toMatch(text);
 });

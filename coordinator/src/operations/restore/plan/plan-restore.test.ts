@@ -74,7 +74,7 @@ describe('a restore', () => {
 
   it('warns that a majority which is left out may go on acknowledging writes', () => {
     const plan = restores(facts({ without: ['etcd1', 'etcd2'] }));
-    expect(plan.warnings.join()).toMatch(/are a majority: .*may keep acknowledging writes/);
+    expect(plan.warnings.join()).toMatch(/form a majority: .*may keep acknowledging writes/);
     expect(refuses(facts({ without: ['etcd0', 'etcd1', 'etcd2'] }))).toMatch(/all nodes are excluded/);
   });
 
@@ -97,7 +97,7 @@ describe('a restore', () => {
     [
       'an agent that was never told what to run',
       linked('etcd2', { generation: 0 }),
-      /no member spec .* -> coordinator bootstrap/,
+      /never configured -> coordinator bootstrap/,
     ],
   ])('is refused over %s', (_what, node, words) => {
     expect(refuses(replaced(node))).toMatch(words);
@@ -121,7 +121,9 @@ describe('a restore', () => {
     expect(restores(facts({ canBump: false }))).toMatchObject({
       bumpRevision: 0,
       goesBack: true,
-      warnings: [expect.stringMatching(/raising it requires etcd.*stop Kubernetes API servers, Patroni/)],
+      warnings: [
+        expect.stringMatching(/raising the revision requires etcd.*stop Kubernetes API servers, Patroni/),
+      ],
     });
     expect(refuses(facts({ bumpRevision: 5, canBump: false }))).toMatch(/omit --bump-revision/);
   });

@@ -150,7 +150,7 @@ it('refuses a renamed option only if an agent cannot translate it', () => {
 
 describe('from 3.4 to 3.5', () => {
   it('authentication blocks a release that diverges with it', () => {
-    expect(refusal({ ...cluster('3.5.4', '3.5.5'), authEnabled: true })).toContain('diverges');
+    expect(refusal({ ...cluster('3.5.4', '3.5.5'), authEnabled: true })).toContain('becomes inconsistent');
     expect(kinds(cluster('3.5.4', '3.5.5'))).toContain('restart');
   });
 
