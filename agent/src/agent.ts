@@ -1,4 +1,7 @@
-/** Assembles the agent from the reconciler for the local etcd and the listener for coordinators and peers. */
+/**
+ * Starts the agent's two main components: the reconciler, which manages the local etcd, and the listener, which serves
+ * coordinators and peers.
+ */
 import { agentMethods, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { CertificateWatch } from './certificates/certificate-watch.js';
 import type { AgentHost } from './host/agent-host.js';
@@ -93,7 +96,7 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
         identity = renewed;
         listener.showIdentity(renewed);
       },
-      // The coordinator disconnects when its bootstrap finishes or is interrupted.
+      // Suspend healing until the coordinator disconnects, which it does when the bootstrap finishes or is interrupted.
       onFirstStart: () => caller.channel.onClose(reconciler.healer.rest()),
     };
     const callLog = log.child({

@@ -1,4 +1,4 @@
-/** Exports the agent without its listener and Linux adapters, for callers that supply their own ports. */
+/** Exports the agent without its listener and Linux adapters, for callers that supply their own host adapters. */
 
 export { healExecutors } from './heal/execute-heal.js';
 export { type HealParts, healParts } from './heal/healer.js';

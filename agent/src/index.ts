@@ -4,7 +4,7 @@ import { closeSync, existsSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { ProcessIdentity } from '@etcd-agent/platform';
 
-/** Lazily loads the agent core, which runs on ports supplied by the caller. Used by the simulation. */
+/** Lazily loads the agent core, so that the simulation can run it with its own host adapters. */
 export const agentCore = () => import('./core.js');
 export type * from './core.js';
 

@@ -1,6 +1,6 @@
 /**
- * Linux implementations of the agent's ports. The state directory is locked first, because two agents sharing it would
- * each start etcd.
+ * The Linux implementation of `AgentHost`. It locks the state directory first, because two agents sharing that
+ * directory would each start etcd.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -34,7 +34,7 @@ export interface LinuxHost extends AgentHost {
   readonly lock: FileLock;
 }
 
-/** Throws LockedError if another agent is using this state directory. */
+/** Locks the state directory and creates the Linux host adapters. Throws LockedError if another agent holds the lock. */
 export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   const paths = pathsOf(config);
   const store = new Store(linuxFiles, paths);
@@ -48,7 +48,8 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
       { path: paths.stateDir },
       'the disk containing the state directory is full or nearly full; free up disk space',
     );
-  // A permit is valid only for a start initiated by this process, so discard any left by a previous agent.
+  // Discard any first-start permit left by a previous agent process, because it is valid only for the process that
+  // wrote it.
   await linuxFiles.remove(paths.firstStartPermit);
   const services = await openServices(config, log);
   const places = { config, paths, services, files: linuxFiles };
@@ -65,7 +66,7 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
   };
 }
 
-/** Returns the ports that do not depend on the agent's configuration or state. */
+/** Returns the host adapters that do not depend on the agent's configuration or state. */
 export function linuxSystemPorts(): Pick<
   AgentHost,
   'chance' | 'machine' | 'peers' | 'connectEtcd' | 'cancelDowngrade'
@@ -96,7 +97,7 @@ async function openServices(config: AgentConfig, log: Logger): Promise<ServiceMa
       });
 }
 
-// Uses the check documented in sd_booted(3).
+// Detects systemd with the check documented in sd_booted(3).
 function detect(): 'systemd' | 'process' {
   return existsSync('/run/systemd/system') ? 'systemd' : 'process';
 }

@@ -9,7 +9,7 @@ const exit = { ok: 0, failed: 1, usage: 2 } as const;
 process.stderr.on('error', () => {});
 // Assume failure until main() finishes, so that a promise that never settles does not look like success.
 process.exitCode = exit.failed;
-// Top-level await is not available in the bundle.
+// Use then(), because top-level await is not available in the bundle.
 void main().then((code) => {
   process.exitCode = code;
 });

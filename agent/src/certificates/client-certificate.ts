@@ -16,13 +16,13 @@ export interface ClientCredentials {
 
 const file = 'etcd-client.pem';
 
-/** The key is always P-256, because only this agent uses it. */
+/** Creates a CSR for the agent's etcd client certificate. Only the agent uses the key, so it is always P-256. */
 export async function createAgentClientCsr(host: AgentHost): Promise<string> {
   const key = await ensureNodeKey(host, 'etcd-client', { algo: 'ecdsa', size: 256 });
   return createRequest({ key, subject: { CN: 'root', names: [] } });
 }
 
-/** Throws a Fault if the certificate does not match the key or the CA. */
+/** Installs the agent's etcd client certificate. Throws a Fault if it does not match the key or the CA. */
 export async function installAgentClientCertificate(
   host: AgentHost,
   { client, etcdCa }: { readonly client?: string | undefined; readonly etcdCa: string },
@@ -39,7 +39,7 @@ export async function installAgentClientCertificate(
   await host.files.writeAtomic(join(host.paths.certificatesDir, file), client, { mode: 0o600 });
 }
 
-/** Returns undefined if no certificates are installed yet. */
+/** Returns the agent's TLS credentials for etcd, or undefined if no certificates are installed yet. */
 export async function clientCredentials(host: AgentHost): Promise<ClientCredentials | undefined> {
   const [ca, cert, key] = await Promise.all([
     readCertificateFile(host, 'etcd-root-ca.pem'),

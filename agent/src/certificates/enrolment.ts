@@ -143,8 +143,8 @@ async function usableToken(
   return token;
 }
 
-// The caller supplies the CA, which is trusted only because the token pins its hash. The leaf certificate comes from
-// the TLS handshake.
+// Verifies that the caller is the cluster's coordinator and has the join token. Its TLS certificate must be signed by
+// the CA that it supplies, and that CA must match the hash pinned in the token.
 async function checkCoordinator(
   host: AgentHost,
   channel: LinkChannel,
@@ -183,14 +183,14 @@ async function checkCoordinator(
 async function pendingRequest(host: AgentHost, token: JoinToken): Promise<{ key: string; request: string }> {
   const [pending, identity] = await Promise.all([host.store.pendingEnrolment(), host.store.identity()]);
   if (pending?.tokenId === token.id) return pending;
-  // The certificate arrived but the confirmation was lost. Reuse the key, because the coordinator would reject a new
-  // one.
+  // This token has already been used to install a certificate, but the coordinator missed the confirmation. Reuse the
+  // key, because the coordinator would reject a new one.
   if (identity?.tokenId === token.id) {
     const request = await createRequest({ key: identity.key, subject: { CN: token.node, names: [] } });
     await host.store.savePendingEnrolment({ tokenId: token.id, key: identity.key, request });
     return { key: identity.key, request };
   }
-  // Link keys are always P-256, regardless of the algorithm configured for etcd's keys.
+  // The agent's identity key is always P-256, regardless of the algorithm configured for etcd's keys.
   const key = await generateKey({ algo: 'ecdsa', size: 256 });
   const request = await createRequest({ key, subject: { CN: token.node, names: [] } });
   await host.store.savePendingEnrolment({ tokenId: token.id, key, request });

@@ -55,7 +55,7 @@ export interface IssuedCertificates {
   readonly etcd: string;
   readonly peerCa: string;
   readonly peer: string;
-  /** Older coordinators omit this field. */
+  /** The agent's etcd client certificate. Older coordinators omit this field. */
   readonly client?: string | undefined;
 }
 
@@ -96,7 +96,7 @@ export async function installCertificates(host: AgentHost, issued: IssuedCertifi
   const { files } = host;
   await installAgentClientCertificate(host, issued);
   await saveRunningAuthorities(host);
-  // If the agent has no copies yet, this is the first installation and any existing PEM files are not ours.
+  // On the first installation, back up any existing PEM files, because the agent did not create them.
   if (!(await files.exists(join(host.paths.certificatesDir, 'etcd.pem')))) await backUpForeignPems(host);
   await Promise.all(
     Object.entries(certificateFiles(issued)).map(([name, text]) =>
@@ -108,7 +108,7 @@ export async function installCertificates(host: AgentHost, issued: IssuedCertifi
 
 /**
  * Returns the name, fingerprint and expiry of each installed certificate, or an empty list before the first
- * installation. CAs that are still trusted but no longer sign have the prefix `former`.
+ * installation. If a CA is still trusted but no longer issues certificates, its name is prefixed with `former`.
  */
 export async function certificateViews(host: AgentHost): Promise<NodeObservation['certificates']> {
   const [identity, running, etcd, peer, client, etcdCa, peerCa] = await Promise.all([

@@ -1,4 +1,4 @@
-/** Validates and renews the certificate that the agent presents on links. Renewal keeps the key. */
+/** Validates and renews the certificate that the agent presents to coordinators and peers. Renewal reuses the key. */
 import { keyMatches, readCertificate, verifyChain } from '@etcd-agent/pki';
 import { Fault, identityOf } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';

@@ -17,7 +17,7 @@ export interface TrustedCaBundles {
   readonly peer: string;
 }
 
-/** Must be called before installing new CAs. */
+/** Saves a copy of the CAs that the running etcd has loaded. Must be called before installing new CAs. */
 export async function saveRunningAuthorities(host: AgentHost): Promise<void> {
   const [running, installed] = await Promise.all([trustOfRunning(host), installedAuthorities(host)]);
   if (running !== undefined && running === digestOf(installed))
@@ -29,7 +29,7 @@ export interface RunningAuthorities extends TrustedCaBundles {
   readonly isFormer: boolean;
 }
 
-/** Returns undefined if no start was recorded or the agent has no copy of the loaded CAs. */
+/** Returns the CAs that etcd loaded at startup, or undefined if no start was recorded or the agent has no copy of them. */
 export async function runningAuthorities(host: AgentHost): Promise<RunningAuthorities | undefined> {
   const running = await trustOfRunning(host);
   if (running === undefined) return undefined;

@@ -17,7 +17,7 @@ import type { NodePems } from '../member/etcd-files.js';
 /** `etcd` is the server key, `peer` is used between members, and `etcd-client` is the agent's own client key. */
 export type KeyName = 'etcd' | 'peer' | 'etcd-client';
 
-/** A field is undefined if its file is missing. */
+/** The agent's copies of etcd's certificates and keys. A field is undefined if its file is missing. */
 export type StoredPems = { readonly [K in keyof NodePems]: string | undefined };
 
 /** Returns the agent's copies of etcd's certificates and keys, or undefined if any is missing. */
@@ -69,13 +69,13 @@ function keyPath(host: AgentHost, name: KeyName): string {
   return join(host.paths.keysDir, `${name}-key.pem`);
 }
 
-/** Returns undefined if the key is missing or corrupt. In both cases, bootstrap generates a new key. */
+/** Reads a private key. Returns undefined if it is missing or corrupt, so that bootstrap generates a new one. */
 export async function readKey(host: AgentHost, name: KeyName): Promise<string | undefined> {
   const text = await optionalText(host.files, keyPath(host, name));
   return text !== undefined && isKey(text) ? text : undefined;
 }
 
-/** Returns undefined if the stored certificate is missing or corrupt. */
+/** Reads a stored certificate. Returns undefined if it is missing or corrupt. */
 export async function readCertificateFile(host: AgentHost, name: string): Promise<string | undefined> {
   const text = await optionalText(host.files, join(host.paths.certificatesDir, name));
   return text !== undefined && isCertificate(text) ? text : undefined;

@@ -13,7 +13,10 @@ import { openLinuxHost } from '../linux-host.js';
 import { version } from '../version.js';
 import { type SystemdNotifier, startNotifier } from '../watchdog/notify-systemd.js';
 
-/** Restarting a systemd unit kills all its processes, which would include an etcd spawned by the agent. */
+/**
+ * Rejects the `process` service manager if the agent runs under systemd. Restarting the agent's unit would kill all of
+ * its processes, including etcd.
+ */
 function refuseProcessUnderUnit(serviceManager: string): void {
   if (serviceManager !== 'process' || process.env.NOTIFY_SOCKET === undefined) return;
   throw new ConfigError([
@@ -45,7 +48,7 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
     return undefined;
   });
   const agent = await startAgent(host).catch(async (error: NodeJS.ErrnoException) => {
-    // An open service manager monitors etcd, which would prevent the failed agent from exiting.
+    // Close the service manager, or its monitoring of etcd would keep this process from exiting.
     await host.services.close();
     await host.lock.release();
     throw explainListenError(config.listen, error);
@@ -69,7 +72,7 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
   await host.lock.release();
 }
 
-/** Returns undefined unless the agent was started by a service manager that expects notifications. */
+/** Starts sending status notifications to systemd. Returns undefined if systemd does not expect any. */
 function notifyServiceManager(agent: Agent, log: Logger): SystemdNotifier | undefined {
   const settings = notifySettings(process.env, process.pid);
   if (settings === undefined) return undefined;

@@ -65,7 +65,7 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
   };
 }
 
-/** A successful read from the last round is reported only after two more observations. */
+/** Observes the cluster twice, because a successful read appears in the report only after two further observations. */
 async function observeTwice(healer: Healer): Promise<void> {
   await healer.assess();
   await healer.assess();
@@ -182,7 +182,7 @@ async function reportDatabase(
   }
 }
 
-/** Searches next to the data directory, and also inside it in case it is a mount point. */
+/** Finds quarantined data next to the data directory, and also inside it in case it is a mount point. */
 async function findQuarantines(
   { files }: AgentHost,
   { etcd: { dataDir } }: MemberSpec,

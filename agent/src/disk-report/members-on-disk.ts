@@ -15,9 +15,9 @@ import type { ReportedMember } from '@etcd-agent/protocol';
 import { readSegments } from '../heal/local-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
 
-/** A `.snap` file contains the v2 API keys, which normally take a few megabytes at most. */
+/** Maximum size of a `.snap` file. These files hold the v2 API keys and rarely exceed a few megabytes. */
 const snapBytesMax = 64 * 1024 * 1024;
-/** Allows 2 GB of WAL since the last raft snapshot, which takes at least 10 s to read. */
+/** Maximum number of WAL segments to read. This amounts to 2 GB, which takes at least 10 s to read. */
 const segmentsMax = 32;
 
 /**
@@ -79,7 +79,7 @@ async function logSinceSnap(host: Pick<AgentHost, 'files'>, dataDir: string) {
     : undefined;
 }
 
-/** Uses the newest valid file, as etcd does. */
+/** Reads the newest valid `.snap` file, which is the one that etcd would load. */
 async function newestSnap({ files }: Pick<AgentHost, 'files'>, directory: string) {
   const names = (await files.list(directory)).filter((name) =>
     /^[0-9a-f]{16}-[0-9a-f]{16}\.snap$/.test(name),

@@ -1,12 +1,12 @@
-/** Checks whether this agent's etcd user is allowed to read and to change the membership. */
+/** Checks whether this agent's etcd user has permission to read keys and to change the cluster membership. */
 import { readCertificate } from '@etcd-agent/pki';
 import type { Credentials } from './etcd-clients.js';
 import { type Observation, readPermission } from './observe-cluster.js';
 import type { AccessFacts } from './plan/observed-state.js';
 
-/** Cache lifetime. An operator can toggle authentication or grant a role at any time. */
+/** How long a permission check is cached. It is short because an operator can change permissions at any time. */
 const permissionMs = 5_000;
-/** Retry delay for a denied step. A user with read permission may still lack the root role. */
+/** Delay before retrying a step that etcd denied. The read check cannot detect a missing root role. */
 const refusalMs = 60_000;
 
 export class AccessReader {
@@ -25,7 +25,8 @@ export class AccessReader {
       if (permitted !== undefined) this.permission = { atMs: nowMs, permitted };
     }
     const mayNotRead = this.permission?.permitted === false;
-    // A missing read permission already explains the denial, and is rechecked more often.
+    // Forget the denied step once it expires, or if it is explained by a missing read permission, which is rechecked
+    // more often.
     if (mayNotRead || nowMs - (this.refusal?.atMs ?? 0) >= refusalMs) this.refusal = undefined;
     const why = mayNotRead ? 'no read permission' : this.refusal?.why;
     if (why === undefined || credentials === undefined) return { kind: 'allowed' };

@@ -1,11 +1,11 @@
 /**
- * Fetches the cluster's alarms when a member status reports one, and polls for them on servers that are too old to do
- * so.
+ * Fetches the cluster's alarms when a member's status reports one. Older etcd versions omit alarms from the status, so
+ * they are polled instead.
  */
 import type { Alarm } from '@etcd-agent/etcd';
 import { type Observation, readAlarms } from './observe-cluster.js';
 
-/** Polling interval before etcd 3.4, whose status omits alarms. It is long because listing alarms costs a write. */
+/** Alarm polling interval for etcd 3.3 and earlier. It is long because each poll writes to the raft log. */
 const untoldMs = 60_000;
 /** Polling interval while an alarm is active, so that the agent notices quickly when it clears. */
 const activeMs = 3_000;

@@ -7,7 +7,7 @@ import type { HealPlan } from './plan/plan-heal.js';
 export interface Assessment {
   /** When the observation began. */
   readonly atMs: number;
-  /** The heal store version. A later pause, operator request or step makes the assessment stale. */
+  /** Version of the heal store when the observation began. Used to detect a later pause, operator request or step. */
   readonly version: number;
   readonly spec: MemberSpec;
   readonly observation: Observation;

@@ -1,6 +1,6 @@
 /**
- * Probes the local etcd while it is unresponsive, either hung or still joining. A request stays pending in the
- * background, so observations wait only briefly. A response wakes the healer.
+ * Probes the local etcd in the background while it is hung or still joining, so that observations do not have to wait
+ * for a full timeout. Wakes the healer as soon as etcd responds.
  */
 import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';

@@ -7,19 +7,19 @@ import { type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 
 export interface ClusterLock {
-  /** Must be under the prefix that `data` commands ignore. */
+  /** The etcd key of the lock. It must be under the prefix that the `data` commands ignore. */
   readonly key: string;
-  /** Limits how long a crashed owner can block other agents. */
+  /** The lease TTL, which limits how long a crashed owner can block other agents. */
   readonly ttlSeconds: number;
 }
 
-/** Required for any action that changes the membership or takes a member out of service. */
+/** The lock that must be held to change the membership or take a member out of service. */
 export const membershipLock: ClusterLock = { key: `${ownKeyPrefix}lock/membership`, ttlSeconds: 10 };
 
-/** Errors that mean etcd has quorum but rejects the write. Such a cluster must remain repairable. */
+/** Errors that mean etcd has quorum but rejects the lock write. Repairs then proceed without the lock. */
 const writeRejections: readonly EtcdErrorKind[] = ['alarmed', 'permissionDenied', 'tooLarge'];
 
-/** Enough attempts to outlast a leader election. */
+/** Maximum number of attempts to release the lock, chosen to outlast a leader election. */
 const releaseTriesMax = 5;
 const releaseAgainMs = 1_000;
 
@@ -89,7 +89,7 @@ export async function underLock(
     for (;;) {
       await clock.sleep((ttlSeconds * 1000) / 3, done.signal).catch(() => {});
       if (done.signal.aborted) return;
-      // A failed renewal is retried before the lease expires.
+      // Ignore a failed renewal, because the next attempt comes before the lease expires.
       const again = await first!.lock(key, owner, ttlSeconds).catch(() => undefined);
       if (again?.kind === 'held') release = () => again.release();
     }

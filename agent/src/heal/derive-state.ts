@@ -60,7 +60,8 @@ export function deriveLocalNode(
   };
 }
 
-// Use the highest generation on any node, so that a removal takes effect even if this node was not notified.
+// Returns the list of excluded nodes from the newest spec known to this node or its peers, so that a removal takes
+// effect even if this node was not notified.
 function lastSaid(spec: MemberSpec, { peers }: Observation) {
   return [
     { generation: spec.generation, unwanted: spec.unwanted as readonly string[], by: 'this node' },
@@ -127,7 +128,7 @@ export function deriveClusterFacts(
     return { kind: 'unknown', why: why.slice(0, 600), answering, reading };
   }
   const listed = key(first.list);
-  // In a light observation, all endpoints share the same list object.
+  // Compare by reference first, because in a light observation all endpoints share the same list object.
   if (listing.some(({ list }) => list !== first.list && key(list) !== listed))
     return { kind: 'unknown', why: 'the member list is changing', answering };
   const healthy = listing.flatMap(({ status }) => (status === undefined ? [] : [status.memberId]));
@@ -150,7 +151,8 @@ export function deriveClusterFacts(
   };
 }
 
-// Ignore names and client URLs. A member publishes them when it first serves, which is not a membership change.
+// Returns a key for comparing member lists. It omits names and client URLs, because a new member publishes those at
+// startup without changing the membership.
 function key(list: readonly Member[]): string {
   return list
     .map(({ id, role, peerURLs }) => `${id} ${role} ${peerURLs.join()}`)
@@ -196,7 +198,7 @@ export function deriveDiskCheck(
   );
   const behind =
     isCut ||
-    // etcd may truncate a damaged WAL, and there is no way to know which entries followed the damage.
+    // Treat a damaged WAL as behind if the positions cannot be compared, because etcd may truncate it and lose entries.
     (damaged === true && (highest === undefined || position === undefined)) ||
     (position !== undefined &&
       remembered.some(
@@ -214,7 +216,7 @@ export function deriveDiskCheck(
   };
 }
 
-/** Finds a quorum of equal hashes and the members that differ from it. The `voters` count includes unreachable voters. */
+/** Finds the members whose hash differs from the majority's. The `voters` count includes unreachable voters. */
 export function deriveHashFacts(read: readonly MemberHash[] | Error, voters: number): HashFacts {
   if (read instanceof Error) return { kind: 'unclear', why: read.message };
   const groups = new Map<string, MemberId[]>();

@@ -46,7 +46,7 @@ export class EventThrottle {
     return isNew;
   }
 
-  /** Returns the number of consecutive failures of this step before the current one. */
+  /** Records a failed step and returns how many times in a row it had failed before. */
   async failed(step: HealStep, rule: string, message: string): Promise<number> {
     const known = this.failing;
     const times = isDeepStrictEqual(known?.step, step) ? known!.times + 1 : 0;

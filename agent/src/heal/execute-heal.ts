@@ -98,7 +98,8 @@ export const healExecutors: Executors = {
   async stopEtcd(act) {
     const { decision, heal } = act;
     const fencedBy = decision.rule === 'fence' ? decision.evidence.generation : undefined;
-    // Persist the fence first. The peer that reported the newer generation may be unreachable in the next round.
+    // Persist the newer generation before stopping etcd, because the peer that reported it may be unreachable in the
+    // next round.
     if (typeof fencedBy === 'number') await heal.change((memory) => ({ ...memory, fencedBy }));
     if (act.observed.journal !== undefined) await journal(act, { stage: 'stopping' });
     act.stillFresh();
@@ -121,7 +122,7 @@ export const healExecutors: Executors = {
   async quarantineData(act) {
     const { host, spec, observed } = act;
     const known = observed.journal!;
-    // Data written by the current repair can always be quarantined.
+    // Verify the directory before moving it, unless the current repair wrote the data itself.
     if (!known.joining && !isMarkedForQuarantine(observed, known))
       throw new Error(
         `refusing to move ${spec.etcd.dataDir} aside: it is not the same directory as when the repair began`,
@@ -133,7 +134,7 @@ export const healExecutors: Executors = {
       act.stillFresh();
     });
     if (to === null) return;
-    // A member ID must never start twice on an empty directory, so keep the record that it may have run.
+    // Keep the `joining` flag if a member was added, because a member ID must never start twice on an empty directory.
     await journal(act, { joining: known.newId === undefined ? false : known.joining });
   },
 
@@ -192,7 +193,7 @@ export const healExecutors: Executors = {
     const wal = await readWal(files, join(member, 'wal'));
     if (wal.kind !== 'present' || wal.memberId !== id)
       throw new Error(`refusing to delete ${member}: it does not contain the WAL of the new member ${id}`);
-    // After a power failure, this stage prevents etcd from starting on partly deleted data.
+    // Record the stage first, so that etcd cannot start on partly deleted data after a power failure.
     await journal(act, { stage: 'stopping' });
     act.stillFresh();
     // Delete the WAL last, because it identifies the member that owns the data.
@@ -285,7 +286,7 @@ export const healExecutors: Executors = {
   async writeRow(act, { id }) {
     const { cluster } = act.observed;
     const entry = cluster.kind === 'known' ? cluster.members.find((member) => member.id === id) : undefined;
-    // In most etcd versions, updating a learner turns it into a voter in the member list.
+    // Update only voters. In most etcd versions, updating a learner would turn it into a voter in the member list.
     if (entry?.role !== 'voter') return;
     await throughVoter(act, undefined, (admin) => admin.memberUpdate(id, entry.peerURLs));
   },
@@ -298,8 +299,8 @@ export async function executeHeal(executors: Executors, act: HealStepContext): P
 }
 
 /**
- * Tries the voters in turn. Checks for staleness before each attempt, because the agent may have been suspended in
- * between.
+ * Sends a request to each voter in turn until one accepts it. Each attempt first checks that the observation is still
+ * fresh, in case the agent was suspended.
  */
 function throughVoter<T>(
   act: HealStepContext,
@@ -324,7 +325,7 @@ async function journal({ heal }: HealStepContext, change: Partial<Journal>): Pro
   await heal.keepJournal({ ...known, ...change });
 }
 
-/** Trims the list to the journal's limit, keeping the original data and the most recent failed attempts. */
+/** Trims the quarantine paths to the journal's limit, keeping the first (the original data) and the most recent. */
 function listed(quarantines: readonly string[]): string[] {
   return quarantines.length <= 20 ? [...quarantines] : [quarantines[0]!, ...quarantines.slice(-19)];
 }
@@ -335,12 +336,12 @@ async function forget(act: HealStepContext): Promise<void> {
 }
 
 /**
- * Builds the initial cluster from the member list after the new entry was added. The topology may list different
- * members.
+ * Builds etcd's `initial-cluster` setting from the live member list, which may differ from the topology. The list must
+ * already include the new member.
  */
 export function initialCluster(spec: MemberSpec, members: readonly Member[]): MemberSpec['initialCluster'] {
   return members.map(({ id, name, peerURLs }) => ({
-    // An unstarted member has no name yet, but this setting requires one.
+    // Fall back to a placeholder, because an unstarted member has no name and `initial-cluster` requires one.
     name: nameOf(spec, peerURLs) ?? (name || `member-${id}`),
     memberId: id,
     peerURLs: [...peerURLs],

@@ -29,13 +29,13 @@ import { LockRefusals, ReportedClaim } from './reported-claim.js';
 import { ServedReads } from './served-reads.js';
 import { peerView } from './views.js';
 
-/** Maximum time to suspend observations. A new member should be serving by then. */
+/** Maximum time to suspend observations while a new member starts. */
 const restMsMax = 10_000;
-/** Gives the command that started the member time to print its result and exit. */
+/** Delay before observations resume, so that the command that started the member can print its result and exit. */
 const restAfterMs = 500;
 /** Polling interval while healthy. It can be long, because data loss and etcd exits wake the loop immediately. */
 const idleMs = 5_000;
-/** Polling interval while steps are running or evidence is accumulating. */
+/** Polling interval while steps are running or a suspected problem is being confirmed. */
 const busyMs = 100;
 /** Initial retry delay after a failed step. */
 const failedMs = 500;
@@ -45,7 +45,7 @@ const failedMsMax = 5_000;
 const actWithinMs = 4_500;
 /** Minimum interval between saves of the raft positions. */
 const positionsMs = 10_000;
-/** Save interval while the positions are unchanged and only the time of the last read needs updating. */
+/** Interval between saves while the raft positions are unchanged. These saves only update the time of the last read. */
 const savedMsMax = 60_000;
 
 /** Components that tests can replace to verify that an injected bug is detected. */
@@ -79,7 +79,7 @@ export class Healer {
   private positionsAtMs = 0;
   private savedPositions = '';
   private savedAtMs = 0;
-  /** Time of the last activity: a step or a new wait reason. */
+  /** When the healer last ran a step or reported a new reason for waiting. */
   private movedMs = 0;
   private lastDone: HealStep | undefined;
 
@@ -197,7 +197,7 @@ export class Healer {
       : undefined;
   }
 
-  /** Call when an operator command has started etcd, to invalidate the last disk check. */
+  /** Invalidates the last disk check. Call it after an operator command has started etcd. */
   noteStart(): void {
     this.observer.noteStart();
   }
@@ -236,7 +236,7 @@ export class Healer {
     }
   }
 
-  /** Returns the delay before the next round, in milliseconds. */
+  /** Runs one healing round and returns the delay before the next, in milliseconds. */
   private async round(): Promise<number> {
     const assessment = await this.assess({
       light: this.last !== undefined && isQuiet(this.last),
@@ -383,7 +383,7 @@ export class Healer {
       const { id } = await this.host.machine.fileSystemOf(dataDir);
       await this.host.heal.change((before) => ({ ...before, fileSystem: { dataDir, id } }));
     }
-    // Check the store, because the observed state may predate the request.
+    // Discard an expired replacement request. Check the store, because the request may be newer than the observation.
     if (
       memory.order !== undefined &&
       pendingReplaceRequest(memory, this.host.clock.now().getTime()) === undefined

@@ -19,7 +19,7 @@ const hashMsMax = 60_000;
 const alarmedMs = 5_000;
 /** Retry delay after an inconclusive comparison, caused by a running compaction or an unreachable member. */
 const retryMs = 60_000;
-/** Delay before confirming a mismatch. Members finish a compaction at slightly different times. */
+/** Delay before rechecking a mismatch, which may only mean that one member has not finished compacting. */
 const againMs = 5_000;
 
 export class KeyComparison {
@@ -27,8 +27,8 @@ export class KeyComparison {
   /** Cache key for `facts`. It changes with the alarms and the local member ID. */
   private about = '';
   /**
-   * When the last comparison finished. Defaults to the agent's start time, since the previous agent process covered
-   * earlier member starts.
+   * When the last comparison finished. Initialized to the agent's start time, so that restarting the agent does not
+   * trigger a comparison.
    */
   private endedMs: number;
   private notBeforeMs = Number.NEGATIVE_INFINITY;
@@ -116,7 +116,7 @@ export class KeyComparison {
 
 const nothingKnown: HashFacts = { kind: 'notAsked' };
 
-/** Whether the result still applies. A member that differed may have been replaced since. */
+/** Whether a comparison result still applies, meaning that none of the diverged members has been replaced since. */
 function isOf(members: readonly { readonly id: MemberId }[], facts: HashFacts): boolean {
   return facts.kind !== 'differ' || facts.others.every((other) => members.some(({ id }) => id === other));
 }

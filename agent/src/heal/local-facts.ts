@@ -33,7 +33,7 @@ import type {
   ServiceFacts,
 } from './plan/observed-state.js';
 
-/** How much of the etcd log to read. It must cover several runs, one of which may have been long. */
+/** Maximum number of bytes to read from the end of the etcd log. It must be enough to cover several etcd runs. */
 const lastWordsBytesMax = 1024 * 1024;
 const walChunkBytes = 1024 * 1024;
 const databaseChunkBytes = 4 * 1024 * 1024;
@@ -174,7 +174,7 @@ export interface LoggedExits extends ExitFacts {
    * data can confirm the cause.
    */
   readonly unexplained: number;
-  /** Changes whenever the log grows. */
+  /** A hash of the log tail, used to detect new output. */
   readonly logMark: string;
 }
 
@@ -197,7 +197,7 @@ export async function exitFacts(
     corruptInARow: countWhile(runs, isCorrupt),
     unexplained: countWhile(runs, (run) => run.kind === 'unknown' || isCorrupt(run)),
     code: last.kind === 'known' ? last.code : '',
-    // This run was killed or has only just started, so its last line is not an exit reason.
+    // Omit the last log line if etcd was killed or has only just started, because it does not explain an exit.
     text: last.kind === 'running' ? '' : last.text,
     logMark: createHash('sha256').update(words).digest('hex'),
   };
@@ -259,7 +259,10 @@ export async function snapshotContainsOwnName(
 }
 
 export interface WalEndPosition {
-  /** For a damaged WAL, the last valid position, where etcd may truncate it. Undefined if no entry precedes the damage. */
+  /**
+   * The last valid position in the WAL. etcd may truncate a damaged WAL at this point. Undefined if no entry precedes
+   * the damage.
+   */
   readonly position: Position | undefined;
   readonly damaged?: true;
   readonly why: string;

@@ -8,11 +8,11 @@ import type { AgentHost } from '../host/agent-host.js';
 import { readDatabase } from '../member/read-database.js';
 import type { ClusterFacts, RowFacts } from './plan/observed-state.js';
 
-/** Recheck interval. Rows become incorrect on membership changes, and an etcd restart can correct them. */
+/** Interval between checks of the member rows, which can change with the membership or when etcd restarts. */
 const readMs = 60_000;
 /** Time allowed for etcd to commit an update to its database. */
 const writtenMs = 1_000;
-/** Give up after this many updates, which is more than any cluster has members. */
+/** Maximum number of row updates before giving up. It exceeds the member count of any cluster. */
 const writesMax = 12;
 
 const right: RowFacts = { kind: 'notWrong' };
@@ -24,7 +24,7 @@ export class MemberRows {
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'clock'>) {}
 
-  /** `version` is the local etcd version, or undefined if etcd is not responding. */
+  /** Checks for incorrect member rows. `version` is the local etcd version, or undefined if etcd is not responding. */
   async facts(
     dataDir: string,
     version: string | undefined,
@@ -45,7 +45,7 @@ export class MemberRows {
     return facts;
   }
 
-  /** Call after asking etcd to rewrite a row. */
+  /** Records that etcd was asked to rewrite a member row. */
   noteWrite(): void {
     this.writes += 1;
     this.writtenAtMs = this.host.clock.monotonicMs();

@@ -45,8 +45,8 @@ export function votersForLock(
 }
 
 /**
- * Returns the first successful response. Moves on to the next voter only if the error is specific to the member that
- * was contacted.
+ * Calls each voter in turn and returns the first successful response. Tries the next voter only if the error is
+ * specific to the member that was contacted.
  */
 export async function tryEachVoter<T>(
   voters: readonly EtcdAdmin[],

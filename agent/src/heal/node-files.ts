@@ -7,7 +7,7 @@ import type { Credentials } from './etcd-clients.js';
 import { certificatesExpiry, filesFacts } from './local-facts.js';
 import type { FilesFacts } from './plan/observed-state.js';
 
-/** Files under /etc rarely change, and a running etcd has read them already. */
+/** Interval between file checks. It can be long, because the files rarely change and etcd has already loaded them. */
 const readEveryMs = 10_000;
 
 export interface ReadFiles {
@@ -26,7 +26,7 @@ export class NodeFiles {
 
   async read(spec: MemberSpec, nowMs: number): Promise<ReadFiles> {
     const { last } = this;
-    // After a renewal, members may accept only the newest certificate.
+    // Always reload the credentials, because after a renewal the members may accept only the newest certificate.
     const credentials = await clientCredentials(this.host);
     const of = `${spec.generation} ${spec.memberId}`;
     const isDue = last === undefined || last.of !== of || nowMs - last.atMs >= readEveryMs;

@@ -15,7 +15,7 @@ interface NodeHistory {
   etcdSinceMs: number;
 }
 
-/** Observations run every few seconds. A longer gap means that the agent was suspended or starved of CPU. */
+/** Maximum expected gap between observations. A longer gap means that the agent was suspended or starved of CPU. */
 const gapMsMax = 15_000;
 
 export class ObservationHistory {
@@ -68,7 +68,7 @@ export class ObservationHistory {
     // Ignore `fromMs` after a gap, because the delay was caused by the stalled agent and not by etcd.
     const sinceMs = (name: string) => (hasGap ? nowMs : (fromMs[name] ?? nowMs));
     for (const name of names) if (!this.since.has(name)) this.since.set(name, sinceMs(name));
-    // Report at least 1 ms, to distinguish a new condition from a false one.
+    // Report at least 1 ms, because a duration of 0 would mean that the condition is false.
     return Object.fromEntries(names.map((name) => [name, Math.max(1, nowMs - this.since.get(name)!)]));
   }
 
@@ -104,7 +104,7 @@ export class ObservationHistory {
     const { memberId, raftTerm: term, raftAppliedIndex, raftIndex } = status;
     const index = raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex;
     const before = this.lastReported.get(memberId);
-    // Observations can overlap.
+    // Skip an observation that overlaps the previous one, because the order of their requests is unknown.
     if (before !== undefined && fromMs < before.untilMs) return;
     this.lastReported.set(memberId, { position: { memberId, term, index }, untilMs });
     // A linearizable read passes through the member's raft loop, so any position reported before the read is now

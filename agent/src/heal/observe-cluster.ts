@@ -109,7 +109,7 @@ async function inTurnOrAtOnce<T, R>(
 
 type Endpoint = EndpointObservation & { readonly reads?: boolean };
 
-/** Tries each URL in turn. A member whose address is changing listens on the old address until it restarts. */
+/** Tries each of a node's URLs in turn, because after an address change etcd keeps its old address until it restarts. */
 async function observeAnyOf(
   node: string,
   [first, ...others]: readonly string[],

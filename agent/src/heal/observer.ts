@@ -40,7 +40,10 @@ import { ServiceHistory } from './service-history.js';
 export interface ObservationMode {
   /** See `ObservationOptions.light`. */
   readonly light: boolean;
-  /** Bypass cached results such as alarms. Hashes stay cached, because etcd rejects writes during a CORRUPT alarm. */
+  /**
+   * Whether to bypass cached results such as alarms. Cached hashes are still used, because the data cannot change
+   * during a CORRUPT alarm.
+   */
   readonly anew: boolean;
 }
 
@@ -51,7 +54,7 @@ const repeatedSteps: readonly HealStep['kind'][] = ['checkDisk', 'startEtcd', 'p
 type Stored = Awaited<ReturnType<Observer['readStored']>>;
 
 export class Observer {
-  /** The host with a read cache, for files that every observation reads but that rarely change. */
+  /** A copy of the host that caches file reads. Used for rarely changing files that every observation reads. */
   private readonly watched: AgentHost;
   private readonly clients: EtcdClients;
   private wasUnwanted = false;
@@ -111,8 +114,8 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
-    // Open connections outlive a certificate revocation. A re-added node could use them to add a member that cannot
-    // start yet.
+    // Reconnect if this node was removed from the cluster. Open connections survive certificate revocation, so a
+    // re-added node could otherwise use them to add a member that cannot start yet.
     if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;
     const observation = await this.askCluster(spec, identity, stored, mode);
@@ -166,10 +169,10 @@ export class Observer {
       light,
     });
     const nowMs = this.nowMs;
-    // After a gap, observe for a full window again before starting a repair.
+    // If the agent was stalled, restart the observation period that must elapse before a repair can begin.
     if (this.observationHistory.hasGap(nowMs)) {
       this.startedMs = nowMs;
-      // The gap does not count as time without progress.
+      // Also restart the progress timer, so that the gap is not mistaken for a stalled repair.
       this.progress.restart(nowMs);
     }
     this.observationHistory.add(observation, nowMs, begun.fromMs);
@@ -262,7 +265,8 @@ export class Observer {
     isJoining: boolean,
   ): Promise<Pick<DataFacts, 'busy' | 'nameCame'>> {
     if (own.kind !== 'silent') return { busy: '', nameCame: false };
-    // No temporary file exists in the last phase of a defragmentation, while etcd loads the new database.
+    // Prefer announced maintenance to the file check, because the last phase of a defragmentation has no temporary
+    // file.
     const announced = this.work !== undefined && this.nowMs < this.work.untilMs ? this.work.what : undefined;
     return {
       busy: announced ?? (await findTempDatabaseFile(this.host, spec.etcd.dataDir)),
@@ -270,7 +274,7 @@ export class Observer {
     };
   }
 
-  /** Call when a step fails with "permission denied". */
+  /** Records that a step failed with "permission denied". */
   noteRefusal(why: string): void {
     this.access.noteRefusal(why, this.nowMs);
   }
@@ -326,7 +330,7 @@ function pidOf(state: ServiceState): number | undefined {
 export function addressIsHere({ etcd }: Pick<MemberSpec, 'etcd'>, addresses: readonly string[]): boolean {
   return etcd.initialAdvertisePeerURLs.some((url) => {
     const address = addressIn(url);
-    // Host names cannot be checked here, and every host has a loopback address.
+    // Accept host names, which cannot be checked here, and loopback addresses, which every host has.
     if (!/^[0-9a-f.:]+$/i.test(address) || address.startsWith('127.') || address === '::1') return true;
     return addresses.includes(address);
   });

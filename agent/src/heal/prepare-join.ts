@@ -11,8 +11,8 @@ import type { Observation } from './observe-cluster.js';
 import { binaryToJoinWith } from './plan/join-version.js';
 
 /**
- * Runs after the member's entry has been added. From then on etcd cannot raise the cluster version, because it does not know the version
- * of every member.
+ * Cancels an active downgrade or switches the etcd binary, if that is needed for the member to join. Call it after
+ * adding the member, because etcd cannot raise the cluster version while a member's version is unknown.
  */
 export async function prepareJoin(
   host: AgentHost,
@@ -51,7 +51,10 @@ export async function prepareJoin(
   );
 }
 
-/** While a downgrade is enabled, etcd rejects a new member of either version as "incompatible with current running cluster". */
+/**
+ * Cancels etcd's downgrade mode and returns whether it was enabled. In that mode, etcd rejects a new member of either
+ * version as "incompatible with current running cluster".
+ */
 async function cancelDowngrade(host: AgentHost, endpoint: string): Promise<boolean> {
   const credentials = await clientCredentials(host);
   return (

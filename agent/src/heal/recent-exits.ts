@@ -8,9 +8,9 @@ import { exitFacts, findDatabaseReadError, type LoggedExits, noExits, tailOfLog 
 import type { ExitFacts, ServiceFacts } from './plan/observed-state.js';
 import { corruptExitsMin } from './plan/rejoin-evidence.js';
 
-/** Log polling interval. Under systemd, each read spawns a process. */
+/** Interval between reads of the etcd log. Reads are limited because each one spawns a process under systemd. */
 const exitsMs = 1_000;
-/** Log polling interval right after a failure. The last exit may not be logged yet, and the next start depends on it. */
+/** Shorter log polling interval for just after a failure, because the next start depends on the cause of that failure. */
 const lastExitMs = 200;
 /** Stop polling this long after a failure, when the log is assumed to be complete. */
 const lastWordsMs = 5_000;
@@ -20,29 +20,29 @@ const searchAgainMs = 10 * 60_000;
 /** A background scan. */
 interface Reading {
   readonly atMs: number;
-  /** Undefined while the scan is running. */
+  /** The scan result, or undefined while the scan is running. */
   result?: { readonly found: string | undefined };
 }
 
 export class RecentExits {
   private said: LoggedExits = nothingSaid;
   private atMs = Number.NEGATIVE_INFINITY;
-  /** The newest exit, and the exit that `said` explains. */
+  /** `exitId` identifies the latest etcd exit, and `explainedId` the latest exit for which the log has been read. */
   private exitId = '';
   private explainedId = '';
   private startedMs = Number.NEGATIVE_INFINITY;
   /** The tail of the etcd log at the last quarantine or completed repair. */
   private formerTail = '';
-  /** `disk` scans for read errors, and `damage` scans for corruption. */
+  /** The background scans for read errors (`disk`) and for corruption (`damage`). */
   private disk: Reading | undefined;
   private damage: Reading | undefined;
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'clock' | 'services' | 'log'>) {}
 
-  /** `exitId` must be unique for each exit. */
+  /** Reads the etcd log and starts data scans as needed. `exitId` must be unique for each etcd exit. */
   async observe(dataDir: string, { kind, forMs }: ServiceFacts, exitId: string): Promise<void> {
     const ageMs = this.nowMs - this.atMs;
-    // The log does not grow while etcd stays down.
+    // Poll only briefly after a failure, because the log does not grow while etcd stays down.
     const endedMs = Math.max(this.nowMs - forMs, this.startedMs);
     const isNew = kind === 'failed' && this.atMs < endedMs + lastWordsMs;
     const isNextExit = (kind === 'restarting' || kind === 'failed') && exitId !== this.exitId;
@@ -57,10 +57,10 @@ export class RecentExits {
 
   facts(): ExitFacts {
     const { unexplained, logMark: _, ...logged } = this.said;
-    // Evidence of corruption describes the data, so it stays valid across exits.
+    // Ignore the cause of an earlier exit unless it was corruption, which persists across restarts.
     const ends = this.explainedId === this.exitId || logged.corruptInARow > 0 ? logged : noExits;
     const failing = ends.code === 'boltFault' ? this.disk?.result?.found : undefined;
-    // A failing disk is not data corruption, and the member must not rejoin on it.
+    // Report a failing disk as an I/O error instead of corruption, so that the member does not rejoin on that disk.
     if (failing !== undefined) return { corruptInARow: 0, code: 'ioError', text: failing };
     if (ends.code === 'boltFault' && this.disk?.result === undefined)
       return { ...ends, corruptInARow: Math.min(ends.corruptInARow, corruptExitsMin - 1) };
@@ -93,7 +93,7 @@ export class RecentExits {
     this.exitId = exitId;
     this.atMs = this.nowMs;
     const logged = await exitFacts(this.host, this.formerTail);
-    // The journal can lag behind the exit, and the next start can overtake this read.
+    // Discard the result if the log does not show this exit yet, or if it already shows the next start.
     const isBehind = isFirstRead && logged.logMark === this.said.logMark;
     const isAhead = exitId === this.explainedId && logged.text === '' && this.said.corruptInARow === 0;
     if (isBehind || isAhead || exitId !== this.exitId) return;

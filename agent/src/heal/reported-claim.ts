@@ -9,10 +9,10 @@ export class ReportedClaim {
   private claimedMs = 0;
   private silentMs = 0;
 
-  /** Call when the claim is published in the peer view. */
+  /** Records the claim that was just published to peers. */
   report(claim: Claim, nowMs: number): void {
     if (this.claim === 'none') this.claimedMs = nowMs;
-    // Moving to a higher precedence counts as a new claim.
+    // Restart the timer when the claim is raised to `ofSilent`, because a higher precedence counts as a new claim.
     if (this.claim !== 'ofSilent') this.silentMs = nowMs;
     this.claim = claim;
   }

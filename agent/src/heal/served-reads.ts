@@ -35,7 +35,10 @@ export class ServedReads {
 
   constructor(private known: Served | undefined) {}
 
-  /** `pid` is the local etcd's PID at the start of the observation, or undefined if it was not running. */
+  /**
+   * Records an observation of the local etcd. `pid` is its PID when the observation began, or undefined if it was not
+   * running.
+   */
   add(
     own: EndpointObservation | undefined,
     pid: number | undefined,

@@ -1,7 +1,6 @@
 /**
- * Persists the etcd version that last served this cluster on this node. A package manager can replace the binary at any
- * time, and the next start uses it, possibly after a reboot. etcd must be upgraded one minor version at a time, but
- * does not enforce this itself.
+ * Persists the etcd version that last ran on this node, so that the agent can refuse a start that skips a minor
+ * version. etcd does not enforce this itself, and a package manager can replace the binary at any time.
  */
 import { parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';

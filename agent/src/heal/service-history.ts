@@ -66,13 +66,13 @@ export class ServiceHistory {
     return { exits: this.recentExits.facts(), crashes: this.crashes };
   }
 
-  /** Counts the start as failed until etcd stays up, which increases the backoff. */
+  /** Records a start attempt. For the purpose of backoff, it counts as a failure until etcd has stayed up. */
   noteStart(): void {
     this.failedStarts += 1;
     this.recentExits.noteStart();
   }
 
-  /** Call after restarting an unresponsive etcd. */
+  /** Records that an unresponsive etcd was restarted. */
   noteRestart(): void {
     this.vainRestarts += 1;
   }

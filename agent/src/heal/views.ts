@@ -36,7 +36,7 @@ export function peerView(node: string, healer: Healer): PeerView {
   }
   const { spec, observed, plan } = seen;
   const etcd = ownState(seen);
-  // Report the time spent unhealthy, because etcd may have been up long before it lost its peers.
+  // For an unhealthy etcd, report how long it has been unhealthy instead of its uptime, which may be much longer.
   const sight = healer.observationHistory.of(node, healer.nowMs);
   const etcdForMs = etcd === 'unhealthy' && sight.etcd === etcd ? sight.etcdForMs : observed.service.upMs;
   return {
@@ -97,7 +97,7 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
       decision === undefined ? null : { rule: decision.rule, step: decision.step.kind, why: decision.why },
     waiting: [...(seen?.plan.waiting ?? [])].slice(0, 40),
     counters: memory.counters,
-    // The generation is available from the spec even before the first observation.
+    // Before the first observation, take the generation from the stored spec.
     view: seen === undefined && spec !== undefined ? { ...view, generation: spec.generation } : view,
   };
 }

@@ -1,5 +1,5 @@
 /**
- * Bundles the agent's configuration with the ports for all its external dependencies. `main` supplies the Linux
+ * Bundles the agent's configuration with the interfaces to all its external dependencies. `main` supplies the Linux
  * implementations. Tests and the simulation supply their own.
  */
 import type { EtcdAdmin, EtcdConnection } from '@etcd-agent/etcd';
@@ -18,7 +18,7 @@ export interface RandomSource {
 
 /** Operating system queries. */
 export interface Machine {
-  /** Changes on every boot. */
+  /** Returns an ID that changes on every boot. */
   bootId(): Promise<string>;
   /** IP addresses of this host. */
   addresses(): readonly string[];
@@ -70,7 +70,10 @@ export type EtcdAccount =
   | { readonly kind: 'account'; readonly name: string; readonly owner: Owner }
   | { readonly kind: 'missing'; readonly name: string };
 
-/** The result is not cached, because a package installation may have just created the account. */
+/**
+ * Looks up the account that etcd runs as. The result is not cached, because installing a package may create the
+ * account.
+ */
 export async function etcdAccount(host: Pick<AgentHost, 'config' | 'accounts'>): Promise<EtcdAccount> {
   const name = host.config.etcdUser;
   if (name === '') return { kind: 'own' };

@@ -4,7 +4,10 @@
  */
 import type { Clock, FileStatus, Files } from '@etcd-agent/platform';
 
-/** Some file systems have one-second timestamps, so a recently modified file can change again without a new timestamp. */
+/**
+ * Minimum age of a file before it is cached. Some file systems have one-second timestamps, so a newer file could change
+ * again without its timestamp changing.
+ */
 const timestampPrecisionMs = 2_000;
 
 /**

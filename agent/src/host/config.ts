@@ -27,18 +27,24 @@ export const configSchema = z.strictObject({
    * IPv6 is disabled.
    */
   listen: listenAddress.default(`[::]:${agentPortDefault}`),
-  /** Contains the identity, keys and spec. Created with mode 0700. */
+  /** Directory for the agent's identity, keys and member spec. It is created with mode 0700. */
   stateDir: pathSchema.default('/var/lib/etcd-agent'),
-  /** Contains the first-start permit and the disk verification record, which must not survive a reboot. */
+  /**
+   * Directory for state that must not survive a reboot, such as the first-start permit and the disk verification
+   * record.
+   */
   runDir: pathSchema.default('/run/etcd-agent'),
   serviceManager: z.enum(['auto', 'systemd', 'process']).default('auto'),
-  /** `auto` prefers a binary that the coordinator installed from a file, and falls back to the distribution's. */
+  /**
+   * Path to the etcd binary. `auto` prefers a binary uploaded by the coordinator, and falls back to the distribution's
+   * package.
+   */
   etcdBinary: z
     .union([z.literal('auto'), pathSchema], {
       error: 'must be "auto" or an absolute path without special characters',
     })
     .default('auto'),
-  /** Contains `etcd.conf` and etcd's PEM files. */
+  /** Directory for `etcd.conf` and etcd's PEM files. */
   etcdConfigDir: pathSchema.default('/etc/etcd'),
   /** The account that etcd runs as. If empty, etcd runs as the agent's user. */
   etcdUser: accountName.default('etcd'),
@@ -49,12 +55,12 @@ export type ConfigKey = keyof AgentConfig;
 
 export const configKeys = Object.keys(configSchema.shape) as ConfigKey[];
 
-/** Maps `etcdBinary` to `ETCD_AGENT_ETCD_BINARY`, for example. */
+/** Returns the environment variable for a setting, such as `ETCD_AGENT_ETCD_BINARY` for `etcdBinary`. */
 export function environmentName(key: ConfigKey): string {
   return `ETCD_AGENT_${key.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase()}`;
 }
 
-/** Maps `etcdBinary` to `--etcd-binary`, for example. */
+/** Returns the command-line flag for a setting, such as `--etcd-binary` for `etcdBinary`. */
 export function flagName(key: ConfigKey): string {
   return `--${key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
@@ -116,7 +122,7 @@ export function pathsOf(config: AgentConfig) {
   return {
     stateDir: config.stateDir,
     lock: state('agent.lock'),
-    /** Reserves space that the agent can release when the disk is full. */
+    /** A placeholder file that the agent can delete to free up space when the disk is full. */
     reserve: state('reserve'),
     joinToken: state('join-token'),
     identity: state('identity.json'),
@@ -130,12 +136,12 @@ export function pathsOf(config: AgentConfig) {
     repair: state('repair.json'),
     /** The etcd version that last served on this node. */
     servedVersion: state('served-version'),
-    /** The last good configuration, while a newer one is on trial or rolled back. */
+    /** The last working configuration, kept while a new one is being tested or has been rolled back. */
     trial: state('trial.json'),
     /** Records a package installation in progress. */
     packageInstall: state('package-install.json'),
     packageOutput: state('package-manager.log'),
-    /** etcd versions installed from files, if etcd runs as the agent's user. */
+    /** Directory for uploaded etcd binaries. Used only if etcd runs as the agent's user. */
     privateEtcdDir: state('etcd'),
     /** Default snapshot directory. The topology can override it. */
     snapshotsDir: state('snapshots'),

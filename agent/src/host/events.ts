@@ -6,7 +6,10 @@ import type { Clock, Files, Logger } from '@etcd-agent/platform';
 import { type AgentEvent, agentEventSchema, type Evidence } from '@etcd-agent/protocol';
 import { optionalText } from './optional-text.js';
 
-/** Fits about 3,000 events. One rotated file is kept, so disk usage is at most twice this size. */
+/**
+ * Size at which the event log is rotated, about 3,000 events. One old file is kept, so disk usage is at most twice this
+ * size.
+ */
 const fileBytesMax = 1024 * 1024;
 /** Number of events kept in memory, so that reads need no disk access. */
 const memoryMax = 4_000;
@@ -24,7 +27,7 @@ interface Options {
   readonly path: string;
 }
 
-/** Skips lines truncated by a power failure. */
+/** Opens the event log and loads the existing events, skipping any lines truncated by a power failure. */
 export async function openEvents({ files, clock, log, path }: Options): Promise<EventLog> {
   const former = `${path}.1`;
   const events = [...parse(await optionalText(files, former)), ...parse(await optionalText(files, path))];
@@ -57,7 +60,7 @@ export async function openEvents({ files, clock, log, path }: Options): Promise<
       events.push(event);
       if (events.length > memoryMax) events.splice(0, events.length - memoryMax);
       log.info({ event }, message);
-      // A full disk must not block a repair that could free up space.
+      // Log write errors instead of throwing, so that a full disk cannot block a repair that might free up space.
       line = line
         .then(() => append(JSON.stringify(event)))
         .catch((error: unknown) => log.error({ err: error }, 'cannot write to the event log'));

@@ -6,7 +6,10 @@ export interface InaccessiblePath {
   readonly next: string;
 }
 
-/** Returns undefined if the sandbox does not block the path. `setting` is the topology key that specifies the path. */
+/**
+ * Explains why the sandbox blocks `path`, or returns undefined if it does not. `setting` is the topology key that
+ * specifies the path.
+ */
 export async function explainInaccessible(
   path: string,
   setting: string,

@@ -24,7 +24,7 @@ export function supervisedEtcd(configFile: string): Promise<ProcessIdentity | un
   return supervisedProcess(linuxFiles, pathsOf(configOf(configFile)).processState);
 }
 
-// Use only the file, because this process has a different environment from the agent.
+// Loads the agent's configuration from its file alone, because this process does not share the agent's environment.
 function configOf(configFile: string) {
   return loadConfig({ file: configFile, environment: {}, flags: {} });
 }

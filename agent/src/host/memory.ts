@@ -94,7 +94,7 @@ export class HealStore {
     return this.changes;
   }
 
-  /** Resolves once the update is durable. */
+  /** Updates the healing state and resolves once the update is on disk. */
   change(change: (memory: HealMemory) => HealMemory): Promise<void> {
     const changed = this.line.then(async () => {
       const next = change(await this.read());
@@ -112,7 +112,10 @@ export class HealStore {
     return this.repair.journal;
   }
 
-  /** Releases the reserved space if the disk fills up during a repair, so that the node can still rejoin the cluster. */
+  /**
+   * Saves the repair journal. If the disk is full, releases the reserved space and retries so that the repair can
+   * continue.
+   */
   async keepJournal(journal: Journal): Promise<void> {
     await retryWithoutReserve(
       () => this.write(this.paths.repair, journal),

@@ -7,7 +7,10 @@ import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import { FileError, type Files } from '@etcd-agent/platform';
 
-/** About ten times the size of the lock, the supervisor state and a journal, including their temporary copies. */
+/**
+ * Size of the reserve file. It is about ten times the space needed to write the lock, the supervisor state and a
+ * journal.
+ */
 const reserveBytes = 256 * 1024;
 /** If less than this is free, the reserve is released before writing. */
 const freeBytesMin = 4 * reserveBytes;
@@ -24,7 +27,7 @@ export async function withReserve<T>(
     await files.remove(path);
   };
   if ((await files.freeBytes(dirname(path))) < freeBytesMin) await spend();
-  // Free bytes do not reflect quotas or inode exhaustion, so the write can still fail.
+  // Still handle a full disk here, because the free space check does not account for quotas or inode exhaustion.
   return { value: await retryWithoutReserve(write, spend), spent };
 }
 

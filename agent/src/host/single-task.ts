@@ -9,7 +9,7 @@ export class SingleTask {
     return this.busyWith;
   }
 
-  /** Throws a `busy` Fault if another task is running. */
+  /** Runs `act` as the current task. Throws a `busy` Fault if another task is already running. */
   async run<T>(what: string, act: () => Promise<T>): Promise<T> {
     if (this.busyWith !== undefined) throw new Fault('busy', `this agent is ${this.busyWith}`);
     this.busyWith = what;

@@ -27,7 +27,7 @@ const identitySchema = z.strictObject({
   agentCa: pemSchema,
   certificate: pemSchema,
   key: pemSchema,
-  /** The join token used for enrolment. The token is deleted once the identity has been used. */
+  /** ID of the join token used for enrolment. The token itself is deleted once the new identity has been used. */
   tokenId: z.uuid(),
 });
 export type StoredIdentity = z.infer<typeof identitySchema>;
@@ -56,13 +56,13 @@ const trialSchema = z.strictObject({
   good: etcdSettingsSchema,
   /** The last known good binary, if the change replaces it. */
   program: z.strictObject({ choice: z.string(), version: z.string() }).optional(),
-  /** `pending` means that etcd has not yet served with the change. The other stages are rollback steps. */
+  /** Progress of the change. It is `pending` until etcd serves requests with it. The other values track a rollback. */
   stage: z.enum(['pending', 'reverting', 'reverted', 'rolledBack']),
   why: z.string().optional(),
 });
 export type Trial = z.infer<typeof trialSchema>;
 
-/** A state file exists but is invalid. The agent never guesses at its contents. */
+/** Thrown if a state file exists but is invalid. */
 export class StateError extends Error {
   override readonly name = 'StateError';
   constructor(
@@ -149,7 +149,10 @@ export class Store {
     this.cache.spec = { value: spec };
   }
 
-  /** Returns undefined if there is no trial for the current cluster incarnation. */
+  /**
+   * Returns the configuration change being tested or rolled back, if any. Ignores one left over from an earlier
+   * bootstrap.
+   */
   async trial(): Promise<Trial | undefined> {
     this.cache.trial ??= { value: await this.readJson(this.paths.trial, trialSchema) };
     const { value } = this.cache.trial;

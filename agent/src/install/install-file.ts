@@ -70,7 +70,7 @@ export function installedFile(files: Files, etcds: string): Promise<InstalledFil
 
 async function sourceOf(files: Files, directory: string): Promise<InstalledFile | undefined> {
   const text = await optionalText(files, join(directory, sourceName)).catch(() => undefined);
-  // An installation that lacks its binary must be redone.
+  // Treat an installation without its binary as missing, so that it is installed again.
   if (text === undefined || !(await files.exists(join(directory, 'etcd')))) return undefined;
   try {
     return installedFileSchema.safeParse(JSON.parse(text)).data;
@@ -79,7 +79,7 @@ async function sourceOf(files: Files, directory: string): Promise<InstalledFile 
   }
 }
 
-/** Throws a Fault if the file is invalid. The file is then removed, because a retry with it would also fail. */
+/** Verifies, unpacks and installs the uploaded file. If the file is invalid, deletes it and throws a Fault. */
 export async function installFile(install: FileInstall): Promise<InstalledFile> {
   const { files, etcds, sha256 } = install;
   const part = partialPath(incomingDirectory(etcds), sha256);
@@ -100,7 +100,7 @@ export async function installFile(install: FileInstall): Promise<InstalledFile> 
     return source;
   } catch (error) {
     if (error instanceof Fault && error.kind !== 'failed') throw error;
-    // Free the disk space. Only the uploaded file can be reused by a retry.
+    // Delete the unpacked files to free disk space. Keep the upload for a retry unless it is invalid.
     await files.removeTree(unpacked).catch(() => {});
     if (error instanceof Fault) await files.remove(part).catch(() => {});
     throw error;

@@ -31,9 +31,12 @@ const queryMsMax = 10_000;
 
 const recordSchema = z.strictObject({
   manager: z.enum(['apt', 'dnf', 'yum']),
-  /** The agent created the mask and must remove it. */
+  /** Whether the agent masked etcd.service and must therefore unmask it. */
   masked: z.boolean(),
-  /** The package is installed and its service was disabled. It may have been deliberately re-enabled since. */
+  /**
+   * Whether the agent has already disabled the service. It does so only once, in case the service is deliberately
+   * re-enabled.
+   */
   disabled: z.boolean(),
 });
 type InstallRecord = z.infer<typeof recordSchema>;
@@ -67,7 +70,7 @@ export class PackageInstaller {
     return (await this.readRecord()) !== undefined;
   }
 
-  /** On failure, throws a Fault with the last lines of the package manager's output. */
+  /** Installs the etcd package. On failure, throws a Fault with the last lines of the package manager's output. */
   async install(): Promise<void> {
     const choice = await this.choice();
     if (choice.kind === 'unavailable')
@@ -121,13 +124,16 @@ export class PackageInstaller {
     log.info({ manager }, 'cleaned up an interrupted etcd installation');
   }
 
-  /** Whether the agent must mask etcd.service or already has. False if the service cannot start anyway. */
+  /**
+   * Whether the agent is responsible for masking etcd.service. False if something else already prevents it from
+   * starting.
+   */
   private async maskIsOurs(former: InstallRecord | undefined): Promise<boolean> {
     if (former?.masked === true) return true;
     const unit = await this.services.readUnit();
-    // An operator's mask has the same effect and must be preserved.
+    // If an operator has already masked the service, leave that mask in place.
     if (unit.kind === 'masked') return false;
-    // Our unit comes with a drop-in that already prevents a start on an empty data directory.
+    // The agent's own unit needs no mask, because its drop-in already prevents a start on an empty data directory.
     return (await this.ownUnit()) === 'none';
   }
 
@@ -184,7 +190,7 @@ export class PackageInstaller {
     if (record === undefined) return;
     if (record.masked && !record.disabled) {
       const isMembers = (await this.host.store.spec()) !== undefined;
-      // The power may have failed before the mask or the package was in place.
+      // The unit may be missing if the power failed before it was masked or the package was installed.
       const isThere = (await this.services.readUnit()).kind !== 'missing';
       if (isThere && !isMembers) await this.services.disable();
       await this.saveRecord({ ...record, disabled: true });
@@ -203,7 +209,7 @@ export class PackageInstaller {
     await files.writeAtomic(paths.packageInstall, `${JSON.stringify(record)}\n`, { mode: 0o600 });
   }
 
-  /** The cast is safe because package installation is available only under systemd. */
+  /** The systemd service manager. The cast is safe because package installation is available only under systemd. */
   private get services(): SystemdServiceManager {
     return this.host.services as SystemdServiceManager;
   }

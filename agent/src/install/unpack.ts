@@ -52,7 +52,7 @@ export async function unpackEtcd(
 
 async function unpackArchive(file: string, into: string, limits: UnpackLimits): Promise<readonly string[]> {
   const archive = extract();
-  // Errors surface through the pipeline or the entry iterator.
+  // Ignore error events here, because the pipeline or the entry iterator reports the same errors.
   archive.on('error', () => {});
   const feeding = pipeline(
     createReadStream(file),

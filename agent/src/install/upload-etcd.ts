@@ -5,8 +5,8 @@ import { type AnnouncedFile, beginUpload } from '../host/file-upload.js';
 import { sharedDirectory } from '../member/etcd-program.js';
 
 /**
- * An etcd archive expands to three times its size. This is an upper bound, because a third of the content is not
- * extracted.
+ * Disk space needed to unpack an etcd archive, as a multiple of its size. This is an upper bound, because only the
+ * binaries are extracted.
  */
 const unpackedFactor = 3;
 

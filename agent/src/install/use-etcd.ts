@@ -30,8 +30,9 @@ export async function resolveEtcdChoice(
 }
 
 /**
- * Writes etcd.conf and the unit for `program`. Defaults to the active binary, which the package manager may have just
- * replaced. After a power failure, either binary may be active, and the agent rewrites etcd.conf to match.
+ * Switches to the etcd binary `program` and writes etcd.conf and the unit for it. If `program` is undefined, rewrites
+ * them for the active binary, which the package manager may have just replaced. After a power failure, the agent
+ * rewrites etcd.conf to match whichever binary is active.
  */
 export async function useEtcd(
   host: AgentHost,

@@ -31,7 +31,7 @@ export async function classifyDataDir(
   const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unseen);
   if (wal.kind === 'unknown') return wal;
   if (wal.kind === 'present') return judgeWal(wal, spec);
-  // A retired, empty directory is a mount point whose contents were moved aside.
+  // A recorded directory is ours unless it is retired and empty, like a mount point whose contents were moved aside.
   if (recorded && (record.stage !== 'retired' || content.length > 0)) {
     return { kind: 'ours', bootstrapId: record.bootstrapId, wal };
   }
@@ -47,7 +47,10 @@ function unseen(error: unknown): { readonly kind: 'unknown'; readonly why: strin
   throw error;
 }
 
-/** Both IDs must match, because a copy of another node's data would start a second etcd with that node's member ID. */
+/**
+ * Classifies a WAL as ours only if both its cluster ID and member ID match the spec. Otherwise, a copy of another
+ * node's data could start a second etcd with that node's member ID.
+ */
 function judgeWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec | undefined): DataDirView {
   if (spec?.cluster.clusterId === wal.clusterId && spec.memberId === wal.memberId) {
     return { kind: 'ours', bootstrapId: spec.cluster.bootstrapId, wal };
@@ -59,7 +62,7 @@ function judgeWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec |
   };
 }
 
-/** Excludes `lost+found` and the quarantine and restore directories that the agent creates inside a mount point. */
+/** Whether a directory entry counts as data. `lost+found` and the agent's quarantine and restore directories do not. */
 export function isContent(name: string): boolean {
   return name !== 'lost+found' && !/^\.(quarantine|restore)-/.test(name);
 }
@@ -186,7 +189,7 @@ export async function readWal(files: Files, walDir: string): Promise<WalView> {
   }
 }
 
-/** The header is read every second but never changes, so verify its checksums only once. */
+/** Parses a WAL header. The result is cached, because the header is read every second but never changes. */
 const metadataIn = memoizeByText((head) => readWalMetadata(Buffer.from(head, 'latin1')));
 
 function latin1({ buffer, byteOffset, length }: Uint8Array): string {

@@ -38,7 +38,7 @@ function withRollback(spec: MemberSpec, trial: Trial | undefined): MemberSpec {
   return reverted;
 }
 
-/** Callers cache by object identity, so the same rollback must yield the same object. */
+/** Caches rolled-back specs so that repeated calls return the same object, which callers use as a cache key. */
 const rolledBack = new WeakMap<MemberSpec, { readonly good: Trial['good']; readonly spec: MemberSpec }>();
 
 function withMember(

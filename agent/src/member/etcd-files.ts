@@ -178,7 +178,10 @@ async function startFacts(host: AgentHost, spec: MemberSpec): Promise<StartFacts
 }
 const wantedOf = new WeakMap<MemberSpec, Wanted>();
 
-/** Called every 10 s. Specs are immutable, so the result is cached per spec and etcd version. */
+/**
+ * Returns the settings that etcd.conf should contain. This runs every 10 s, so the result is cached per spec and etcd
+ * version.
+ */
 async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string> {
   const facts = await startFacts(host, spec);
   const { version, hasLists } = facts;

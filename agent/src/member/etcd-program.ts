@@ -13,7 +13,7 @@ import type { AgentHost } from '../host/agent-host.js';
 export const packagedEtcd = '/usr/bin/etcd';
 /** Directory for binaries installed from files. It is readable by the etcd account. */
 export const sharedDirectory = '/usr/local/lib/etcd-agent/etcd';
-/** Allows `etcd --version` to finish on a slow disk with a cold page cache. */
+/** Timeout for `etcd --version`, long enough for a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services'>;
@@ -23,8 +23,8 @@ type Where = Pick<AgentHost, 'config' | 'paths' | 'services'>;
  * active one.
  */
 export function etcdVersionsDirectory({ config, paths, services }: Where): string {
-  // An unprivileged agent may only be able to write to its state directory, which etcd can read if it runs as the same
-  // user.
+  // If etcd runs as the agent's user, use the state directory, since an unprivileged agent may be unable to write
+  // anywhere else.
   return services.kind === 'process' && config.etcdUser === '' ? paths.privateEtcdDir : sharedDirectory;
 }
 
@@ -62,7 +62,7 @@ export async function versionAt(path: string): Promise<string | undefined> {
   return facts.kind === 'found' ? facts.version : undefined;
 }
 
-/** Uses ctime to detect a replaced binary, because builds and copies can preserve mtime. */
+/** Returns a key that changes when the binary is replaced. It uses ctime, because builds and copies can preserve mtime. */
 async function identityOf(path: string): Promise<string | undefined> {
   const found = await stat(path).catch(() => undefined);
   return found && [path, found.dev, found.ino, found.size, found.ctimeMs].join(' ');

@@ -4,7 +4,7 @@ import type { MemberSpec, OperationView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { quarantinePaths, readWal } from './data-dir.js';
 
-/** Returns null if the operation has no quarantined data on this node. */
+/** Returns the path and IDs of the data that an operation quarantined on this node, or null if there is none. */
 export async function findQuarantine(
   { files }: Pick<AgentHost, 'files'>,
   { etcd: { dataDir } }: Pick<MemberSpec, 'etcd'>,

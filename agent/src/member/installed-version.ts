@@ -6,7 +6,10 @@
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdProgram, versionAt } from './etcd-program.js';
 
-/** Reports undefined if no working binary has been found, and the previous version while the binary is being replaced. */
+/**
+ * Creates a function that returns the installed etcd version, or undefined if no working binary has been found. While
+ * the binary is being replaced, it returns the previous version.
+ */
 export function installedEtcd(
   host: Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>,
 ): AgentHost['installedEtcd'] {

@@ -16,7 +16,8 @@ export async function optionProblems(
   const version = parseEtcdVersion((await versionAt(program)) ?? '');
   const entries = Object.entries(version === undefined ? options : optionsFor(options, version));
   const flags = entries.map(([name, value]) => flagOf(name, value));
-  // One process suffices if all are valid. etcd reports only the first invalid flag.
+  // Try all flags in a single run first. If that fails, test each one separately, because etcd reports only the first
+  // invalid flag.
   if (flags.length > 1) {
     const together = await runProgram(program, [...flags, '--version'], { timeoutMs: answerMsMax });
     if (together.kind === 'exited' && together.code === 0) return [];

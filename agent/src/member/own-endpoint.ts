@@ -12,7 +12,7 @@ const endpointIn = memoizeByText(
   (settings) => parseEnvFile(settings).values.get('ETCD_ADVERTISE_CLIENT_URLS')?.split(',')[0],
 );
 
-/** Falls back to the endpoint in the spec if no start was recorded. */
+/** Returns the client URL that the local etcd was started with, or the URL in the spec if no start was recorded. */
 export async function ownEndpoint(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   { etcd }: Pick<MemberSpec, 'etcd'>,

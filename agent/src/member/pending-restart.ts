@@ -6,7 +6,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import { firstStartKeys } from './etcd-files.js';
 import { etcdUnit } from './etcd-unit.js';
 
-/** Returns undefined if no start was recorded or a file cannot be read. */
+/** Returns the changes that a restart would apply, or undefined if no start was recorded or a file cannot be read. */
 export async function pendingRestart(
   host: AgentHost,
   spec: MemberSpec,

@@ -3,7 +3,10 @@ import { join } from 'node:path';
 import { type Backend, BoltError, readBackend } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
 
-/** A few attempts suffice: etcd commits at most ten times per second, and a read takes about 1 ms. */
+/**
+ * Maximum number of read attempts. A few suffice, because a read takes about 1 ms and etcd commits at most every 100
+ * ms.
+ */
 const triesMax = 5;
 const againMs = 30;
 
@@ -12,8 +15,8 @@ export function databaseOf(dataDir: string): string {
 }
 
 /**
- * Throws {@link BoltError} if the database is corrupt or changed during every attempt, and FileError if it cannot be
- * read.
+ * Reads the etcd database. Throws {@link BoltError} if it is corrupt or changed during every attempt, and FileError if
+ * it cannot be read.
  */
 export async function readDatabase(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,

@@ -7,8 +7,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { etcdUnit } from './etcd-unit.js';
 
 /**
- * Does nothing on a host without a spec. Failures are only logged, because healing installs the unit again before
- * starting etcd.
+ * Rewrites the etcd unit if this host has a spec. Failures are only logged, because healing installs the unit again
+ * before starting etcd.
  */
 export async function refreshUnit(host: AgentHost): Promise<void> {
   const { services, store, files, paths, log } = host;
@@ -18,8 +18,8 @@ export async function refreshUnit(host: AgentHost): Promise<void> {
     const unit = await etcdUnit(host, spec);
     const { changed } = await services.install(unit);
     if (changed) log.info('updated the etcd unit without restarting etcd');
-    // Older agents did not record starts. They restarted etcd on every settings change, so the current settings are in
-    // effect.
+    // Create the start record if etcd was started by an older agent that did not write one. Those agents restarted etcd
+    // on every settings change, so the current settings are in effect.
     const state = await services.observe();
     if (state.kind === 'active' && state.startedAt !== undefined && !(await files.exists(paths.startedWith)))
       await recordStart(files, unit, state.startedAt);

@@ -1,6 +1,7 @@
 /**
- * The two revocation lists that etcd reads for every connection. It rejects all clients if one is missing or damaged, so the agent keeps
- * copies. Entries are only ever added: a coordinator with an outdated state cannot undo a revocation.
+ * Manages the two certificate revocation lists that etcd reads for every connection. The agent keeps copies, because
+ * etcd rejects all clients if a list is missing or damaged. Entries are never removed, so a coordinator with outdated
+ * state cannot undo a revocation.
  */
 import { join } from 'node:path';
 import { createAuthority, createRevocationList, isRevocationListOf, revokedSerials } from '@etcd-agent/pki';
@@ -29,7 +30,7 @@ function listsOf({ paths }: Pick<AgentHost, 'paths'>) {
   };
 }
 
-/** Returns null unless both lists are readable. */
+/** Returns the revoked serial numbers in the client and peer lists, or null if either list is unreadable. */
 export async function readRevocations(host: AgentHost): Promise<Revocations | null> {
   const lists = listsOf(host);
   const [etcd, peer] = await Promise.all([
@@ -39,7 +40,10 @@ export async function readRevocations(host: AgentHost): Promise<Revocations | nu
   return etcd === undefined || peer === undefined ? null : { etcd, peer };
 }
 
-/** etcd checks neither the signature nor the dates of a list. A throwaway key signs it, so revocation needs no CA key. */
+/**
+ * Adds serial numbers to the revocation lists. The lists are signed with a throwaway key instead of the CA key, because
+ * etcd checks neither their signatures nor their dates.
+ */
 export async function extendRevocationLists(host: AgentHost, added: Revocations): Promise<void> {
   const now = host.clock.now();
   const signer = await createAuthority({
@@ -71,8 +75,8 @@ export async function readSignedLists(
   given: Readonly<Record<keyof Revocations, string>>,
 ): Promise<Revocations> {
   const lists = listsOf(host);
-  // If one CA's key is held externally, the other CA signs both lists. Intermediate CAs are found in the node's
-  // certificate chains.
+  // Accept a signature from either CA, because if one CA's key is held externally, the other signs both lists. Include
+  // the node's certificate chains, which contain any intermediate CAs.
   const authorities = await Promise.all(
     Object.values(lists).flatMap(({ authority, signed }) => [
       host.files.readText(authority),
@@ -88,7 +92,7 @@ export async function readSignedLists(
   return { etcd: read('etcd'), peer: read('peer') };
 }
 
-/** Installs the agent's copies for etcd, if they exist. */
+/** Copies the agent's revocation lists, if any, to etcd's configuration directory. */
 export async function installRevocationFiles(host: AgentHost): Promise<void> {
   const access = await etcdFilePermissions(host);
   await Promise.all(
@@ -99,7 +103,7 @@ export async function installRevocationFiles(host: AgentHost): Promise<void> {
   );
 }
 
-/** etcd is configured with revocation lists only if both exist. */
+/** Whether both revocation lists exist. etcd is configured to use them only if they do. */
 export async function hasRevocationLists(host: AgentHost): Promise<boolean> {
   const copies = await Promise.all(Object.values(listsOf(host)).map(({ copy }) => host.files.exists(copy)));
   return copies.every(Boolean);

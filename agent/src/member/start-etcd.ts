@@ -91,7 +91,7 @@ export async function markDiskVerified(host: AgentHost): Promise<void> {
   await writeForThisBoot(host, host.paths.diskVerified, await host.machine.bootId());
 }
 
-/** Skips fsync, because the file is invalid after a reboot anyway and a missing file only prevents a start. */
+/** Writes a marker file that is valid only until the next reboot, and therefore needs no fsync. */
 async function writeForThisBoot(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   path: string,
@@ -102,8 +102,8 @@ async function writeForThisBoot(
   await files.writeAtomic(path, `${line}\n`, { mode: 0o644, volatile: true });
 }
 
-// systemd queues a start job and evaluates the unit's conditions shortly afterward. Until then the unit appears
-// inactive, which would cause the permit to be revoked too early.
+// Waits for systemd to run the queued start job. Until then the unit appears inactive, which would cause the
+// first-start permit to be revoked too early.
 export async function waitForStartJob({ services, clock }: AgentHost): Promise<void> {
   const atRest = ['inactive', 'conditionFailed', 'failed'];
   await observeUntil(

@@ -6,8 +6,11 @@
  * SIGKILL loses no acknowledged writes: etcd syncs the WAL before responding and replays it on the next start.
  */
 
-/** Used when the data is about to be moved aside. Waiting would only prolong the outage. */
+/**
+ * Kills etcd without a grace period. Used when its data is about to be moved aside, so waiting would only prolong the
+ * outage.
+ */
 export const killMs = 0;
 
-/** Used when clients will fail over to another member or reconnect shortly. */
+/** Grace period for a normal stop, after which clients fail over to another member or reconnect. */
 export const gracefulStopMsMax = 2_000;

@@ -27,9 +27,12 @@ interface Serving {
 }
 
 export class WalTracker {
-  /** The latest WAL mark, retained even if the disk verification record is removed. */
+  /** The last observed end of the WAL. It is retained even if the disk verification record is removed. */
   private mark: WalMark | undefined;
-  /** Running WAL checksum for etcd process `by`. `isWhole` is true if the WAL matched the previous mark when first read. */
+  /**
+   * Incremental WAL checksum for the etcd process with PID `by`. `isWhole` is true if the WAL was intact when first
+   * read.
+   */
   private read: { readonly by: number; readonly sum: WalChecksum; readonly isWhole: boolean } | undefined;
   /** ID of the member whose WAL etcd truncated at startup. */
   private cutAtStart: string | undefined;
@@ -40,8 +43,8 @@ export class WalTracker {
   constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'machine' | 'clock'>) {}
 
   /**
-   * Loads the mark left by the previous agent process in this boot. Call this before removing the disk verification
-   * record.
+   * Loads the WAL position that a previous agent process recorded since the last boot. Call this before removing the
+   * disk verification record.
    */
   async takeOver(): Promise<void> {
     const { files, paths, machine } = this.host;
@@ -53,8 +56,8 @@ export class WalTracker {
   }
 
   /**
-   * Saves the mark separately. The disk verification record is removed when the WAL is suspect, and a restarted agent
-   * must still not start etcd on that WAL.
+   * Saves the last observed WAL position to a separate file, so that a restarted agent can still detect a truncated WAL
+   * after the disk verification record has been removed.
    */
   private async keep(): Promise<void> {
     const { files, paths, machine } = this.host;
@@ -68,8 +71,8 @@ export class WalTracker {
   }
 
   /**
-   * Updates the disk verification record on a best-effort basis, since an older mark remains valid. Never recreates a
-   * removed record.
+   * Writes the current end of the WAL to the disk verification record, unless that record has been removed. File errors
+   * are ignored, because the previously recorded position remains valid.
    */
   async follow(serving: Serving): Promise<void> {
     try {
@@ -99,8 +102,9 @@ export class WalTracker {
     const cleared = await readDiskVerified(files, paths.diskVerified);
     if (cleared === undefined) return;
     if (cleared.mark !== undefined && !(await dataDirMatchesMark(files, { dataDir }, cleared.mark))) {
-      // Either the WAL was replaced while etcd was running, so the next start must wait, or etcd truncated it on
-      // restart. Up to 3.6, etcd mistakes some corruption for the end of the log and continues from there.
+      // The WAL no longer matches the recorded position. If etcd has restarted since, it truncated the WAL itself:
+      // versions up to 3.6 mistake some corruption for the end of the log. Otherwise, the WAL was replaced while etcd
+      // was running, and the next start must wait for a disk check.
       const isNewRun = cleared.mark.pid !== undefined && cleared.mark.pid !== pid;
       if (isNewRun && cleared.mark.member === memberId) this.cutAtStart = memberId;
       return;
@@ -116,7 +120,8 @@ export class WalTracker {
     const end = await readWalMark(files, { dataDir }, memberId, cleared.mark, this.read.sum);
     if (end === undefined) return;
     const mark = { ...end, pid };
-    // A record without a mark means that the agent or the operator has approved the data as it is.
+    // A record without a WAL position means that the agent or an operator has accepted the data, so forget any earlier
+    // truncation.
     if (cleared.mark === undefined) {
       this.cutAtStart = undefined;
       await files.remove(paths.observedLog);
@@ -168,7 +173,7 @@ export class WalTracker {
         (await walChecksumMatches(files, { dataDir }, this.mark))
       );
     } catch (error) {
-      // Read errors are reported by the code that reads the WAL tail.
+      // Ignore read errors here, because the code that reads the WAL tail reports them.
       if (error instanceof FileError) return false;
       throw error;
     }

@@ -14,7 +14,10 @@ import type { Snapshots } from '../snapshots/snapshots.js';
 import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData } from './quarantine.js';
 
-/** Idempotent. Reuses the data staged by an interrupted run if it is complete. */
+/**
+ * Restores the snapshot into the data directory. It is safe to retry, and reuses data that an interrupted run finished
+ * staging.
+ */
 export async function installRestoredData(
   { host, snapshots, mutex }: { host: AgentHost; snapshots: Pick<Snapshots, 'restore'>; mutex: Mutex },
   operation: string,

@@ -13,8 +13,8 @@ import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData, quarantineForOperation, stopEtcd } from './quarantine.js';
 
 /**
- * If the restore quarantined no usable data, stops etcd and leaves its data in place. This applies to nodes added after
- * the restore, which rejoin through a normal repair once the undo completes.
+ * Moves the data that a restore quarantined back into place. If there is none, as on a node added after the restore,
+ * only stops etcd. Such a node rejoins through a normal repair once the undo completes.
  */
 export async function putBackQuarantine(host: AgentHost, operation: string): Promise<{ putBack: boolean }> {
   const spec = await requireOperationSpec(host, operation, 'undo');
@@ -38,7 +38,10 @@ export async function putBackQuarantine(host: AgentHost, operation: string): Pro
   return { putBack: true };
 }
 
-/** Takes the member ID from the WAL rather than the spec, because a repair may have changed it. */
+/**
+ * Records that the original data is back in place. The member ID comes from the WAL, because a repair may have made the
+ * ID in the spec outdated.
+ */
 async function recordPutBack(host: AgentHost, spec: OperationSpec<'undo'>): Promise<void> {
   const { bootstrapId, clusterId } = spec.cluster;
   const wal = await readWal(host.files, join(spec.etcd.dataDir, 'member', 'wal'));

@@ -68,7 +68,8 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
       // This is the directory that the agent recorded, so any remaining files are ours.
       return (await files.list(dataDir)).some(isContent) ? { kind: 'former' } : { kind: 'none' };
     case 'foreign': {
-      // The data was already moved back, or never moved. The healing rules handle any member ID mismatch.
+      // During an undo, data with the target cluster ID is already in place. If its member ID differs, the healing
+      // rules deal with that later.
       if (spec.hold?.kind === 'undo' && view.clusterId === spec.cluster.clusterId) return 'own';
       const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === view.clusterId) === true;
       return isFormer ? { kind: 'former' } : { kind: 'foreign', why: view.why };
@@ -78,7 +79,10 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
   }
 }
 
-/** If the data volume is unmounted, anything written to its mount point would be hidden once it is mounted again. */
+/**
+ * Throws if the data directory is on a different file system than before. Its volume may be unmounted, in which case
+ * anything written now would be hidden once it is mounted again.
+ */
 async function refuseOtherDisk(host: AgentHost, spec: MemberSpec): Promise<void> {
   if ((await fileSystemOf(host, spec)) !== 'other') return;
   throw new Fault(

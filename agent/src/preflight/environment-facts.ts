@@ -11,7 +11,10 @@ import { confHeader } from '../member/etcd-files.js';
 
 type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;
 
-/** `environment` is the agent's environment, which includes the variables that systemd passes to every service. */
+/**
+ * Finds proxy variables and overridden drop-in settings. `environment` is the agent's own environment, which includes
+ * the variables that systemd passes to every service.
+ */
 export async function environmentFacts(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   unit: UnitReading | undefined,

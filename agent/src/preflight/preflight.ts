@@ -58,7 +58,7 @@ export class Preflight {
     const { store, files, services } = host;
     const [record, spec, state] = await Promise.all([
       store.dataDirRecord(),
-      // After a repair, the member ID differs from the one in the coordinator's spec.
+      // Use the effective spec, because a repair may have changed the member ID.
       effectiveSpec(host),
       services.observe(),
     ]);
@@ -70,7 +70,7 @@ export class Preflight {
       this.listen(params.peer, params.nonce, etcdRuns),
     ]);
     const dataDir = await classifyDataDir(files, params, { record, spec });
-    // The disk check writes a temporary file, which is not allowed in a directory that we do not own.
+    // The disk check writes a temporary file, so run it in the parent directory if the data directory may not be ours.
     const mayWrite = dataDir.kind !== 'foreign' && dataDir.kind !== 'unknown';
     const [etcd, unit, environment, disk, memory, account, snapshots] = await Promise.all([
       etcdFacts(host),
@@ -141,8 +141,8 @@ function portState(error: NodeJS.ErrnoException, etcdRuns: boolean): PortState {
   }
 }
 
-// Our drop-in overrides ExecStart, so flags in the distribution's unit are harmless. They are reported because the
-// operator may rely on them. Only a masked or unreadable unit blocks a bootstrap.
+// Describes the existing etcd unit. Only a masked or unreadable unit blocks a bootstrap. Any flags in the unit are
+// reported, because our drop-in overrides them and the operator may rely on them.
 async function unitFacts(
   { files }: AgentHost,
   unit: UnitReading | undefined,

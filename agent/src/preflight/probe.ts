@@ -17,7 +17,7 @@ import {
 import type { StoredIdentity } from '../host/store.js';
 import type { ProbeGreeting } from './preflight.js';
 
-/** Connecting within a data center takes milliseconds, and a dropped SYN is retransmitted after 1 s. */
+/** Probe timeout. It allows for a dropped SYN, which is retransmitted after 1 s. */
 const probeMsMax = 3_000;
 
 type Outcome = ProbeResult['outcome'];

@@ -27,14 +27,17 @@ export interface AgentSelf {
   readonly startedAt: Date;
 }
 
-/** The input to each tick. It comes from local files and the service manager, without calling etcd. */
+/** The input to each reconciler iteration. It comes from local files and the service manager, without calling etcd. */
 export type LocalView = Pick<NodeObservation, 'service' | 'dataDir' | 'conf'> & {
   readonly spec: MemberSpec | undefined;
   readonly firstStartPermit: boolean;
   readonly dataDirStage: Local['stage'];
 };
 
-/** `lookAtService` overrides how the service manager is queried. */
+/**
+ * Reads the state of the etcd service and its local files. `lookAtService` overrides how the service manager is
+ * queried.
+ */
 export async function observeLocal(
   host: AgentHost,
   lookAtService = () => host.services.observe(),
@@ -115,7 +118,7 @@ export function viewSpec(spec: MemberSpec | undefined): NodeObservation['spec'] 
   return { kind: 'present', generation: spec.generation, bootstrapId, clusterId, memberId: spec.memberId };
 }
 
-/** Never rejects. Read errors are returned as `unknown`. */
+/** Checks etcd's configuration and TLS files. Read errors are returned as `unknown` instead of being thrown. */
 export async function viewFiles(host: AgentHost, spec: MemberSpec | undefined): Promise<FilesView> {
   if (spec === undefined) return { kind: 'unknown', why: 'this node has not been configured yet' };
   try {

@@ -27,7 +27,7 @@ export interface Reconciler {
   readonly mutex: Mutex;
   readonly healer: Healer;
   readonly trial: TrialWatch;
-  /** Wait reasons from the local file rules. */
+  /** Returns the reasons why the rules for local files are waiting. */
   waiting(): readonly Waiting[];
   /** Call when an operator has started etcd, to poll more often for a while. */
   onStart(): void;
@@ -38,7 +38,7 @@ export interface Reconciler {
 
 export type Identity = () => StoredIdentity | undefined;
 
-/** Starts both loops. */
+/** Starts the local file loop and the healing loop. */
 export async function startReconciler(
   host: AgentHost,
   identity: Identity,
@@ -104,15 +104,15 @@ export async function startReconciler(
   }
 
   /**
-   * While etcd is stopped, its disk may be swapped, for example for a backup. Removing the marker makes the unit refuse
-   * to start until this agent has checked the disk, even if healing is paused.
+   * Removes the disk verification record while etcd is stopped, because the disk could then be swapped, for example for
+   * a backup. The unit refuses to start until this agent has checked the disk again, even if healing is paused.
    */
   async function withdrawDiskVerified(seen: string): Promise<void> {
     const isStopped = (service: string) => service === 'inactive' || service === 'failed';
     if (!isStopped(seen) || clock.monotonicMs() < busyUntilMs) return;
     if (!(await host.files.exists(host.paths.diskVerified))) return;
-    // Check again in case etcd has just started. systemd needs the marker to restart a running etcd immediately after a
-    // crash.
+    // Check again in case etcd has just started, because without the verification record systemd could not restart it
+    // immediately after a crash.
     if (isStopped((await services.observe()).kind)) await host.files.remove(host.paths.diskVerified);
   }
 
@@ -127,7 +127,7 @@ export async function startReconciler(
     waiting = [...decided.waiting, ...(await trial.waiting())];
     await withdrawDiskVerified(view.service.kind);
     const { service, dataDir, spec } = view;
-    // The WAL is known to be intact once etcd is serving.
+    // Track the WAL only once etcd is serving, which shows that the WAL is intact.
     if (service.pid !== undefined && service.pid === healer.servingPid && spec !== undefined)
       if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present')
         await followedLog.follow({
@@ -136,10 +136,10 @@ export async function startReconciler(
           memberId: dataDir.wal.memberId as MemberId,
         });
     if (local.dataDir.hasWal && decided.steps.length === 0) busyUntilMs = 0;
-    // This loop is the first to notice data being deleted while etcd is running.
+    // Wake the healer if the WAL has disappeared, because this loop polls more often and notices first.
     if (dataWasThere && !local.dataDir.hasWal) healer.wake();
     dataWasThere = local.dataDir.hasWal;
-    // Unlike the built-in supervisor, systemd does not notify the agent when etcd exits.
+    // Wake the healer if etcd has exited, because systemd does not notify the agent.
     const etcdRuns = view.service.kind === 'active' || view.service.kind === 'activating';
     if (etcdRan && !etcdRuns) healer.wake();
     etcdRan = etcdRuns;

@@ -11,11 +11,17 @@ import { databaseOf } from '../member/read-database.js';
 import { endpointOf, isUnixSocket, isWildcard, metricsOption, overlap, splitURLs } from './plan/listeners.js';
 
 const connectMsMax = 1_000;
-/** Check repeatedly to distinguish another program from a crash-looping etcd, which holds its ports only briefly. */
+/**
+ * Number of checks before a port is reported as taken by another program. A single check could be fooled by a
+ * crash-looping etcd, which holds its ports briefly.
+ */
 const confirmations = 3;
 const confirmAgainMs = 50;
 
-/** @param listen opens a temporary listener, which the caller closes */
+/**
+ * Checks that etcd could listen on the proposed addresses, and reads the size of its database.
+ * @param listen opens a temporary listener, which the caller closes
+ */
 export async function checkHost(
   host: AgentHost,
   settings: RehearsedSettings,
@@ -61,7 +67,10 @@ async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
     .flatMap((url) => endpointOf(url) ?? []);
 }
 
-/** Never binds the port, because that would crash a member that is just starting. */
+/**
+ * Checks whether another program is using one of this member's ports. It connects instead of binding, because binding
+ * the port would crash a member that is just starting.
+ */
 async function ownPortState(host: AgentHost, endpoint: EndpointAddress): Promise<PortState> {
   if ((await probeListen(endpoint.host, 0)).kind === 'notLocal') return { kind: 'notLocal' };
   const address = isWildcard(endpoint) ? '127.0.0.1' : endpoint.host;

@@ -1,4 +1,4 @@
-/** Sends a throwaway etcd the requests that clients and agents depend on. */
+/** Tests a throwaway etcd with the requests that clients and agents depend on. */
 import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, typicalValueBytes } from '@etcd-agent/etcd';
 import { acceptsConnections } from '@etcd-agent/platform';
 import { timeText } from '@etcd-agent/protocol';
@@ -6,20 +6,23 @@ import { membershipLock } from '../heal/cluster-lock.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { ThrowawayEtcd } from './throwaway-etcd.js';
 
-/** Valid settings take about 0.2 s. The margin allows for overloaded hosts; only a hung etcd reaches the timeout. */
+/**
+ * Timeout for the whole test. It normally takes about 0.2 s, so only a hung etcd reaches this limit, even on an
+ * overloaded host.
+ */
 const serveMsMax = 60_000;
 const callMsMax = 15_000;
 const pollMs = 15;
 const retryMs = 100;
-/** A rejection must repeat before it counts, which also gives an etcd that is crashing time to exit. */
+/** Number of times that etcd must reject a request before the test fails. The retries give a crashing etcd time to exit. */
 const rejectionsMax = 3;
 
 type Host = Pick<AgentHost, 'clock' | 'connectEtcd'>;
 
-/** Each request must be safe to retry and must throw an EtcdError on failure. */
+/** Builds the list of test requests. Each must be safe to retry and must throw an EtcdError on failure. */
 export type Requests = (admin: EtcdAdmin) => [action: string, send: () => Promise<unknown>][];
 
-/** Returns the problem, or undefined if etcd serves every request. */
+/** Sends the test requests to etcd. Returns a description of the first failure, or undefined if all succeed. */
 export async function exercise(
   host: Host,
   etcd: ThrowawayEtcd,
@@ -34,7 +37,7 @@ export async function exercise(
   let current = 'start';
 
   async function sendRequests(): Promise<string | undefined> {
-    // gRPC would back off for 100 ms after a refused connection.
+    // Poll until the port is open, because gRPC would back off for 100 ms after a refused connection.
     while (!(await acceptsConnections('127.0.0.1', etcd.clientPort, callMsMax))) await sleep(pollMs);
     for (const [action, send] of requests(admin)) {
       current = action;
@@ -61,7 +64,8 @@ export async function exercise(
 export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnType<Requests> {
   const addLearner = async () => {
     if (!featuresOf(version).learners || (await admin.memberList({ linearizable: false })).length > 1) return;
-    // etcd connects to the learner, so use one of the throwaway's own ports as the peer URL.
+    // etcd will connect to the learner's peer URL, so point it at the throwaway etcd itself to avoid contacting
+    // anything else.
     await admin.memberAdd([admin.endpoint], 'learner');
   };
   const expectNoAlarm = async () => {
@@ -79,7 +83,10 @@ export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnTyp
   ];
 }
 
-/** Returns etcd's reason for rejecting the request. Timeouts are retried until `sleep` rejects. */
+/**
+ * Retries a request until it succeeds or etcd repeatedly rejects it, and returns the rejection reason, if any. Timeouts
+ * are retried until `sleep` throws.
+ */
 async function retry(
   send: () => Promise<unknown>,
   sleep: (ms: number) => Promise<void>,

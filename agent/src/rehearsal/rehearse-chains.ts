@@ -27,7 +27,7 @@ interface Chain extends TlsIdentity {
   readonly roles: readonly TlsRole[];
 }
 
-/** The URLs and the data directory are replaced for the throwaway. */
+/** Base settings for the throwaway etcd. The URLs and the data directory are placeholders that are replaced later. */
 const defaultSettings: RehearsedSettings = {
   dataDir: '/var/lib/etcd',
   listenPeerURLs: [],
@@ -68,7 +68,10 @@ export async function rehearseChains(
   return { kind: 'served' };
 }
 
-/** etcd verifies a client chain when the agent connects, and a server chain when it dials a new member at the agent's temporary listener. */
+/**
+ * Checks that etcd accepts each certificate chain. Client chains are tested by connecting to etcd. Server chains are
+ * tested by adding a member whose peer URL points to a temporary listener in the agent.
+ */
 async function presentToEtcd(
   host: AgentHost,
   etcd: ThrowawayEtcd,
@@ -134,7 +137,10 @@ async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertifica
   return chains;
 }
 
-/** Adds the CAs loaded by the running member, unless they have expired or already include one of the requested CA sets. */
+/**
+ * Returns the CA bundles to test against: the requested ones, plus the bundle loaded by the running etcd unless it has
+ * expired or already includes a requested one.
+ */
 async function trustsOf(
   host: AgentHost,
   { trusts, running }: Params<AgentMethods, 'pki.rehearse'>,

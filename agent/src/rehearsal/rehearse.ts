@@ -18,7 +18,7 @@ export async function rehearse(
   const version = parseEtcdVersion((await versionAt(binary)) ?? '');
   if (version === undefined)
     return { kind: 'failed', problems: [`${binary} is missing or cannot be executed`] };
-  // etcd ignores an unknown variable, but rejects the equivalent flag.
+  // Validate the options as flags first, because etcd rejects unknown flags but ignores unknown environment variables.
   const rejected = await optionProblems(binary, settings.options ?? {});
   if (rejected.length > 0) return { kind: 'failed', problems: rejected };
   const why = await diskSpaceProblem(host);
@@ -40,7 +40,10 @@ export async function rehearse(
   }
 }
 
-/** A limit that suffices for an empty database would crash all members at once when the real one outgrows it. */
+/**
+ * If mlock is enabled, checks that the locked memory limit exceeds the database quota. A lower limit would pass with
+ * the empty test database, but crash all members once the real database outgrew it.
+ */
 async function memoryLockProblem(
   etcd: ThrowawayEtcd,
   settings: RehearsedSettings,

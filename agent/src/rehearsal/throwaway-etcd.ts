@@ -19,17 +19,20 @@ import { throwawayConf } from './plan/throwaway-settings.js';
 
 const prefix = 'etcd-rehearsal-';
 const logBytesMax = 256 * 1024;
-/** etcd preallocates two WAL segments of 64 MB, and a member on the same disk may need its next one. */
+/**
+ * Free disk space needed for a rehearsal. It covers two preallocated 64 MB WAL segments, plus headroom for a real
+ * member on the same disk.
+ */
 const freeBytesMin = 256 * 1024 ** 2;
 
-/** Another program can take a free port before etcd binds it. */
+/** Maximum number of start attempts. Retries are needed because another program can take a port before etcd binds it. */
 const startsMax = 3;
 
 interface Candidate {
   readonly binary: string;
   readonly version: EtcdVersion;
   readonly settings: RehearsedSettings;
-  /** CAs that etcd trusts in addition to its temporary one. */
+  /** CAs for etcd to trust in addition to the temporary CA generated for the test. */
   readonly trusted?: string;
 }
 
@@ -59,12 +62,18 @@ export async function diskSpaceProblem(host: AgentHost): Promise<string | undefi
   return `${scratch} has less than ${sizeText(freeBytesMin)} of free disk space`;
 }
 
-/** The parent of the data directory. Under systemd, /run is a small tmpfs, and the unit's /var/tmp is private. */
+/**
+ * Returns the directory in which the throwaway etcd stores its data. Under systemd, this is the unit's private
+ * /var/tmp, because /run is a small tmpfs.
+ */
 function scratchDirectory({ services, paths }: AgentHost): string {
   return services.kind === 'systemd' ? '/var/tmp' : paths.runDir;
 }
 
-/** Calls `use` as soon as etcd is starting, and removes everything afterwards. Throws EtcdConfError for invalid settings. */
+/**
+ * Launches a throwaway etcd, calls `use` without waiting for it to be ready, and cleans up afterward. Throws
+ * EtcdConfError for invalid settings.
+ */
 async function withThrowawayEtcd<T>(
   host: AgentHost,
   { binary, version, settings, trusted }: Candidate,
@@ -103,7 +112,7 @@ async function withThrowawayEtcd<T>(
         volatile: true,
       });
     await files.writeAtomic(unit.environmentFile, conf, { ...access.secret, volatile: true });
-    // Kept open, because the directory is removed when etcd exits.
+    // Keep the log file open so that it can still be read after etcd exits and its directory is removed.
     log = await open(unit.logFile, 'w+', 0o600);
     etcd = await start(host, unit, dataDir, settings.dataDir);
     return await use({
@@ -120,7 +129,10 @@ async function withThrowawayEtcd<T>(
   }
 }
 
-/** Cleans up after a previous agent process. Must finish before the first rehearsal starts. Never rejects. */
+/**
+ * Removes rehearsal units and files left by a previous agent process. Must finish before the first rehearsal starts.
+ * Never rejects.
+ */
 export async function removeInterruptedRehearsals({ files, paths, services, log }: AgentHost): Promise<void> {
   try {
     for (const name of (await files.list(paths.runDir)).filter((each) => each.startsWith(prefix))) {

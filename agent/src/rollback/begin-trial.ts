@@ -1,4 +1,7 @@
-/** Records the last good configuration before the first write of a change, so that a power cut cannot lose it. */
+/**
+ * Saves the last working configuration before a change is applied, so that rollback is possible even after a power
+ * failure.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -9,7 +12,7 @@ import { etcdVersionsDirectory } from '../member/etcd-program.js';
 
 type Settings = MemberSpec['etcd'];
 
-/** Call before `next` replaces the stored spec. */
+/** Saves the current etcd settings for rollback if `next` changes them. Call it before `next` replaces the stored spec. */
 export async function beginSettingsTrial(
   { store }: AgentHost,
   known: MemberSpec,
@@ -18,14 +21,17 @@ export async function beginSettingsTrial(
   const { bootstrapId } = next.cluster;
   if (known.cluster.bootstrapId !== bootstrapId) return carryTrial(store, next);
   if (sameSettings(known.etcd, next.etcd)) return;
-  // A node that never ran a member has no good configuration.
+  // A node that has never run a member has no configuration to roll back to.
   if ((await store.dataDirRecord())?.bootstrapId !== bootstrapId) return;
   const trial = await store.trial();
   if (trial !== undefined && (trial.stage === 'pending' || sameSettings(trial.good, next.etcd))) return;
   await store.saveTrial({ bootstrapId, good: trial?.good ?? known.etcd, stage: 'pending' });
 }
 
-/** A restore starts all members at once, so each keeps its last good settings as a fallback. The restored member list decides the URLs. */
+/**
+ * Preserves the last working settings across a restore, which starts all members at once and may need to fall back to
+ * them. The URLs come from the new spec, because they must match the restored member list.
+ */
 async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: MemberSpec): Promise<void> {
   const trial = await store.trial();
   if (hold === undefined || trial === undefined) return;
@@ -38,7 +44,10 @@ async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: Me
   });
 }
 
-/** Call before a restart that an operator requested. It retries a configuration that was rolled back. */
+/**
+ * Saves the settings and binary to roll back to before an operator-requested restart. If a configuration was rolled
+ * back earlier, the restart tries it again.
+ */
 export async function beginRestartTrial(
   host: AgentHost,
   { cluster, etcd }: MemberSpec,
@@ -56,7 +65,7 @@ export async function beginRestartTrial(
   });
 }
 
-/** The version in a spec follows the cluster and is not a setting. */
+/** Compares etcd settings, ignoring `version`, which only records the cluster's etcd version. */
 export function sameSettings(a: Settings, b: Settings): boolean {
   return isDeepStrictEqual({ ...a, version: '' }, { ...b, version: '' });
 }

@@ -1,4 +1,4 @@
-/** The two steps of a rollback. Each can be repeated after a power cut, and records the next stage when it is complete. */
+/** The two steps of a rollback. Each records its completion and is safe to repeat after a power failure. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import type { Assessment } from '../heal/assessment.js';
 import { initialCluster } from '../heal/execute-heal.js';
@@ -23,7 +23,7 @@ export async function revertMember(
   const { journal, cluster } = healer.lastAssessment()?.observed ?? {};
   const reverted = () => host.store.saveTrial({ ...trial, stage: 'reverted' });
   if (journal !== undefined) {
-    // The repair starts etcd itself, and a joining member needs the current member list.
+    // During a repair, only rewrite etcd.conf, using the current member list. The repair starts etcd itself.
     if (cluster?.kind !== 'known') return;
     await installConf(host, { ...spec, initialCluster: initialCluster(spec, cluster.members) }, 'existing');
     return reverted();
@@ -31,7 +31,7 @@ export async function revertMember(
   if (cluster === undefined) return;
   await host.services.stop(gracefulStopMsMax);
   await useEtcd(host, spec, trial.program?.choice);
-  // If a guard blocks the start, healing takes over.
+  // Record this step as done even if the start is refused, because the healing loop then takes over.
   try {
     await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart());
   } finally {

@@ -1,4 +1,7 @@
-/** Watches a configuration on trial until it serves a write or is rolled back. It does not depend on the coordinator. */
+/**
+ * Monitors a new configuration until etcd serves a write with it, and rolls it back if it fails. This works without the
+ * coordinator.
+ */
 import { EtcdError, effectiveQuota } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { Assessment } from '../heal/assessment.js';
@@ -26,7 +29,7 @@ export class TrialWatch {
     private readonly onStart: () => void,
   ) {}
 
-  /** Takes the next step, if any. The caller holds the agent's mutex. */
+  /** Runs the next step in testing or rolling back a new configuration, if any. The caller must hold the agent's mutex. */
   async advance(assess: () => Promise<Assessment | undefined>): Promise<void> {
     const { host, healer } = this;
     const trial = await host.store.trial();
@@ -36,7 +39,7 @@ export class TrialWatch {
     if (trial.stage === 'reverted') return revertCluster(host, trial, await assess());
   }
 
-  /** Reports a rollback for as long as the stored spec asks for the rejected settings. */
+  /** Reports a rollback for as long as the stored spec still contains the settings that failed. */
   async waiting(): Promise<Waiting[]> {
     const trial = await this.host.store.trial();
     if (trial?.why === undefined || sameSettings(trial.good, (await this.host.store.spec())!.etcd)) return [];
@@ -87,7 +90,8 @@ async function serves(
   try {
     await proveWrite(own.admin, spec.node);
     if (!lowersQuota) return true;
-    // etcd raises the alarm asynchronously, after it has rejected the write.
+    // Check the database size as well as the alarms, because etcd raises NOSPACE only some time after rejecting a
+    // write.
     return (
       (own.status?.dbSizeBytes ?? 0) < effectiveQuota(spec.etcd) && (await own.admin.alarms()).length === 0
     );

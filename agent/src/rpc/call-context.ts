@@ -10,7 +10,7 @@ import type { SnapshotSchedule } from '../snapshots/schedule.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import type { Caller } from './listener.js';
 
-/** Created once per connection. */
+/** The caller and the agent components available to a handler. One context is created per connection. */
 export interface CallContext {
   readonly host: AgentHost;
   readonly self: AgentSelf;
@@ -20,7 +20,7 @@ export interface CallContext {
   readonly installer: Installer;
   readonly snapshots: Snapshots;
   readonly schedule: SnapshotSchedule;
-  /** `reconciler.mutex` serializes all changes, including those made by the loops. */
+  /** The agent's background loops. Handlers use `reconciler.mutex` to serialize their changes with those of the loops. */
   readonly reconciler: Reconciler;
   /** Notifies the loops and the listener that the spec has changed. */
   readonly onSpec: (spec: MemberSpec) => void;

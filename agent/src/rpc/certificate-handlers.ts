@@ -1,4 +1,4 @@
-/** Rehearses, installs and verifies the certificates of this node's member. */
+/** RPC handlers that test, install and verify this node's etcd certificates. */
 import { handshakeError, observeUntil, requestRejection } from '@etcd-agent/platform';
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
@@ -20,7 +20,10 @@ type Methods = Pick<
 >;
 
 const connectMsMax = 5_000;
-/** A failure must repeat before it counts, because etcd may have crashed and be starting. */
+/**
+ * How long to retry connecting with new certificates before reporting a failure, in case etcd is restarting after a
+ * crash.
+ */
 const verifyMsMax = 6_000;
 
 export const certificateHandlers: Handlers<Methods, CallContext> = {
@@ -75,7 +78,8 @@ async function install({ host, reconciler }: CallContext, issued: IssuedCertific
   await installCertificates(host, issued);
   host.log.info(fingerprints(issued), 'certificates installed');
   const spec = await effectiveSpec(host);
-  // etcd reads its CAs only at startup, and rejects every new connection once they have expired.
+  // Restart etcd if a CA that it loaded has expired. It reads CAs only at startup, so it would keep rejecting new
+  // connections.
   if (
     (await hasLoadedCaExpired(host)) &&
     spec !== undefined &&
@@ -90,7 +94,10 @@ async function install({ host, reconciler }: CallContext, issued: IssuedCertific
   }
 }
 
-/** Connects to the member as the agent, as etcd's JSON gateway and as a peer, with the installed certificates. */
+/**
+ * Connects to the local etcd with the agent's client certificate, the server certificate (as etcd's JSON gateway does)
+ * and the peer certificate. Returns the first failure, if any.
+ */
 async function connectionProblem(host: AgentHost): Promise<string | undefined> {
   const [spec, pems, client] = await Promise.all([
     effectiveSpec(host),

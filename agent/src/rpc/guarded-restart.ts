@@ -22,7 +22,7 @@ type RestartRequest = z.infer<AgentMethods['etcd.restart']['params']>;
 /** Time allowed for sending the response before a reboot. */
 const answeredMs = 500;
 
-/** The caller must hold the agent's mutex. */
+/** Restarts etcd or reboots the host if all safety checks pass. The caller must hold the agent's mutex. */
 export async function guardedRestart(
   host: AgentHost,
   reconciler: Reconciler,
@@ -127,7 +127,7 @@ async function judge(
         ? 'etcd is responding'
         : 'etcd is not responding; the agent will try to recover it automatically',
     ),
-    // Without a WAL, etcd could not start again after being stopped.
+    // Require a WAL, because without one etcd could not start again after being stopped.
     guard('data', data.wal.kind === 'present', walWords[data.wal.kind]),
     guard(
       'version',
@@ -135,10 +135,10 @@ async function judge(
       objection ?? "the installed etcd version is compatible with this member's data",
     ),
   ];
-  // If the member has recovered since the request, the normal guards apply.
+  // Treat the restart as a repair, with relaxed guards, only if the member is still unhealthy.
   const isRepair = repair === true && !('healthy' in own && own.healthy);
-  // Skip the lock if the member is stopped or the cluster has no quorum. An unresponsive member does not qualify,
-  // because it may still be voting.
+  // A repair skips the lock if etcd is stopped, or if the cluster lacks quorum or has fewer than three members. Being
+  // unresponsive is not enough, because the member may still be voting.
   if (isRepair && (!isEtcdRunning(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
     return { ...seen, voters: undefined, guards };
   if (cluster.kind === 'unknown')
@@ -147,7 +147,7 @@ async function judge(
   const { n, healthy } = countsWithout(cluster, undefined);
   if (stopsService === true && n < 3) {
     const all = guard('quorum', healthy === n, `${healthy} of ${n} voters healthy, all needed`);
-    // In a single-member cluster, the lock is stored on the member being restarted.
+    // In a single-member cluster, the lock has to be acquired through the member being restarted.
     const voters = healthyVotersExcept(observation.endpoints, cluster.members, n === 1 ? undefined : id);
     return { ...seen, voters, guards: [...guards, all] };
   }

@@ -99,7 +99,8 @@ const answers: Handlers<AgentMethods, CallContext> = {
     mutex.run(async () => {
       const isFirst = (await host.store.spec()) === undefined;
       const changed = await applySpec(host, identity, spec);
-      // On a reinstalled host, healing starts etcd instead of the coordinator.
+      // Suspend healing while the coordinator starts a new member, except on a reinstalled host, where healing starts
+      // etcd.
       if (isFirst && spec.replaces === undefined) onFirstStart();
       onSpec(spec);
       return { changed };
@@ -174,7 +175,8 @@ export async function applySpec(
       `configuration generation ${spec.generation} was already applied with different content`,
     );
   }
-  // If the operator replaced the stored cluster with this one, the operation or a repair will move the old data aside.
+  // Reject a spec from a different bootstrap while the old data is still in place. The exception is a cluster that
+  // replaces the old one, as in a restore, because the old data is then moved aside later.
   const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
   if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isFormer !== true) {
     const record = await host.store.dataDirRecord();
@@ -202,7 +204,7 @@ export async function applySpec(
   return !same || confChanged || unit.changed;
 }
 
-/** Combines the wait reasons from both loops. */
+/** Returns the reasons why the local file loop and the healing loop are waiting. */
 function waitingOf({ waiting, healer }: Reconciler): readonly Waiting[] {
   return [...waiting(), ...(healer.lastAssessment()?.plan.waiting ?? [])];
 }

@@ -13,8 +13,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { recordRefusal } from './refusals.js';
 
 /**
- * etcd rejects membership changes with "unhealthy cluster" for 5 s after a voter reconnects, for example after a
- * repair. Retry for slightly longer than that.
+ * How long to retry a removal. It exceeds the 5 s for which etcd rejects membership changes with "unhealthy cluster"
+ * after a voter reconnects.
  */
 const unsettledMsMax = 8_000;
 const againMs = 500;
@@ -30,7 +30,10 @@ export interface RemovalResult {
   readonly removed: boolean;
 }
 
-/** Throws a `Fault` if the cluster state is unknown or the member does not exist. */
+/**
+ * Removes a member if the safety checks pass. Throws a `Fault` if the cluster state is unknown or the member does not
+ * exist.
+ */
 export async function removeMember(
   removal: Removal,
   host: AgentHost,
@@ -98,7 +101,10 @@ async function judge(id: MemberId, healer: Healer): Promise<Judgement> {
   return { kind: 'listed', node: spec.node, voters, guards: [guardRemoval(cluster, id)], atMs, handOver };
 }
 
-/** Unlike a repair, an operator may shrink two healthy voters to one: both commit the removal. */
+/**
+ * Checks that the removal preserves quorum. Unlike an automatic repair, it allows going from two voters to one,
+ * provided that both are healthy and can commit the removal.
+ */
 function guardRemoval(cluster: KnownClusterFacts, id: MemberId): GuardView {
   const { n, healthy } = countsWithout(cluster, undefined);
   return n === 2
@@ -106,7 +112,7 @@ function guardRemoval(cluster: KnownClusterFacts, id: MemberId): GuardView {
     : guardQuorumWithout(cluster, id);
 }
 
-/** `unsettled` means that the failure is transient and should clear within seconds. */
+/** The result of one removal attempt. `unsettled` marks a transient failure that should clear within seconds. */
 type Try = RemovalResult & { readonly unsettled: boolean };
 
 /** Acquires the lock, re-evaluates the guards and removes the member. */
@@ -122,7 +128,7 @@ async function removeOnce(
     unsettled: true,
   });
   let end: Try = { guards, removed: false, unsettled: false };
-  // Make the owner unique, because the same operator may send concurrent requests.
+  // Use a unique lock owner, because the same operator may send concurrent requests.
   const owner = `${node} for ${by} (${chance.uuid().slice(0, 8)})`;
   const locked = await underLock(membershipLock, clock, voters, owner, async () => {
     const again = await judge(id, healer);
@@ -142,9 +148,10 @@ async function send(
   if (failing(guards).length > 0) return { guards, removed: false, unsettled: false };
   let old: string | undefined;
   try {
-    // A leader that exits on its own removal may do so before the only other voter learns of the commit.
+    // Transfer leadership first. A removed leader could exit before the only other voter learns that the removal was
+    // committed.
     await judged.handOver?.();
-    // Check freshness before trying each voter, because the agent may have been suspended between attempts.
+    // Before each attempt, check that the observation is still fresh, in case the agent was suspended.
     await tryEachVoter(voters, async (admin) => {
       old = healer.whyOld(judged);
       if (old === undefined) await admin.memberRemove(id);

@@ -1,4 +1,4 @@
-/** The methods that read and extend the node's revocation lists. */
+/** RPC handlers that read and extend the node's certificate revocation lists. */
 import type { AgentMethods, Handlers, Revocations } from '@etcd-agent/protocol';
 import { effectiveSpec } from '../member/effective-spec.js';
 import { installConf, viewConf } from '../member/etcd-files.js';
@@ -24,7 +24,7 @@ function revoke(added: Revocations, { host, reconciler: { mutex } }: CallContext
     const hadLists = await hasRevocationLists(host);
     await extendRevocationLists(host, added);
     if (hadLists) return {};
-    // An etcd that started without lists now has a pending restart.
+    // Add the newly created revocation lists to etcd.conf. They take effect when etcd next restarts.
     const [spec, conf] = [await effectiveSpec(host), await viewConf(host)];
     if (spec !== undefined && conf.kind === 'present')
       await installConf(host, spec, conf.initialClusterState === 'new' ? 'new' : 'existing');

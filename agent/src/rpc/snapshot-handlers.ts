@@ -19,7 +19,7 @@ export const snapshotHandlers: Handlers<SnapshotMethods, CallContext> = {
   'snapshot.ofOperation': ({ operation }, { snapshots }) => snapshots.snapshotQuarantine(operation),
   'snapshot.read': ({ sha256, offset }, { snapshots }) => snapshots.read(sha256, offset),
   async 'snapshot.forget'({ sha256 }, { host, snapshots }) {
-    // An interrupted restore needs its uploaded snapshot to resume.
+    // Do not delete snapshots during an operation, because an interrupted restore needs its snapshot to resume.
     await refuseDuringOperation(host);
     return snapshots.forget(sha256);
   },

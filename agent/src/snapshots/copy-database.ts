@@ -13,12 +13,15 @@ import { Fault, type StoredSnapshot } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { SnapshotStore } from './snapshot-store.js';
 
-/** etcd replays its WAL after starting, which takes a few seconds unless the WAL is very large. */
+/** Maximum number of copy attempts. Retries give a newly started etcd a few seconds to finish replaying its WAL. */
 const triesMax = 5;
 const againMs = 1_000;
 const chunkBytes = 1024 * 1024;
 
-/** Throws a `busy` Fault if the database keeps changing, or a `failed` Fault if it is corrupt. */
+/**
+ * Copies the database into the snapshot store. Throws a `busy` Fault if it keeps changing, or a `failed` Fault if it is
+ * corrupt.
+ */
 export async function copyDatabase(
   host: Pick<AgentHost, 'files' | 'clock'>,
   store: SnapshotStore,

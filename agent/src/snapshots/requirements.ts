@@ -9,7 +9,10 @@ import { findRestoreProgram } from './restore-program.js';
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
-/** Throws a Fault with a suggested fix. Call this before transferring a large file. */
+/**
+ * Throws a Fault with a suggested fix if this host cannot restore snapshots in `directory`. Call it before transferring
+ * a large file.
+ */
 export async function assertRestorable(host: Where, directory: string): Promise<void> {
   const closed = await explainInaccessible(directory, 'snapshots: { dir }');
   if (closed !== undefined) throw new Fault('failed', closed.why, closed.next);
@@ -17,8 +20,8 @@ export async function assertRestorable(host: Where, directory: string): Promise<
 }
 
 /**
- * Runs the check during preflight, before the first snapshot is due. `dir` comes from the topology and defaults to the
- * agent's snapshot directory.
+ * Checks during preflight that this host can store and restore snapshots. `dir` comes from the topology and defaults to
+ * the agent's snapshot directory.
  */
 export async function snapshotFacts(
   host: Where,

@@ -9,9 +9,9 @@ import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdFacts } from '../member/etcd-program.js';
 
-/** Allows for a slow disk with a cold page cache. */
+/** Timeout for the tool's `version` command, long enough for a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
-/** etcdctl 3.3 needs ETCDCTL_API=3 for the `snapshot` command. Later versions and etcdutl ignore it. */
+/** Environment for the restore tool. etcdctl 3.3 needs ETCDCTL_API=3 for its `snapshot` command. */
 export const restoreEnvironment = { ...plainEnvironment, ETCDCTL_API: '3' };
 
 export interface RestoreProgram {
@@ -22,7 +22,10 @@ export interface RestoreProgram {
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
-/** Searches etcd's directory, then the default PATH. Throws a Fault with a suggested fix if no matching tool is found. */
+/**
+ * Finds a restore tool that matches the etcd version, in etcd's directory or on the default PATH. Throws a Fault with a
+ * suggested fix if there is none.
+ */
 export async function findRestoreProgram(host: Where): Promise<RestoreProgram> {
   const etcd = await etcdFacts(host);
   const version = etcd.kind === 'found' ? parseEtcdVersion(etcd.version) : undefined;

@@ -17,7 +17,7 @@ import { findRestoreProgram, restoreEnvironment } from './restore-program.js';
 /** Slowest tolerated write speed. The timeout is `restoreMsMin` plus the time to write the snapshot at this speed. */
 const bytesPerMsMin = 2_000;
 const restoreMsMin = 60_000;
-/** etcd preallocates the first WAL segment. `spareBytes` stays free for other users of the disk. */
+/** Disk space needed in addition to the database: one preallocated WAL segment, plus headroom for other programs. */
 const walBytes = 64 * 1024 ** 2;
 const spareBytes = 64 * 1024 ** 2;
 
@@ -40,7 +40,10 @@ export interface RestoreRequest {
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
-/** Throws a Fault if the file cannot be restored or there is not enough disk space. `dataDir` is not created on failure. */
+/**
+ * Restores a snapshot file into a new data directory. Throws a Fault, without creating the directory, if the restore
+ * fails or there is not enough disk space.
+ */
 export async function restoreSnapshot(host: Where, order: RestoreRequest): Promise<void> {
   const { files } = host;
   const program = await findRestoreProgram(host);
@@ -69,7 +72,10 @@ export async function restoreSnapshot(host: Where, order: RestoreRequest): Promi
   }
 }
 
-/** An invalid file is `refused`, because it would fail on every host. A full or slow disk is specific to this host. */
+/**
+ * Converts a restore failure to a Fault. The kind is `refused` for an invalid file, which would fail on every host, and
+ * `failed` for a local problem such as a full or slow disk.
+ */
 function restoreFault({ file }: RestoreRequest, program: string, result: ProgramResult): Fault {
   const ofFile = result.kind === 'exited' && !/no space left|input\/output error/i.test(result.stderr);
   return new Fault(

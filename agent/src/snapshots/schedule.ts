@@ -91,9 +91,10 @@ export class SnapshotSchedule {
       return;
     }
     try {
-      // If etcd rejects the write for the lock, only the ranking prevents concurrent snapshots.
+      // If etcd is rejecting writes, this runs without the lock, and only the agents' staggered delays prevent
+      // concurrent snapshots.
       const locked = await underLock(snapshotLock, this.host.clock, [own], spec.node, async () => {
-        // Another agent may have completed a snapshot in the meantime.
+        // Decide again under the lock, because another agent may have taken a snapshot in the meantime.
         const again = await this.healer.assess();
         const decided = again === undefined ? undefined : await this.decide(policy, again);
         if (decided?.kind === 'take') await this.take(spec, policy, decided.why);
@@ -187,7 +188,10 @@ export class SnapshotSchedule {
     return all.filter(({ origin }) => origin === 'scheduled');
   }
 
-  /** Records an event for a notable wait, without repeating it while the reason stays the same. */
+  /**
+   * Records an event if a snapshot is delayed for a reason that needs the operator's attention. The event is not
+   * repeated while the reason stays the same.
+   */
   private async reportDecision(decision: SnapshotDecision): Promise<void> {
     this.activity = decision.why;
     const told = decision.kind === 'wait' && decision.notable ? decision.why.replace(/\d+/g, '#') : '';

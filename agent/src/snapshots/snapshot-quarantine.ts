@@ -22,7 +22,10 @@ const chunkBytes = 1024 * 1024;
 /** Space for the first segment of a new WAL, plus headroom for other users of the disk. */
 const spareBytes = 128 * 1024 ** 2;
 
-/** `aside` is the quarantined data directory. On failure, throws a Fault and leaves no temporary files behind. */
+/**
+ * Creates a snapshot from the quarantined data directory `aside`. On failure, throws a Fault and leaves no temporary
+ * files behind.
+ */
 export async function snapshotQuarantine(
   host: AgentHost,
   store: SnapshotStore,
@@ -64,7 +67,7 @@ export async function snapshotQuarantine(
   }
 }
 
-/** Dereferences symlinks, because the WAL may be linked to a separate disk and writes to the copy must not reach it. */
+/** Copies a member's data. Symlinks are dereferenced, so that writes to the copy cannot modify a symlinked original WAL. */
 export function copyMember(from: string, to: string): Promise<void> {
   // Use reflinks if the file system supports them.
   const mode = constants.COPYFILE_FICLONE;
@@ -95,7 +98,7 @@ async function commitAll(files: Files, walDir: string): Promise<void> {
   }
 }
 
-/** Requires enough space for both the copy and its snapshot. */
+/** Throws unless there is enough disk space for both a copy of the member's data and its snapshot. */
 async function assertFreeSpace(files: Files, member: string, directory: string): Promise<void> {
   let copied = 0;
   for (const part of ['snap', 'wal'])

@@ -103,7 +103,7 @@ export class SnapshotStore {
     return verified;
   }
 
-  /** Removes the snapshot file first, because leftover metadata is never listed. */
+  /** Deletes a snapshot and then its metadata. In this order, an interruption leaves only harmless metadata behind. */
   async remove(snapshot: StoredSnapshot): Promise<void> {
     await this.files.remove(this.pathOf(snapshot));
     await this.files.remove(this.metadataPath(snapshot.name));

@@ -68,7 +68,7 @@ export class Snapshots {
     return this.task.run('verifying a snapshot', async () => {
       const known = await store.find(sha256);
       const snapshot = known ?? (await this.acceptUpload(store, sha256));
-      // A stored snapshot may have been corrupted since it was added.
+      // Verify a stored snapshot again, because it may have been corrupted since it was added.
       if (known !== undefined) await store.verify(store.pathOf(known), sha256);
       return trial ? this.testRestore(store, snapshot, etcdBinary) : snapshot;
     });
@@ -133,7 +133,7 @@ export class Snapshots {
     await restoreSnapshot(this.host, { ...order, file, checksum: snapshot.seal });
   }
 
-  /** Called by the scheduler; see `takeScheduledSnapshot`. */
+  /** Takes and verifies a scheduled snapshot; see `takeScheduledSnapshot`. */
   async takeScheduled(spec: MemberSpec): Promise<StoredSnapshot> {
     const store = await this.store();
     return this.task.run('taking a snapshot', () => takeScheduledSnapshot(this.host, store, spec));
@@ -148,7 +148,10 @@ export class Snapshots {
     return this.host.files.freeBytes((await this.store()).directory);
   }
 
-  /** Uses the directory set in the topology, which defaults to a subdirectory of the state directory. */
+  /**
+   * Returns the snapshot store. Its directory is set in the topology, and defaults to a subdirectory of the state
+   * directory.
+   */
   async store(): Promise<SnapshotStore> {
     const { store, files, paths } = this.host;
     const dir = (await store.spec())?.snapshots?.dir;

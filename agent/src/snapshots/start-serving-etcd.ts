@@ -11,13 +11,13 @@ import {
   type TemporaryEtcdOptions,
 } from './temporary-etcd.js';
 
-/** Long enough to load an 8 GB database from a slow disk. */
+/** Startup timeout, long enough to load an 8 GB database from a slow disk. */
 const startMsMax = 5 * 60_000;
 const pollMs = 50;
-/** Another program can take a free port before etcd binds it. */
+/** Maximum number of start attempts. Retries are needed because another program can take a port before etcd binds it. */
 const startsMax = 3;
 
-/** If etcd cannot serve the data, kills the process and throws a Fault. */
+/** Starts a temporary etcd and waits for it to serve reads. If it does not, kills the process and throws a Fault. */
 export async function startServingEtcd(
   host: Pick<AgentHost, 'clock'>,
   place: TemporaryEtcdOptions,
@@ -39,7 +39,7 @@ export async function startServingEtcd(
   }
 }
 
-/** Returns undefined once etcd responds, or the reason for the failure. */
+/** Waits for etcd to serve a read. Returns undefined on success, or the reason if etcd exits or times out. */
 async function waitUntilServing(
   { clock }: Pick<AgentHost, 'clock'>,
   etcd: TemporaryEtcd,

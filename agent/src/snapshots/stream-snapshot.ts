@@ -5,7 +5,7 @@ import { grpcStream, PartialFile } from '@etcd-agent/platform';
 const stallMsMax = 30_000;
 const callMsMax = 10_000;
 
-/** The file is synced on success and removed on failure. */
+/** Downloads a snapshot to the file `part`, which is synced on success and removed on failure. */
 export async function streamSnapshot(
   connection: Omit<EtcdConnection, 'deadlineMs'>,
   part: string,

@@ -15,11 +15,14 @@ import {
 } from '@etcd-agent/platform';
 
 const key = { algo: 'ecdsa', size: 256 } as const;
-/** Only the temporary etcd trusts this CA, so a long lifetime is harmless and tolerates a clock step. */
+/**
+ * Certificate lifetime. It is very long to tolerate clock jumps, which is safe because only the temporary etcd trusts
+ * the CA.
+ */
 const expiry = '850000h';
 /**
- * etcd takes the user name from the certificate's CN. If authentication is enabled, `root` always exists and has full
- * access.
+ * The certificate's CN, which etcd uses as the user name. If authentication is enabled, `root` always exists and has
+ * full access.
  */
 const user = 'root';
 
@@ -114,7 +117,7 @@ async function kill(child: ChildProcess): Promise<void> {
   await closed;
 }
 
-/** Uses only flags that all versions since 3.3 support. */
+/** Builds the etcd command line, using only flags that all versions since 3.3 support. */
 function argumentsOf(place: TemporaryEtcdOptions, client: string, peer: string): string[] {
   const paper = (name: string) => join(place.directory, `${name}.pem`);
   const papers = (prefix: string) => [

@@ -14,10 +14,13 @@ import { createCredentials, type TemporaryCredentials, type TemporaryEtcd } from
 
 const callMsMax = 30_000;
 const pollMs = 50;
-/** Far above etcd's recommended maximum of 8 GiB, because an exceeded quota raises an alarm even if we only read. */
+/**
+ * Database quota for the temporary etcd. It is far above the recommended 8 GiB maximum, so that no snapshot triggers a
+ * NOSPACE alarm.
+ */
 export const quotaBytes = 64 * 1024 ** 3;
 const name = 'trial';
-/** A placeholder. etcd listens on a different port, and there are no peers to connect to this URL. */
+/** Placeholder peer URL for the restored member. It is never used, because the member has no peers. */
 const peerURL = 'https://127.0.0.1:2380';
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files' | 'clock' | 'chance' | 'log'>;
@@ -30,8 +33,8 @@ export interface TestRestoreRequest {
 }
 
 /**
- * Returns a summary of the snapshot's contents. Throws a Fault if the snapshot is unusable or cannot be tested on this
- * host.
+ * Runs a test restore and returns a summary of the snapshot's contents. Throws a Fault if the snapshot is unusable or
+ * cannot be tested on this host.
  */
 export async function testRestore(
   host: Where,

@@ -5,9 +5,12 @@
 import type { Clock, Logger, Notify } from '@etcd-agent/platform';
 import { findStall, type LoopHeartbeat, type Stall } from './stalled-loops.js';
 
-/** Maximum interval between heartbeat checks. Most checks send nothing. */
+/** Maximum interval between checks of the loop heartbeats. */
 const checkMsMax = 1_000;
-/** Each ping spawns a process, which costs about 10 ms of CPU time. */
+/**
+ * Number of pings per watchdog period. It is low because each ping spawns a process, which costs about 10 ms of CPU
+ * time.
+ */
 const pingsPerWatchdog = 3;
 /**
  * Time limit for one loop iteration, in watchdog periods. It must exceed the sum of all timeouts in an iteration, the
@@ -15,17 +18,20 @@ const pingsPerWatchdog = 3;
  */
 const watchdogsPerHeartbeat = 3;
 /**
- * Consecutive late checks required to report a stall. A clock jump after the machine is suspended briefly makes every
- * loop appear late.
+ * Number of consecutive checks that must find an overdue heartbeat before a stall is reported. One is not enough,
+ * because every heartbeat briefly appears overdue after the machine resumes from suspend.
  */
 const lateChecksMin = 5;
-/** Period to use if the watchdog is disabled. Pings still refresh the status line and resend a lost READY. */
+/**
+ * Fallback watchdog period if the watchdog is disabled. Pings are still needed to refresh the status line and resend
+ * READY.
+ */
 const unwatchedMs = 90_000;
 /** Minimum interval between status line updates. */
 const statusMs = 3_000;
 /**
- * systemd 239 drops a message if its sender exits before it is processed, so the first pings are sent in quick
- * succession.
+ * Number of initial pings to send in quick succession, because systemd 239 can drop a message whose sender has already
+ * exited.
  */
 const earlyPings = 3;
 

@@ -8,7 +8,7 @@ export interface LoopHeartbeat {
 
 export type Stall =
   | { readonly kind: 'none' }
-  /** Blocked in the kernel. A restart would not help, because the new process would block too. */
+  /** A loop is blocked on disk I/O. Restarting the agent would not help, because the new process would block too. */
   | { readonly kind: 'waitsForDisk'; readonly why: string }
   /** Stalled with no known cause. */
   | { readonly kind: 'hangs'; readonly why: string };

@@ -13,7 +13,7 @@ export function accessDenied({ access, me }: ObservedState): HealOutcome {
   return report(
     'accessDenied',
     `${refusal(access)}; members cannot be repaired, added, promoted or removed until that user has the root role`,
-    // Used for the coordinator's advice. Passwordless users require etcd 3.4 or later.
+    // The coordinator uses these values to suggest a fix. Like learners, passwordless users require etcd 3.4 or later.
     { user: access.user, passwordless: me.learners },
   );
 }
@@ -24,7 +24,7 @@ export function guardAccess({ access }: Pick<ObservedState, 'access'>): Guard {
     : { guard: 'access', ok: false, reason: refusal(access) };
 }
 
-/** Steps that require the root role, plus `stopVoter`, which only prepares for them. */
+/** Steps that require the root role. `stopVoter` is included because it is pointless without the steps that follow. */
 const needRoot: readonly HealStep['kind'][] = [
   'stopVoter',
   'removeMember',

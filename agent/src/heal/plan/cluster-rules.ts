@@ -6,7 +6,7 @@ import { guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
-/** Preconditions: a CORRUPT alarm is active, all voters have the same hash, and this node is the first healthy voter. */
+/** Disarms a CORRUPT alarm once all voters have the same hash. Only the first healthy voter's agent does this. */
 export function disarmCorrupt(observed: ObservedState): HealOutcome {
   const { cluster, hashes } = observed;
   if (cluster.kind === 'unknown') return nothing;
@@ -22,8 +22,8 @@ export function disarmCorrupt(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Preconditions: the entry is a learner or unstarted, its node has been unreachable for `orphanMs`, and removing it
- * preserves quorum.
+ * Removes a learner or unstarted member whose node has been unreachable for `orphanMs`, provided that quorum is
+ * preserved.
  */
 export function removeOrphan(observed: ObservedState): HealOutcome {
   const { cluster, durations, policy } = observed;
@@ -43,7 +43,10 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
     : report('removeOrphan', `${what}; ${guard.reason}`, { silentMs });
 }
 
-/** Selects one agent for cluster-wide steps: the first healthy voter by name whose agent is reachable and not paused. */
+/**
+ * Whether this agent is responsible for cluster-wide steps. That role goes to the first healthy voter, in name order,
+ * whose agent is reachable and not paused.
+ */
 function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
   if (cluster.kind === 'unknown') return false;
   const acting = [
@@ -61,7 +64,7 @@ function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
 export function quorumLost(observed: ObservedState): HealOutcome {
   const { access, cluster, data } = observed;
   if (cluster.kind === 'known' || !data.begun) return nothing;
-  // Some versions, such as etcd 3.5.30, deny status requests. A successful linearizable read still proves quorum.
+  // A successful linearizable read proves quorum, even if etcd denies status requests (as 3.5.30 does).
   if (access.kind === 'refused' && (cluster.reading ?? 0) > 0) return nothing;
   return report(
     'quorumLost',

@@ -55,12 +55,12 @@ export function unreachableQuorumPeers({
   return silent.length > 0 && silent.length + 1 >= quorum(others.length + 1) ? silent : [];
 }
 
-/** Excludes permanently removed nodes, which cannot be part of a quorum. */
+/** Returns the peers that can be part of a quorum, which excludes permanently removed nodes. */
 function wanted({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
   return peers.filter(({ node }) => !me.unwanted.includes(node));
 }
 
-/** etcd rejects all writes while a CORRUPT alarm is active. */
+/** Whether a CORRUPT alarm is active, in which case etcd rejects all writes. */
 export function hasCorruptAlarm(cluster: ObservedState['cluster']): boolean {
   return cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === 'CORRUPT');
 }
@@ -79,7 +79,7 @@ export function previousClusterReason({ data, me }: Pick<ObservedState, 'data' |
   return `the WAL belongs to cluster ${former}, which an operator has replaced with cluster ${me.clusterId}`;
 }
 
-/** A clean stop is assumed to be intentional. */
+/** Whether etcd was stopped manually. Any clean stop is assumed to be manual. */
 export function stoppedByHand({ service }: Pick<ObservedState, 'service'>): boolean {
   return service.kind === 'inactive' && service.stoppedCleanly;
 }
@@ -99,8 +99,8 @@ export function isStopped({ service }: Pick<ObservedState, 'service'>): boolean 
 }
 
 /**
- * Whether the WAL has disappeared. Deleted files that etcd still has open do not count, because they are lost when it
- * exits.
+ * Whether the WAL has disappeared from the data directory. This is true even if etcd still has the deleted files open,
+ * because they are lost when it exits.
  */
 function dataIsGone({ data }: Pick<ObservedState, 'data'>): boolean {
   return data.begun && data.kind !== 'unknown' && data.wal.kind === 'none';
@@ -112,8 +112,8 @@ export function myId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId
 }
 
 /**
- * Whether this member is missing from the linearizable lists of two other endpoints, or of the only other voter. The
- * local etcd's list is not evidence, because a removed member may have a stale view.
+ * Whether this member has been removed from the cluster. Two other endpoints (or the only other voter) must confirm the
+ * removal, because the local etcd's member list may be stale.
  */
 function isRemoved({ cluster, data, me, journal }: Seen): boolean {
   if (journal !== undefined || cluster.kind === 'unknown' || !data.begun) return false;

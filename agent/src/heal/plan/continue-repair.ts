@@ -35,18 +35,18 @@ const blockedMsMax = 10_000;
 const electionMsMax = 3_000;
 /** How long to attempt a leadership transfer before stopping the member anyway. */
 const leadingMsMax = 5_000;
-/** A new member normally writes its WAL within a second. After this long, it is considered hung. */
+/** How long a new member may take to write its WAL before it is considered hung. It normally takes under a second. */
 const walMsMax = 60_000;
-/**
- * Grace period for a joining member to respond once its name is in its database. Normally it is already serving by
- * then.
- */
+/** How long to wait for a joining member to respond after its name appears in its database, before restarting it. */
 const nameMsMax = 200;
 /** Initial delay before adding the member again. It doubles after each failed join. */
 const retryMsFirst = 5_000;
 const retryMsMax = 300_000;
 
-/** Restores the files that etcd needs to start. The `restoreFiles` rule is not evaluated during a repair. */
+/**
+ * Restores the files that etcd needs to start. This stands in for the `restoreFiles` rule, which is skipped during a
+ * repair.
+ */
 function restoreBefore(observed: ObservedState, journal: Journal): HealOutcome | undefined {
   const { files } = observed;
   if (files.kind !== 'damaged' || isEtcdRunning(observed)) return undefined;
@@ -122,7 +122,8 @@ function beforeRemoval(
   const serves = own.kind === 'answers' && own.memberId === oldId && own.healthy;
   if (journal.rule === 'rejoinCorrupt' && serves)
     return act(journal, { kind: 'abandonRepair' }, 'etcd is serving requests again with its existing data');
-  // Cached denials expire, so continuing the repair would stop this member repeatedly.
+  // Abandon the repair if etcd denied the removal. Otherwise, the member would be stopped again each time the cached
+  // denial expires.
   if (journal.stage === 'removing' && serves && access.kind === 'refused')
     return act(journal, { kind: 'abandonRepair' }, guardAccess(observed).reason);
   if (journal.rule === 'rejoinHashDiffers' && observed.hashes.kind === 'equal')
@@ -139,13 +140,13 @@ function beforeRemoval(
   ];
   const failed = failing(stopping);
   if (failed.length > 0) {
-    // If this repair stopped the member, bringing it back now takes priority over the repair.
+    // The repair is blocked, so start the member again if it was stopped and its data is still usable.
     return mayServe(observed, journal)
       ? startAgain(observed, journal)
       : block(`resumeRepair/${causeOf(failed, observed)}`, formatGuardReasons(failed), {}, true);
   }
   const leads = own.kind === 'answers' && own.leader === own.memberId;
-  // Skip members that are also about to be replaced, since they would transfer leadership back.
+  // Do not transfer leadership to a member that is also about to be replaced, since it would transfer it back.
   const leaving = observed.peers.flatMap((peer) =>
     peer.kind === 'up' && peer.view.intent !== 'none' ? [peer.node] : [],
   );
@@ -325,11 +326,13 @@ function afterAdd(
 }
 
 /**
+ * Returns a reason to restart a joining member whose startup is delayed, or undefined if no restart is needed.
+ *
  * etcd starts serving clients once it applies the raft entry that publishes its name. If that entry arrives inside a
  * snapshot, etcd retries only after 5 s plus two election timeouts. A restart makes it retry immediately.
  *
- * Preconditions: the member has the complete snapshot, has never responded (otherwise it is just busy) and has not been
- * restarted for this reason before. The other voters have quorum without it.
+ * The member is restarted at most once, and only if it has the complete snapshot, has never responded, and is not
+ * needed for quorum.
  */
 function startsLate(
   { durations, service }: ObservedState,
@@ -343,9 +346,8 @@ function startsLate(
 }
 
 /**
- * Undoes a failed join. Precondition for both the stop and the removal: the other voters have quorum without the new
- * member. If disk space is low, a learner's data is deleted first, while the member list still proves that it is a
- * learner.
+ * Undoes a failed join by stopping and removing the new member, provided that the other voters have quorum without it.
+ * If disk space is low, a learner's data is deleted before the removal, while its role can still be verified.
  */
 function takeBack(
   observed: ObservedState,
@@ -371,8 +373,8 @@ function takeBack(
 }
 
 /**
- * etcd gets its member ID from the first peer that responds, and that peer's list may be stale. Start etcd only when
- * every reachable peer lists the new member and not the old one.
+ * Starts the new member once every reachable peer lists it instead of the old one. Starting earlier is unsafe, because
+ * etcd takes its member ID from the first peer that responds.
  */
 function firstStart(
   observed: ObservedState,
@@ -419,9 +421,9 @@ function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState):
 }
 
 /**
- * Detects that this repair has already stopped the new member to undo its join. The original failure is no longer
- * observable at that point, and the data may be partly deleted. Precondition: the other voters still have quorum
- * without it.
+ * Returns a reason to continue undoing a failed join if the repair has already stopped the new member, since the
+ * original failure is then no longer visible and the data may be partly deleted. The other voters must still have
+ * quorum without the new member.
  */
 function isAbandoned(
   observed: ObservedState,
@@ -446,7 +448,7 @@ function dataOf({ data, me }: ObservedState, id: MemberId): boolean {
 
 /**
  * Whether to start a stopped member with intact data while the repair is blocked, since the cluster may need it for
- * quorum. The delay gives any running election time to finish.
+ * quorum. Returns true only after a delay, so that any running election can finish first.
  */
 function mayServe(observed: ObservedState, journal: Journal): boolean {
   const id = (journal.newId ?? journal.oldId) as MemberId;

@@ -1,4 +1,4 @@
-/** Maps each known exit cause other than data corruption to a wait cause. An operator must resolve these. */
+/** Maps etcd exit causes other than data corruption to the wait causes reported to the operator, who must resolve them. */
 import type { OtherExitCause } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import type { ObservedState } from './observed-state.js';

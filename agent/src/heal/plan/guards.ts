@@ -165,9 +165,9 @@ export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: KnownCl
   );
 }
 
-/** Space for the journal, events and healing state, which are rewritten in full throughout a repair. */
+/** Free space needed for the journal, events and healing state, which are written repeatedly during a repair. */
 const journalBytesMin = 4 * 1024 * 1024;
-/** A new member allocates two WAL segments of 64 MiB each. */
+/** Free space that a new member needs in addition to its database, mainly for two 64 MiB WAL segments. */
 const freeSpaceBytesMin = 160 * 1024 * 1024;
 
 export function guardPause({ pause }: ObservedState): Guard {
@@ -215,11 +215,11 @@ export function guardForecast(
   );
 }
 
-/** Initial cooldown after a repair that did not last. It doubles with each recurrence. */
+/** Initial delay before repairing a member that failed again soon after a repair. It doubles with each recurrence. */
 const coolDownMs = 60_000;
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** Limits repeated repairs. A fault that recurs quickly has a cause that repairing does not fix. */
+/** Limits repeated repairs, because a fault that recurs quickly is unlikely to be fixed by another repair. */
 export function guardFlapping(observed: ObservedState): Guard {
   const { policy, wallMs } = observed;
   const { recent, broken } = pastRepairs(observed);
@@ -243,7 +243,7 @@ export function guardFlapping(observed: ObservedState): Guard {
   );
 }
 
-/** Returns the repairs of the last 24 hours, and how many lasted less than `holdMs`. */
+/** Returns the repairs of the last 24 hours, and how many of them were followed by another failure within `holdMs`. */
 function pastRepairs({ history, policy, wallMs }: ObservedState) {
   // Ignore timestamps in the future, which come from an incorrect clock.
   const recent = history.filter(({ endedMs }) => endedMs <= wallMs && wallMs - endedMs < dayMs);

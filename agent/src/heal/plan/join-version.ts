@@ -2,9 +2,12 @@
 import { compareVersions, type EtcdVersion, isOlderMinor } from '@etcd-agent/etcd';
 
 /**
- * Removing the last member of a minor version raises the cluster version, after which that minor version cannot join. Returns the binary
- * to switch to, or undefined if the installed one can join or the host has no better one. Only a version that a voter runs qualifies:
- * the host also keeps binaries that `upgrade` uploaded and then refused.
+ * Returns the etcd binary that this node must switch to before joining, or undefined if no switch is needed or
+ * possible.
+ *
+ * Removing the last member of an older minor version raises the cluster version, after which the older version cannot
+ * join. Only versions that a voter already runs are considered, because the host also keeps binaries that `upgrade`
+ * uploaded and then rejected.
  */
 export function binaryToJoinWith<Binary extends { readonly version: EtcdVersion }>(
   installed: EtcdVersion,

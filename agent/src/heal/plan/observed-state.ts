@@ -85,16 +85,16 @@ export interface ServiceFacts {
     | 'conditionFailed'
     | 'unknown';
   readonly enabled: 'yes' | 'no' | 'unknown';
-  /** For display only. */
+  /** Human-readable details of the service state, for display only. */
   readonly detail: string;
   readonly stoppedCleanly: boolean;
   /** Uptime, if etcd is running. */
   readonly upMs: number;
   /** Time spent in the current state. */
   readonly forMs: number;
-  /** Consecutive starts by this agent after which etcd did not stay up. */
+  /** Number of consecutive times that this agent started etcd and it failed to stay up. */
   readonly failedStarts: number;
-  /** Number of restarts for unresponsiveness since etcd last responded. */
+  /** Number of times that the agent has restarted a hung etcd since it last responded. */
   readonly vainRestarts: number;
   /** Whether this member has responded at any time since the agent started. */
   readonly hasAnswered: boolean;
@@ -117,14 +117,17 @@ export interface DataFacts {
   readonly begun: boolean;
   /** Like `begun`, but based only on this agent's records. */
   readonly begunHere: boolean;
-  /** Whether etcd was started on this directory, while it was empty, for a cluster that an operator has since replaced. */
+  /** Whether etcd initialized this directory while configured for a cluster that an operator has since replaced. */
   readonly begunForOther: boolean;
   /**
    * The temporary file or announced maintenance that shows etcd is defragmenting or receiving a snapshot. Empty if
    * there is none.
    */
   readonly busy: string;
-  /** Whether a joining member received its name in a snapshot and is waiting for a raft entry that will not arrive. */
+  /**
+   * Whether a joining member is stuck waiting for the raft entry that publishes its name, because it received that
+   * entry as part of a snapshot.
+   */
   readonly nameCame: boolean;
   readonly fileSystem: 'same' | 'other' | 'neverSeen';
 }
@@ -134,7 +137,7 @@ export type DiskCheck =
   | { readonly kind: 'notChecked' }
   | {
       readonly kind: 'checked';
-      /** For a damaged WAL, the last position before the damage. */
+      /** The last WAL position. If the WAL is damaged, this is the last position before the damage. */
       readonly position: Position | undefined;
       readonly damaged?: true;
       readonly why: string;
@@ -153,9 +156,9 @@ export type FilesFacts =
 
 /** The state of the member rows in a local etcd 3.5 database. etcd relies on these rows only after an upgrade to 3.6. */
 export type RowFacts =
-  /** Correct, or not applicable. */
+  /** The member rows are correct, or the check does not apply. */
   | { readonly kind: 'notWrong' }
-  /** The read is retried in the next round. */
+  /** The database could not be read. The check is retried in the next round. */
   | { readonly kind: 'unreadable' }
   | {
       readonly kind: 'wrong';
@@ -163,7 +166,7 @@ export type RowFacts =
       readonly learners: readonly MemberId[];
       /** Removed members that the database still lists. */
       readonly former: readonly MemberId[];
-      /** Whether this etcd version corrects the rows on a member update, and the retry limit has not been reached. */
+      /** Whether the agent can correct the rows. This requires a recent etcd version, and stops at the retry limit. */
       readonly writes: boolean;
     };
 
@@ -197,7 +200,7 @@ export type ClusterFacts =
       readonly kind: 'unknown';
       readonly why: string;
       readonly answering: number;
-      /** Number of endpoints that still served a linearizable read. */
+      /** Number of endpoints that served a linearizable read even though the cluster state is unknown. */
       readonly reading?: number;
     }
   | {
@@ -228,7 +231,7 @@ export type HashFacts =
   | { readonly kind: 'notAsked' }
   | { readonly kind: 'unclear'; readonly why: string }
   | { readonly kind: 'equal'; readonly voters: number }
-  /** A quorum agrees, and the members in `others` differ from it. */
+  /** A quorum of voters has the same hash, but the members in `others` do not. */
   | { readonly kind: 'differ'; readonly others: readonly MemberId[]; readonly agreeing: number };
 
 /** The causes of recent etcd exits, according to its log. */

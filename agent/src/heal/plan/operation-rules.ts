@@ -7,8 +7,8 @@ import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, step } from './step.js';
 
 /**
- * Stops etcd, keeping its data, if a peer reports a newer generation with a different cluster ID. The fence is
- * persisted even if etcd is already stopped, because that peer may become unreachable.
+ * Fences this node if a peer reports a newer spec generation with a different cluster ID: etcd is stopped, but its data
+ * is kept. The fence is persisted even if etcd is already stopped, because that peer may become unreachable.
  */
 export function fence(observed: ObservedState): HealOutcome {
   const { peers, me, fencedBy } = observed;

@@ -16,27 +16,30 @@ import { guardPromote, guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from './step.js';
 
-/** Maximum age of a disk check before a start. */
+/** How long a disk check remains valid for starting etcd. */
 const comparedMsMax = 10_000;
 /**
- * How long to wait for a peer agent if the other members have quorum. It can be short, because they have all committed
- * writes.
+ * How long to wait for a peer agent before starting etcd if the other members have quorum. The wait can be short,
+ * because those members already have every committed write.
  */
 const askMsMax = 5_000;
 /**
- * How long to wait for peer agents if there is no quorum. A member with a stale disk could form a quorum with a lagging
- * member and lose committed writes. Hosts can boot minutes apart after a power failure, but unreachable agents must not
- * keep the cluster down forever.
+ * How long to wait for peer agents before starting etcd if there is no quorum. Without their check, a member with a
+ * stale disk could form a quorum with a lagging member and lose committed writes. The limit allows for hosts that boot
+ * minutes apart after a power failure, without keeping the cluster down forever.
  */
 const unaskedMsMax = 5 * 60_000;
-/** How long to wait for the remaining agents if some respond. The reachable ones may all have missed the latest writes. */
+/**
+ * How long to wait for the remaining agents once some have responded, in case the responding agents all missed the
+ * latest writes.
+ */
 const someUnaskedMsMax = 60_000;
 const backoffMsMax = 60_000;
 /** Above this I/O pressure (in percent), an unresponsive etcd is attributed to the disk. */
 const ioPressureMax = 60;
-/** A killed etcd restarts automatically, so unexplained crashes are reported only if they repeat. */
+/** Number of consecutive unexplained crashes before they are reported. etcd recovers from a single crash automatically. */
 const unknownCrashesMin = 3;
-/** A failed start exits within this time, even on a busy host. */
+/** Uptime after which etcd is assumed to have started successfully, even on a busy host. */
 const crashMsMax = 5_000;
 /** How many times the grace period for a hung etcd can double. One minute grows to about half an hour. */
 const hangDoublingsMax = 5;
@@ -86,7 +89,10 @@ export function wrongAddress(observed: ObservedState): HealOutcome {
   return isEtcdRunning(observed) ? report('wrongAddress', reason) : block('wrongAddress', reason);
 }
 
-/** Preconditions: the agent's copies are complete, and etcd.conf or a PEM file under /etc/etcd differs from them. */
+/**
+ * Restores etcd.conf and the PEM files under /etc/etcd if they differ from the agent's copies, provided that those
+ * copies are complete.
+ */
 export function restoreFiles(observed: ObservedState): HealOutcome {
   const { files } = observed;
   if (files.kind === 'damaged')
@@ -100,8 +106,8 @@ export function restoreFiles(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Preconditions: the WAL belongs to this member, etcd is down with no restart pending, the disk is not behind any
- * recorded position, and enough peers have responded or timed out. A manually stopped service is started after
+ * Starts etcd if it is down with no restart pending. The WAL must belong to this member and must not be behind any
+ * recorded position, and enough peers must have responded or timed out. A manually stopped service is started after
  * `stoppedMs`. A disabled or masked service is never started.
  */
 export function startEtcd(observed: ObservedState): HealOutcome {
@@ -112,7 +118,7 @@ export function startEtcd(observed: ObservedState): HealOutcome {
       ? report('startEtcd/dataDirUnseen', reason)
       : block('startEtcd/dataDirUnseen', reason);
   }
-  // If the WAL header is unreadable, let etcd try it. Its exit message provides the evidence for a repair.
+  // Start etcd even if the WAL header is unreadable, because its exit message shows whether a repair is needed.
   const damaged = data.wal.kind === 'unreadable' && data.begunHere;
   if (!isStopped(observed) || (data.wal.kind !== 'present' && !damaged)) return nothing;
   if (data.wal.kind === 'present' && data.wal.memberId !== observed.me.memberId)
@@ -235,7 +241,7 @@ export function unhang(observed: ObservedState): HealOutcome {
   };
   const waits = (why: string, name: WaitName = 'unhang') =>
     report(name, `etcd is running but has not responded for ${timeText(silentMs)}; ${why}`, evidence);
-  // A restart would not help.
+  // Do not restart etcd if its certificate is unusable, because a restart would not help.
   if (!me.certificate.usable) return waits(me.certificate.why, 'unhang/certificate');
   if (silentMs < policy.hangMs) return waits(`it will be restarted after ${timeText(policy.hangMs)}`);
   if (service.upMs < uptimeMs)
@@ -266,7 +272,7 @@ export function unhang(observed: ObservedState): HealOutcome {
  */
 export function etcdCrashes(observed: ObservedState): HealOutcome {
   const { crashes, exits, own, service } = observed;
-  // etcd survived startup this time and may just be waiting for its peers.
+  // Report nothing if etcd got past startup this time, since it may just be waiting for its peers.
   if (service.kind === 'active' && service.upMs > crashMsMax) return nothing;
   const cause = crashCause(observed);
   if (crashes.inARow === 0 || exits.corruptInARow > 0 || (own.kind === 'answers' && own.healthy))
@@ -281,7 +287,10 @@ export function etcdCrashes(observed: ObservedState): HealOutcome {
   );
 }
 
-/** Provides the log command for the coordinator's advice, which defaults to the systemd journal. */
+/**
+ * Returns the command that shows the etcd log, for use in the coordinator's advice. It is omitted if etcd logs to the
+ * systemd journal.
+ */
 function whereItSays({ service }: ObservedState): Evidence {
   return service.logCommand === undefined ? {} : { log: service.logCommand };
 }

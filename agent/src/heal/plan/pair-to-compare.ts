@@ -5,8 +5,8 @@ import type { ObservedState } from './observed-state.js';
 
 const hourMs = 60 * 60_000;
 /**
- * Delay after a member starts. It is multiplied by this agent's rank, so that agents do not all query that member at
- * once.
+ * Delay before comparing keys with a newly started member. It is multiplied by this node's position in name order, so
+ * that the agents do not all query that member at once.
  */
 const settledMs = 10_000;
 
@@ -16,9 +16,9 @@ export type ComparedMembers = Pick<
 >;
 
 /**
- * Returns the local member and the most recently started peer if a comparison is due: either has started since the last
- * one (`sinceMs` ago), or an hour has passed. Both must run the same version, because even patch releases can hash the
- * same keys differently.
+ * Returns the local member and the most recently started peer if their keys are due to be compared. A comparison is due
+ * hourly, or if either member has started since the last comparison (`sinceMs` ago). Both must run the same version,
+ * because even patch releases can hash the same keys differently.
  */
 export function pairToCompare(
   { access, cluster, own, service, peers, me, journal }: ComparedMembers,

@@ -108,8 +108,8 @@ function intentOf({ journal }: ObservedState, wantsRejoin: boolean): HealPlan['i
 const servesAbandoned = ['fence', 'stopFormer'];
 
 /**
- * The start step and its prerequisites. A newer agent or etcd may need a different etcd.conf, and the member may have
- * been replaced manually.
+ * The steps needed to start etcd. These include adopting a manually replaced member, and rewriting etcd.conf after an
+ * agent or etcd upgrade.
  */
 const startsIt: readonly HealStep['kind'][] = ['adoptMember', 'restoreFiles', 'startEtcd'];
 
@@ -129,7 +129,7 @@ function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutco
       : undefined
     : pause.reason;
   if (why === undefined) return outcome;
-  // A pending etcd.conf update must not hide the reports of later rules.
+  // A deferred etcd.conf update does not block later rules, so that their problems are still reported.
   const say = outcome.step.kind === 'restoreFiles' ? report : block;
   return say(
     `${outcome.rule}/${pause.ok ? 'mode' : 'notPaused'}`,

@@ -13,7 +13,7 @@ import type { PeerView } from '@etcd-agent/protocol';
 import type { Guard } from './guard.js';
 import type { ObservedState, PeerFacts } from './observed-state.js';
 
-/** Listed in order of precedence. */
+/** An agent's announced intent to stop its member. The values are listed in order of precedence. */
 export type Claim = 'ofSilent' | 'ofServing' | 'none';
 const order: readonly Claim[] = ['ofSilent', 'ofServing', 'none'];
 
@@ -23,10 +23,13 @@ export interface OwnClaim {
   readonly forMs: number;
 }
 
-/** Used for operator restarts, which are not announced in advance and therefore yield to every claim. */
+/** The absence of a claim. Operator restarts use it because they are not announced, so they yield to all other agents. */
 export const noClaim: OwnClaim = { claim: 'none', forMs: 0 };
 
-/** Equal to the lock TTL. A step starts within 4.5 s of its observation, and etcd exits within another 2 s. */
+/**
+ * How long a contested claim must be visible before the agent acts on it. This equals the lock TTL, and covers the 4.5
+ * s in which another agent may start a step plus 2 s for its etcd to exit.
+ */
 export const claimMsMin = 10_000;
 
 export function claimOf({ intent, paused, etcd }: Pick<PeerView, 'intent' | 'paused' | 'etcd'>): Claim {
@@ -56,7 +59,7 @@ export function guardPrecedence(
 
 type Heard = Extract<PeerFacts, { kind: 'up' }>;
 
-/** An agent that has just started cannot report its intent until its first observation. */
+/** Whether the peer is reachable and has completed its first observation, without which it cannot report its intent. */
 function hasLooked(peer: PeerFacts): peer is Heard {
   return peer.kind === 'up' && peer.view.bootstrapId !== null;
 }

@@ -22,8 +22,8 @@ export interface RejoinEvidence {
   readonly why: string;
   readonly evidence: Evidence;
   /**
-   * True if a CORRUPT alarm is blocking writes. The lock is unavailable, and the forecast guard is skipped because the
-   * cluster is unusable until it is repaired.
+   * True if a CORRUPT alarm is blocking writes. The repair then runs without the lock and skips `guardForecast`,
+   * because the cluster is unusable until it is repaired.
    */
   readonly alarmed: boolean;
 }
@@ -65,8 +65,8 @@ function rejoinFormer(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Preconditions: etcd was started on an empty directory to join another cluster, but its WAL belongs to the current
- * one. This happens if the peers switch clusters at that moment, leaving etcd with an existing member's ID but none of
+ * Detects that etcd was started on an empty directory to join a different cluster, but joined the current one instead.
+ * This happens if the peers switch clusters during the join, and leaves etcd with an existing member's ID but none of
  * its data.
  */
 function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
@@ -77,8 +77,8 @@ function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
 }
 
 /**
- * Preconditions: the spec names a member for this node to replace, that member is inactive, and etcd has never started
- * on this host.
+ * Detects that this host should replace the member named in its spec. That member must be inactive, and etcd must never
+ * have started on this host.
  */
 function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState): RejoinFinding {
   const id = me.replaces;
@@ -102,7 +102,10 @@ function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState)
   return found(id, `this host replaces member ${id}`, { inactiveMs });
 }
 
-/** Preconditions: the WAL has been missing for `evidenceMs`, and the data directory is still on the same file system. */
+/**
+ * Detects data loss: the WAL has been missing for `evidenceMs`, and the data directory is still on the same file
+ * system.
+ */
 function rejoinDataGone(observed: ObservedState): RejoinFinding {
   const { durations, policy, data, service } = observed;
   const goneMs = durations.dataGone ?? 0;
@@ -128,7 +131,7 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Requires one of the following:
+ * Detects corrupt data. Any one of the following is sufficient evidence:
  * - Three consecutive starts failed with a known corruption error, or one failed with the `tocommit` panic (lost log
  *   entries).
  * - Three starts failed with an unrecognized error, and a scan found corruption.
@@ -164,8 +167,9 @@ function rejoinCorrupt(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Preconditions: etcd is stopped or has just started, its WAL is behind a position that an agent recorded, and the
- * other voters have quorum. Also applies if the WAL belongs to a member that has already been replaced.
+ * Detects a disk that was rolled back to an earlier state. Either the WAL belongs to a member that has already been
+ * replaced, or it is behind a position that an agent recorded. In the second case, etcd must be stopped or newly
+ * started, and the other voters must have quorum.
  */
 function rejoinRolledBack(observed: ObservedState): RejoinFinding {
   const { disk, cluster, data, me } = observed;
@@ -230,8 +234,8 @@ function rejoinBehind(
 }
 
 /**
- * Preconditions: the member has been missing from two other endpoints' linearizable lists for `removedMs`, and the node
- * still belongs in the cluster.
+ * Detects that this member was removed although its node still belongs in the cluster. The member must have been
+ * missing from two other endpoints' linearizable member lists for `removedMs`.
  */
 function rejoinRemoved(observed: ObservedState): RejoinFinding {
   const { durations, policy, me } = observed;
@@ -271,13 +275,14 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
 }
 
 /**
- * Preconditions: a quorum of voters has the same hash, and only this member has differed from it for `evidenceMs`.
- * Hashes are compared continuously during a CORRUPT alarm and periodically otherwise.
+ * Detects that this member's data has diverged: for `evidenceMs`, it has been the only member whose hash differs from
+ * the majority's. Hashes are compared continuously during a CORRUPT alarm and periodically otherwise.
  */
 function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
   const alarmed = hasCorruptAlarm(cluster);
-  // Without an alarm, a full comparison runs only after two members were found to differ.
+  // Without an alarm, even an unclear result implies a mismatch, because all voters are compared only after two of them
+  // were found to differ.
   if (hashes.kind === 'unclear' && !alarmed)
     return report('corruptAlarm', `the data differs between members; ${hashes.why}`);
   if (hashes.kind !== 'differ') return nothing;
@@ -302,7 +307,7 @@ function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   };
 }
 
-/** Precondition: an operator has requested the replacement. */
+/** Triggers a repair if an operator has requested that this member be replaced. */
 function replaceMember(observed: ObservedState): RejoinFinding {
   const { order } = observed;
   if (order === undefined) return nothing;
@@ -318,7 +323,8 @@ function memberToReplace(observed: ObservedState): MemberId | undefined {
   const id = myId(observed);
   const entry = observed.cluster.kind === 'known' ? ownEntry(observed.cluster, observed) : undefined;
   if (entry === undefined || entry.id === id || !entry.started || entry.role === 'learner') return id;
-  // The local etcd is running as that member, so it was replaced manually before the data was lost.
+  // If the local etcd is running under the listed ID, an operator replaced the member manually before the data was
+  // lost.
   if (observed.own.kind === 'answers' && observed.own.memberId === entry.id) return entry.id;
   return (observed.durations[`inactive:${entry.id}`] ?? 0) >= observed.policy.replaceMs
     ? entry.id

@@ -6,13 +6,10 @@
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
-/** Well above the 100 ms that etcd takes to commit a change to its database. */
+/** How long member rows must be incorrect before they are repaired. This is well above etcd's 100 ms commit interval. */
 const wrongMsMin = 3_000;
 
-/**
- * Preconditions: the rows have been incorrect for `wrongMsMin`, and the member to update is a voter in the cluster's
- * member list.
- */
+/** Corrects member rows that have been wrong for `wrongMsMin` by issuing a member update for one of the voters. */
 export function memberRows({ rows, cluster, durations, journal }: ObservedState): HealOutcome {
   if (rows.kind !== 'wrong' || cluster.kind === 'unknown' || journal !== undefined) return nothing;
   if ((durations.rowsWrong ?? 0) < wrongMsMin) return nothing;
@@ -23,7 +20,8 @@ export function memberRows({ rows, cluster, durations, journal }: ObservedState)
   ].join(' and ');
   const why = `this member's database lists ${what}`;
   const evidence = { learners: learners.length, former: former.length };
-  // Any member update also deletes the rows of removed members.
+  // If no voter is mislabeled as a learner, pick any voter, since every update also deletes the rows of removed
+  // members.
   const voter =
     cluster.members.find(({ id, role }) => role === 'voter' && learners.includes(id)) ??
     cluster.members.find(({ role }) => role === 'voter');

@@ -50,7 +50,7 @@ export interface Decision {
 
 export type HealOutcome =
   | ({ readonly kind: 'step' } & Decision)
-  /** `wantsRejoin` is true if there is evidence for a repair and only guards are blocking it. */
+  /** The rule cannot act yet. `wantsRejoin` is true if a repair is needed and only failed guards are blocking it. */
   | {
       readonly kind: 'waiting';
       readonly waiting: Waiting;

@@ -16,7 +16,10 @@ export interface PackageStep {
 export type Manager = 'apt' | 'dnf' | 'yum';
 
 const minute = 60_000;
-/** A generous timeout, because mirrors and disks can be slow and an interrupted unpack needs repair. */
+/**
+ * Installation timeout. It is generous because mirrors and disks can be slow, and an interruption leaves the package
+ * half installed.
+ */
 const installMs = 10 * minute;
 
 const aptOptions = [

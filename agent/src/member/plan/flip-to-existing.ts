@@ -1,8 +1,7 @@
 /**
- * etcd ignores `initial-*` once it has a WAL. Leaving the state at `new` is dangerous: after data loss, etcd would
- * bootstrap a second, single-member cluster.
- *
- * Preconditions: a WAL for our cluster exists, and the state in etcd.conf is `new`.
+ * Changes the initial cluster state in etcd.conf from `new` to `existing` once etcd has written a WAL for our cluster.
+ * etcd ignores this setting while it has a WAL, but after data loss, `new` would make it bootstrap a second,
+ * single-member cluster.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';

@@ -1,8 +1,6 @@
 /**
- * The permit covers the first start, plus retries within one minute if etcd crashes before writing anything. It is
- * revoked once a WAL exists or no start is in progress.
- *
- * Preconditions: the permit file exists, and either a WAL exists or etcd is neither running nor starting.
+ * Revokes the permit to start etcd on an empty data directory once a WAL exists, or once etcd is neither running nor
+ * starting. If etcd crashes before writing anything, the permit remains valid for retries during the first minute.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';

@@ -1,4 +1,4 @@
-/** The sockets that etcd opens for its listen URLs. */
+/** Parses etcd's listen URLs and detects port conflicts between them. */
 import type { EndpointAddress } from '@etcd-agent/protocol';
 
 export const metricsOption = 'ETCD_LISTEN_METRICS_URLS';
@@ -12,8 +12,8 @@ export function isUnixSocket(url: string): boolean {
 }
 
 /**
- * Returns undefined unless etcd can bind the URL as a TCP socket, which requires an IP address or localhost, a port and
- * no path.
+ * Parses a listen URL into a TCP host and port. Returns undefined if etcd could not bind it: the URL must have an IP
+ * address or localhost, a port, and no path.
  */
 export function endpointOf(url: string): EndpointAddress | undefined {
   const [, host, port] = /^https?:\/\/(localhost|\d+(?:\.\d+){3}|\[[\da-fA-F:.]+\]):(\d+)$/.exec(url) ?? [];
@@ -22,7 +22,10 @@ export function endpointOf(url: string): EndpointAddress | undefined {
   return { host: host === 'localhost' ? '127.0.0.1' : canonical, port: Number(port) };
 }
 
-/** Whether two endpoints conflict. Go binds a wildcard address for both IPv4 and IPv6. */
+/**
+ * Whether two endpoints conflict. A wildcard address conflicts with both IPv4 and IPv6 addresses, because Go binds
+ * both.
+ */
 export function overlap(a: EndpointAddress, b: EndpointAddress): boolean {
   return a.port !== 0 && a.port === b.port && (a.host === b.host || isWildcard(a) || isWildcard(b));
 }

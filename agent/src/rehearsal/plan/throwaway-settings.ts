@@ -15,7 +15,7 @@ export interface Isolation extends Pick<EtcdConfSettings, 'name' | 'dataDir' | '
   readonly peerPort: number;
 }
 
-/** Renders the throwaway's etcd.conf. Throws EtcdConfError if the settings are invalid. */
+/** Renders etcd.conf for the throwaway etcd. Throws EtcdConfError if the settings are invalid. */
 export function throwawayConf(
   real: RehearsedSettings,
   { clientPort, peerPort, ...own }: Isolation,
@@ -34,17 +34,21 @@ export function throwawayConf(
     initialClusterState: 'new',
     options: isolatedOptions(real.options ?? {}, peerPort),
   } as EtcdConfSettings;
-  // The throwaway runs with shorter timeouts, so validate the real values here.
+  // Validate the real settings before their timeouts are replaced with shorter ones below.
   const problems = checkSettings(settings);
   if (problems.length > 0) throw new EtcdConfError(problems);
   const conf = renderEtcdConf({ ...settings, heartbeatInterval: 10, electionTimeout: 50 }, version);
-  // Under systemd, etcd 3.3 would log to the journal.
+  // Force etcd 3.3 to log to stderr, because under systemd it would otherwise log to the journal.
   const logging = featuresOf(version).logOutputs ? '' : 'ETCD_LOG_OUTPUT="stderr"\n';
-  // The throwaway must not compete with the member for the disk. Versions without this option ignore it.
+  // Disable fsync so that the test does not compete with the real member for disk I/O. Older versions ignore this
+  // option.
   return `${conf}${logging}ETCD_UNSAFE_NO_FSYNC="true"\n`;
 }
 
-/** JWT key files in ETCD_AUTH_TOKEN keep their paths: etcd only reads them, and a missing one must fail the rehearsal. */
+/**
+ * Redirects the metrics and tracing addresses to loopback. JWT key paths in ETCD_AUTH_TOKEN are left unchanged, because
+ * etcd only reads those files and a missing one must fail the rehearsal.
+ */
 function isolatedOptions(real: Readonly<Record<string, string>>, ownPort: number): Record<string, string> {
   const options = { ...real };
   const metrics = splitURLs(real[metricsOption]).map(
@@ -53,7 +57,7 @@ function isolatedOptions(real: Readonly<Record<string, string>>, ownPort: number
   if (metrics.length > 0) options[metricsOption] = [...new Set(metrics)].join(',');
   const tracing = (part: string) => Object.keys(real).filter((name) => name.endsWith(part));
   const addresses = tracing('_DISTRIBUTED_TRACING_ADDRESS');
-  // Without an address, etcd sends traces to a default collector.
+  // If tracing is enabled without an address, set one so that etcd does not send traces to the default collector.
   const implied = tracing('_ENABLE_DISTRIBUTED_TRACING').map(
     (name) => `${name.replace('ENABLE_', '')}_ADDRESS`,
   );

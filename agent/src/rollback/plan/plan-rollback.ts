@@ -1,4 +1,4 @@
-/** Decides whether a configuration on trial has failed for a local reason. */
+/** Decides whether to roll back a new configuration because it has failed on this node. */
 import { isOlderMinor, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
@@ -7,14 +7,14 @@ import { crashCause } from '../../heal/plan/crash-causes.js';
 import type { ObservedState } from '../../heal/plan/observed-state.js';
 
 export interface TrialFacts {
-  /** Observed after etcd was started with the configuration on trial. */
+  /** The state observed after etcd was started with the new configuration. */
   readonly observed: ObservedState;
   /** How long etcd has run without serving a write while `canServe` was true. */
   readonly failingMs: number;
   readonly databaseBytes: number;
   readonly lowersQuota: boolean;
   readonly hasPreviousAddress: boolean;
-  /** Undefined if the change keeps the binary. */
+  /** The etcd versions involved in the change, or undefined if the binary is unchanged. */
   readonly versions: Versions | undefined;
 }
 
@@ -27,9 +27,9 @@ interface Versions {
   readonly others: readonly (string | undefined)[];
 }
 
-/** A single exit may just mean that the process was killed. */
+/** Number of consecutive crashes that trigger a rollback. A single exit may just mean that the process was killed. */
 const crashesMin = 2;
-/** Allows time for several elections, even with a very short `hangUptime`. */
+/** Minimum time to wait for etcd to serve a write. It allows for several elections, even if `hangUptime` is very short. */
 const servesMsMin = 20_000;
 const clusterCauses: readonly WaitCause[] = ['wanted', 'noPeer', 'otherMembers'];
 
@@ -52,7 +52,7 @@ export function canServe(observed: ObservedState): boolean {
   if (!isEtcdRunning(observed) || data.busy !== '' || journal !== undefined || !me.certificate.usable)
     return false;
   const others = peers.filter(({ node }) => !me.unwanted.includes(node));
-  // With fewer than three members, the others cannot form a quorum without this one.
+  // In a cluster of one or two members, do not require quorum, because it depends on this member.
   return (
     cluster.kind === 'known' ||
     (others.length < 2 && others.every((peer) => peer.kind === 'up' && peer.view.etcd === 'unhealthy'))
@@ -73,14 +73,15 @@ function crashReason({ observed, versions }: TrialFacts): string | undefined {
   const isCrashing =
     service.kind === 'failed' || (service.kind === 'restarting' && crashes.inARow >= crashesMin);
   if (!isCrashing || clusterCauses.includes(crashCause(observed))) return undefined;
-  // Settings do not damage data, but a new binary may reject data that the previous one can read.
+  // Roll back on a corruption error only if the binary changed. Settings cannot corrupt data, but a new binary may
+  // reject data that the previous one can read.
   if (exits.corruptInARow > 0 && versions === undefined) return undefined;
   return `etcd exits on startup: ${crashes.notStarted ?? (exits.text || 'see its log')}`;
 }
 
 /**
- * Only crashes on the restored data count. Until that data is in place, the restore keeps etcd stopped and nothing else
- * may start it.
+ * Whether etcd keeps crashing on the restored data. Earlier crashes are ignored, because a rollback must not start etcd
+ * before that data is in place.
  */
 function crashesOnRestoredData({ data: { wal }, me, crashes }: ObservedState): boolean {
   return wal.kind === 'present' && wal.clusterId === me.clusterId && crashes.inARow >= crashesMin;
@@ -92,8 +93,8 @@ function stallReason({ observed: { policy }, failingMs, databaseBytes }: TrialFa
 }
 
 /**
- * etcd raises the cluster version as soon as every member reports the new minor version. Older binaries cannot start
- * after that.
+ * Whether the previous etcd binary can still start. It cannot once etcd has raised the cluster version, which happens
+ * as soon as every member runs the new minor version.
  */
 function isReversible({ previous, installed, cluster, others }: Versions): boolean {
   const target = parseEtcdVersion(previous);

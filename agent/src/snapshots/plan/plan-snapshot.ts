@@ -9,7 +9,7 @@ import { type SnapshotPolicy, sizeText, timeText } from '@etcd-agent/protocol';
 export interface Candidate {
   readonly node: string;
   readonly ageMs: number | null;
-  /** The leader ranks last, to spare it the load of reading the whole database. */
+  /** Whether this node is the leader. The leader is chosen last, to spare it the load of reading the whole database. */
   readonly leads: boolean;
   /** The node's etcd serves reads and is not being repaired. */
   readonly eligible: boolean;
@@ -18,12 +18,15 @@ export interface Candidate {
 export interface SnapshotSituation {
   readonly policy: SnapshotPolicy;
   readonly me: Candidate;
-  /** Reachable peers only. */
+  /** The other agents that are currently reachable. */
   readonly peers: readonly Candidate[];
   readonly freeBytes: number;
   /** Database size as reported by etcd. */
   readonly dbSizeBytes: number;
-  /** Time spent observing the cluster. A newly started agent has no information about its peers yet. */
+  /**
+   * How long this agent has observed the cluster. Used to keep a newly started agent from acting before it has heard
+   * from its peers.
+   */
   readonly watchedMs: number;
   /** Number of consecutive failed attempts on this node. */
   readonly failures: number;
@@ -32,12 +35,12 @@ export interface SnapshotSituation {
 
 export type SnapshotDecision =
   | { readonly kind: 'take'; readonly why: string }
-  /** `notable` means that the operator should be notified. */
+  /** Do not take a snapshot now. `notable` is true if the reason should be reported to the operator. */
   | { readonly kind: 'wait'; readonly why: string; readonly notable: boolean };
 
 /** Space for the WAL segments of a test restore, and for database growth when etcd opens it. */
 const testRestoreBytes = 192 * 1024 ** 2;
-/** Each rank waits an additional 1/20 of the snapshot interval, clamped to the bounds below. */
+/** An agent waits 1/20 of the snapshot interval, clamped to the bounds below, for each agent ranked ahead of it. */
 const precedenceShare = 20;
 const precedenceMsMin = 3_000;
 const precedenceMsMax = 5 * 60_000;

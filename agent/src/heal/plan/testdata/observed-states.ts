@@ -173,7 +173,7 @@ export const stopped = (
   cluster: cluster([0, 1, 2], [0, 1]),
 });
 
-/** etcd was killed, and its data directory has been missing long enough to trigger a repair. */
+/** A state in which etcd was killed and its data directory has been missing long enough to trigger a repair. */
 export const wiped = (change: Partial<ObservedState> = {}): ObservedState =>
   observed({
     ...stopped({ kind: 'conditionFailed' }),
