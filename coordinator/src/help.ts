@@ -7,11 +7,12 @@ import { exitCodeOf, program } from './cli/program/whole-program.js';
 
 class IsCommand extends Error {}
 
-// In `data get -- --help`, the last argument is a key, so the command must run.
+// If the arguments turn out to be a real command, hand over to main.js. For example, in `data get -- --help`, the last
+// argument is a key rather than a request for help.
 program.hook('preAction', () => {
   throw new IsCommand();
 });
-// `coordinator --help | head` closes the pipe early.
+// Exit quietly if the reader closes the pipe early, as in `coordinator --help | head`.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   process.exit();
@@ -20,7 +21,7 @@ try {
   program.parse();
 } catch (error) {
   if (error instanceof IsCommand) {
-    // When bundled, main.js is a separate program with its own argument parser.
+    // Run the command through main.js, which is a separate bundle and parses the arguments again.
     void import('./main.js');
   } else {
     process.stderr.on('error', () => {});

@@ -3,10 +3,10 @@
  * process for every test cluster.
  */
 
-/** Loaded on demand. */
+/** Lazily loads the commands that need only the state directory. */
 export const offlineCommands = () => import('./cli/commands/offline-commands.js');
 
-/** Exposes the rolling-change code to the simulation. Loaded on demand. */
+/** Lazily loads the code that changes members one at a time, for use by the simulation tests. */
 export const rolling = () => import('./operations/rolling/core.js');
 
 export { silentContext } from './base/context.js';

@@ -4,16 +4,17 @@ import { runAgain } from './base/advice/retry.js';
 import { exitCodes } from './base/failure.js';
 import { exitCodeOf, program } from './cli/program/whole-program.js';
 
-// With so few messages to validate, compiling the validators costs more than it saves.
+// Disable zod's JIT compiler. A command validates so few messages that compiling would cost more time than it saves.
 config({ jitless: true });
-// `coordinator status | head` closes the pipe early, which is not an error.
+// Exit quietly if the reader closes the pipe early, as in `coordinator status | head`.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
   process.exit();
 });
-// A closed stderr must not abort a cluster change halfway through.
+// Ignore write errors on stderr, so that a closed pipe cannot abort a cluster change halfway through.
 process.stderr.on('error', () => {});
-// The event loop drained while a promise was still pending. Fail, so that scripts do not mistake this for success.
+// `beforeExit` fires only if the event loop drains before the command finishes. Report a failure, so that scripts do
+// not mistake this for success.
 process.once('beforeExit', () => {
   process.stderr.write(`error: the command exited before completing\n  next:  ${runAgain}\n`);
   process.exitCode = exitCodes.failed;

@@ -1,12 +1,15 @@
 /** Decides when a request to cancel (Ctrl-C) takes effect. */
 export class Cancellation {
-  /** Cancellation was requested during a protected step. The operation stops before its next step. */
+  /** Whether cancellation was requested during a protected step. If so, the operation stops before its next step. */
   requested = false;
   private step: string | undefined;
   private isLastStep = false;
   private controller: AbortController | undefined;
 
-  /** Defers the first request until `run` finishes, because interrupting it would leave a member stopped. */
+  /**
+   * Runs a step that would leave a member stopped if it were interrupted. The first Ctrl-C is deferred until the step
+   * finishes.
+   */
   async protect<T>(step: string, run: () => Promise<T>): Promise<T> {
     const outer = this.step;
     this.step = step;
@@ -17,7 +20,10 @@ export class Cancellation {
     }
   }
 
-  /** The first request aborts `signal` instead of exiting, so that `run` can clean up and report. */
+  /**
+   * Calls `run` with an abort signal. The first Ctrl-C aborts the signal instead of exiting the process, so that `run`
+   * can clean up and report its progress.
+   */
   async abortable<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const outer = this.controller;
     this.controller ??= new AbortController();
@@ -28,7 +34,10 @@ export class Cancellation {
     }
   }
 
-  /** Ignores further cancellation requests, because the command cannot be rerun after this point. */
+  /**
+   * Marks the start of the final step. Cancellation requests are ignored from here on, because the command could no
+   * longer be resumed by rerunning it.
+   */
   beginLastStep(): void {
     this.isLastStep = true;
   }

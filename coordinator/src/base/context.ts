@@ -13,7 +13,10 @@ export interface CommandContext {
 export interface Terminal {
   /** Prints a line on stderr. */
   show(text: string): void;
-  /** Returns the user's answer, or throws Failure on Ctrl-C. Undefined if the command runs unattended. */
+  /**
+   * Prompts the user and returns the answer, or throws Failure on Ctrl-C. This property is undefined when the command
+   * runs unattended.
+   */
   readonly ask: ((question: string) => Promise<string>) | undefined;
 }
 

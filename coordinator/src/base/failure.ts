@@ -1,6 +1,6 @@
 /** Stable exit codes and the error type shown to users. */
 
-/** Documented in docs/commands.md. Never change the meaning of an existing code. */
+/** Process exit codes, as documented in docs/commands.md. Never change the meaning of an existing code. */
 export const exitCodes = {
   ok: 0,
   failed: 1,

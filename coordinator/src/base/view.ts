@@ -4,7 +4,10 @@ import type { ExitName } from './failure.js';
 export const apiVersion = 'etcd-agent/v1';
 
 export interface View {
-  /** Data for JSON and YAML output. IDs are hex strings and 64-bit numbers are strings. Undefined if already printed. */
+  /**
+   * The data for JSON and YAML output, or undefined if the command has already printed it. IDs are encoded as hex
+   * strings and 64-bit numbers as decimal strings.
+   */
   readonly document: ({ readonly kind: string } & Readonly<Record<string, unknown>>) | undefined;
   /** Human-readable output with no trailing newline. If undefined, the table format prints nothing to stdout. */
   readonly table: string | undefined;

@@ -24,7 +24,7 @@ type Answers = {
   ) => ResultOf<AgentMethods, M> | Promise<ResultOf<AgentMethods, M>>;
 };
 
-/** The fake agent treats any method missing from `answers` as unsupported. */
+/** Creates a connection to a fake agent, which responds from `answers` and rejects all other methods as unsupported. */
 export function fakeLink(nodeAddress: NodeAddress, answers: Answers, generation = 3): NodeLink {
   return {
     nodeAddress,

@@ -2,7 +2,7 @@
 import { type HealStatus, healingPolicySchema, type PeerView } from '@etcd-agent/protocol';
 import { ourBootstrap } from './situations.js';
 
-/** A healthy node with no peer observations. */
+/** Builds the peer view of a healthy node that has not observed any other nodes. */
 export function peerView(node: string, change: Partial<PeerView> = {}): PeerView {
   return {
     node,
@@ -21,7 +21,7 @@ export function peerView(node: string, change: Partial<PeerView> = {}): PeerView
   };
 }
 
-/** A node with healing enabled and nothing to repair. */
+/** Builds the status of a node that has healing enabled and nothing to repair. */
 export function healStatusOf(node: string, change: Partial<HealStatus> = {}): HealStatus {
   return {
     node,

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { program } from '../cli/program/whole-program.js';
 
-/** Matches from `coordinator` up to the next quote, parenthesis, comment or command separator. */
+/** Matches a `coordinator` command line in text, up to the next quote, parenthesis, comment or command separator. */
 export const commandLinePattern = /coordinator((?: +[^\s`'"();,#|]+)+)/g;
 
 /**

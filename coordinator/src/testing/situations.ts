@@ -38,7 +38,7 @@ export function recordOf(nodes: readonly NodeAddress[], completed: boolean): Clu
   };
 }
 
-/** Builds a snapshot of a healthy, running node in `record`, with overrides from `change`. */
+/** Builds the observed state of a healthy, running node in `record`, with overrides from `change`. */
 export function snapshotOf(
   nodeAddress: NodeAddress,
   record: ClusterRecord,
@@ -174,7 +174,7 @@ function node(nodeAddress: NodeAddress, record: ClusterRecord): fc.Arbitrary<Nod
 
 /** Randomly marks nodes as removed or reinstalled, which only happens after bootstrap completes. */
 function afterwards(record: ClusterRecord): fc.Arbitrary<ClusterRecord> {
-  // Agents refuse to remove a member from a cluster with fewer than three.
+  // Skip clusters with fewer than three members, because agents refuse to remove a member from them.
   if (record.completedAt === undefined || record.members.length < 3) return fc.constant(record);
   const some = fc.oneof(
     { weight: 3, arbitrary: fc.constant([]) },

@@ -33,7 +33,10 @@ export function adviceOn(situation: Situation, about: AdviceContext): Advice {
   return { situation, cause, next: next(about) };
 }
 
-/** Looks up advice by cause, falling back to the rule. Returns undefined for an unknown rule from a newer agent. */
+/**
+ * Returns advice for a waiting agent, based on the reported cause or, failing that, on the healing rule. Returns
+ * undefined if neither is recognized, which can happen with a newer agent.
+ */
 export function adviceOnWait(
   { rule, cause, evidence }: Pick<Waiting, 'rule' | 'cause' | 'evidence'>,
   where: Omit<AdviceContext, 'evidence'>,
@@ -48,7 +51,7 @@ export function adviceOnWait(
     : byCause;
 }
 
-/** Drops advice that only points back to the running command, such as `explain etcd1`. */
+/** Filters out suggestions to run the command that is already running, such as `explain etcd1`. */
 export function withoutCommand(next: readonly string[], running: string): readonly string[] {
   return next.filter((line) => !line.endsWith(`${coordinator()} ${running}`));
 }

@@ -5,18 +5,18 @@
 import { shellWord } from './shell-word.js';
 import { ownCommand } from './user-shell.js';
 
-/** The `--state` value as typed. If undefined, the environment or default applies to pasted commands too. */
+/** The `--state` value as the user typed it, or undefined if the option was not given. */
 let stateFlag: string | undefined;
 
 /** Arguments of the running command, excluding the program name. */
 let typedWords: readonly string[] = [];
 
-/** Call once, before printing anything. */
+/** Records the `--state` value to include in suggested commands. Call this once, before printing anything. */
 export function setStateFlag(flag: string | undefined): void {
   stateFlag = flag;
 }
 
-/** Call once with the process arguments. */
+/** Records the process arguments so that `sameCommand` can repeat them. Call this once at startup. */
 export function setCommandArgs(words: readonly string[]): void {
   typedWords = words;
 }

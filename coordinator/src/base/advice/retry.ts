@@ -1,3 +1,6 @@
-/** Generic retry advice: every command is safe to rerun. Has no imports, so the CLI entry point can load it cheaply. */
+/**
+ * Generic retry advice, valid for any command because all of them are safe to rerun. This module has no imports, so the
+ * CLI entry point can load it cheaply.
+ */
 export const runAgain = 'run the same command again';
 export const runAgainToResume = `${runAgain} to resume`;

@@ -10,7 +10,10 @@ import { shellWord } from './shell-word.js';
 const { COORDINATOR_CHECKOUT: named, PATH: path = '', npm_lifecycle_event: npmScript } = process.env;
 const checkout = named === '' ? undefined : named;
 const ownPrograms = checkout === undefined ? undefined : join(checkout, 'node_modules', '.bin');
-/** Excludes the directory that npm adds to the PATH for scripts, because the user's shell does not have it. */
+/**
+ * The directories on the user's PATH. The one that npm adds when running a script is excluded, because the user's shell
+ * does not have it.
+ */
 const directories = path
   .split(delimiter)
   .filter((directory) => directory !== '' && !(npmScript !== undefined && directory === ownPrograms));

@@ -1,4 +1,7 @@
-/** Advice for every reason that healing can wait, with one row per name in packages/protocol/src/schemas/waits.ts. */
+/**
+ * Advice for each reason an agent may postpone healing. The reasons are defined in
+ * packages/protocol/src/schemas/waits.ts.
+ */
 import { upgradeFloors } from '@etcd-agent/etcd';
 import type { WaitCause, WaitRule } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
@@ -13,7 +16,10 @@ const watch = ({ node }: AdviceContext) => [watchCommand(node)];
 const onItsHost = (command: string | ((dataDir: string) => string)) => (about: AdviceContext) => [
   `on ${about.node}: ${typeof command === 'string' ? command : command(dirOf(about))}`,
 ];
-/** Without systemd, etcd logs to a file and the agent reports the command for reading it. */
+/**
+ * Suggests checking the etcd log. Uses journalctl unless the agent reported another command, as it does on hosts
+ * without systemd.
+ */
 const etcdSays = ({ node, evidence }: AdviceContext) =>
   `check the etcd log on ${node}: ${evidence?.log ?? 'journalctl -u etcd -n 50'}`;
 const dirOf = ({ dataDir = '/var/lib/etcd' }: AdviceContext) => shellWord(dataDir);
@@ -33,8 +39,8 @@ const lostQuorum = () => [
 const accessCause =
   'etcd authentication is rejecting the agents, so they cannot run repairs; etcd is still serving clients';
 /**
- * An agent without its own client certificate presents the node's etcd certificate, whose common name comes from the
- * topology.
+ * Returns the commands that give the agents access to etcd. An older agent has no client certificate of its own and
+ * presents the node's etcd certificate, so the user named in that certificate needs the root role.
  */
 const giveRole = ({ evidence }: AdviceContext) => {
   const user = shellWord(String(evidence?.user ?? 'etcd'));
@@ -48,7 +54,7 @@ const giveRole = ({ evidence }: AdviceContext) => {
   ];
 };
 
-/** Advice by rule, used if the rule is specific enough or the agent reports no cause. */
+/** Advice for each healing rule, used when the agent does not report a more specific cause for waiting. */
 export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   fence: {
     cause: 'this node was unreachable when the cluster was rebuilt by a restore or recovery',

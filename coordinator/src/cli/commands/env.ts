@@ -32,7 +32,7 @@ export async function env({ stateDir }: CommandContext): Promise<View> {
   const lines = Object.entries(variables).map(([name, value]) => `export ${name}=${shellWord(value)}`);
   if (await knowsOneApi(onPath ?? unpacked)) lines[0] = 'unset ETCDCTL_API';
   if (unpacked !== undefined) lines.push(`export PATH="$PATH":${shellWord(dirname(unpacked))}`);
-  // Otherwise etcdctl would connect to the members through the proxy.
+  // Exempt the members from any configured proxy, so that etcdctl connects to them directly.
   const addresses = nodeAddresses.map(({ address }) => address).join(',');
   if (proxyVariablesIn(process.env).length > 0) lines.push(...withoutProxy(addresses));
   return {
@@ -42,12 +42,18 @@ export async function env({ stateDir }: CommandContext): Promise<View> {
   };
 }
 
-/** The first line prevents an unset-variable error under `set -u`. */
+/**
+ * Returns shell lines that add `addresses` to NO_PROXY. The first line defines `no_proxy` so that the second does not
+ * fail under `set -u`.
+ */
 export function withoutProxy(addresses: string): readonly string[] {
   return [`no_proxy="\${no_proxy-}"`, `export NO_PROXY="\${NO_PROXY:-$no_proxy}",${shellWord(addresses)}`];
 }
 
-/** etcdctl 3.3 and earlier default to API v2, whereas 3.6 and later warn on every call if ETCDCTL_API is set. */
+/**
+ * Returns true for etcdctl 3.6 or later, which prints a warning on every call if ETCDCTL_API is set. The variable is
+ * kept for older versions because 3.3 and earlier default to API v2.
+ */
 async function knowsOneApi(etcdctl: string | undefined): Promise<boolean> {
   if (etcdctl === undefined) return false;
   const told = await new Promise<string>((resolve) => {

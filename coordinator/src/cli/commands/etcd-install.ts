@@ -14,10 +14,10 @@ import { runChange } from '../../operations/runner/run-change.js';
 import { table } from '../output/table.js';
 
 export interface EtcdInstallFlags {
-  /** An empty list selects all nodes. */
+  /** The nodes to install etcd on. An empty list selects all nodes. */
   readonly nodes: readonly string[];
   readonly dryRun: boolean;
-  /** The file referenced by `etcd.install`. Needed after a state import, because exports omit it. */
+  /** Path to the file referenced by `etcd.install`. It must be supplied after a state import, because exports omit it. */
   readonly file: string | undefined;
 }
 

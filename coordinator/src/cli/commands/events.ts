@@ -28,8 +28,8 @@ export async function events({ stateDir }: CommandContext, query: EventQuery): P
 }
 
 /**
- * Returns advice if a node's latest event is a wait. Also checks that the node is still waiting, because no event is
- * logged when a wait clears.
+ * Returns advice if the node's latest event says that its agent is waiting. The agent's current status must confirm
+ * this, because no event is logged when the agent stops waiting.
  */
 export function waitingNotes(
   node: string,

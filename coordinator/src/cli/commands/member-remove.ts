@@ -134,7 +134,10 @@ function notified(published: Published | undefined) {
   };
 }
 
-/** Skips the removed host, which is usually unreachable. Agents also learn of the removal from each other. */
+/**
+ * Returns a note for each agent that was not notified of the removal and must learn of it from its peers. The removed
+ * node is skipped because it is usually unreachable.
+ */
 function notNotified(node: string, { missed }: Published): string[] {
   return failedAgentNotes(
     missed.filter(({ nodeAddress }) => nodeAddress.name !== node),

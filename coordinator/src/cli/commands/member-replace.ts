@@ -1,4 +1,4 @@
-/** `coordinator member replace NODE`: requests the repair and watches it. */
+/** `coordinator member replace NODE`: asks the node's agent to replace its member, then follows the progress. */
 import { systemClock } from '@etcd-agent/platform';
 import { adviceOn } from '../../base/advice/advice.js';
 import { coordinator } from '../../base/advice/coordinator.js';
@@ -15,7 +15,7 @@ import { guardTable } from '../output/healing.js';
 export interface ReplaceFlags {
   readonly dryRun: boolean;
   readonly yes: boolean;
-  /** How long to watch the repair. The agent continues after this timeout. */
+  /** How long to follow the repair. The agent keeps working on it even after this timeout expires. */
   readonly timeoutMs: number;
 }
 

@@ -1,4 +1,4 @@
-/** Commands that need only the state directory. For `token`, this applies only without `replace`. */
+/** Commands that work on the state directory without contacting the cluster, except in the case of `token --replace`. */
 export { env } from './env.js';
 export { init } from './init.js';
 export { token } from './token.js';

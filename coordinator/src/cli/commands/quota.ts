@@ -9,7 +9,7 @@ import { quotaChange } from '../../operations/apply/quota-change.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
 import { memberSizeTable, size, sizeNotes } from '../output/maintenance.js';
 
-/** etcd logs a startup warning for quotas above this size. */
+/** The largest recommended quota. etcd logs a warning at startup if the quota is higher. */
 const advisedBytesMax = 8 * 1024 ** 3;
 
 export async function quota({ stateDir }: CommandContext): Promise<View> {

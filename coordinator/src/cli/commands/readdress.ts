@@ -10,7 +10,10 @@ import { numbered, runChange } from '../../operations/runner/run-change.js';
 import type { TopologyReading } from '../../store/topology/read.js';
 import { restoredView } from '../output/restore.js';
 
-/** etcd reads its whole database when it starts. */
+/**
+ * How long to wait for the cluster to start at its new addresses. This is generous because etcd reads its whole
+ * database at startup.
+ */
 export const readdressMsMax = 5 * 60_000;
 
 interface ReaddressFlags extends Pick<RunOptions, 'dryRun' | 'yes' | 'confirm'> {

@@ -31,7 +31,7 @@ export async function restore(context: CommandContext, name: string, flags: Rest
   const record = flags.dryRun ? await restorableRecord(cluster) : await readClusterRecord(cluster.state);
   const file = await context.progress.phase('Read the snapshot', () => readRestorable(name));
   const { path, sha256, bytes, seal } = file;
-  // Repeating an interrupted command resumes it.
+  // If a restore of the same snapshot was interrupted, resume it instead of starting over.
   if (record?.underWay?.kind === 'restore' && record.underWay.snapshot.sha256 === sha256)
     return resumeRestore(context, flags.timeoutMs);
   const preview = (plan: RestorePlan, observed: ObservedRestore) => restorePlanText(file, plan, observed);
@@ -57,7 +57,7 @@ export async function restore(context: CommandContext, name: string, flags: Rest
   };
 }
 
-/** `begin` is the command to suggest if there is nothing to resume. */
+/** Resumes an interrupted restore. If there is nothing to resume, the output suggests the `begin` command instead. */
 export async function resumeRestore(
   context: CommandContext,
   timeoutMs: number,

@@ -8,7 +8,7 @@ import { isFromCluster } from '../../operations/snapshots/snapshot-file.js';
 import { verifySnapshotFile, verifySnapshotOnNode } from '../../operations/snapshots/verify-snapshot.js';
 import { verifiedLines } from '../output/snapshots.js';
 
-/** `what` is a local file, or NODE:NAME as shown by `snapshot list`. */
+/** Verifies a snapshot with a test restore. `what` is either a local path or NODE:NAME as shown by `snapshot list`. */
 export async function snapshotVerify(
   { stateDir, progress }: CommandContext,
   what: string,

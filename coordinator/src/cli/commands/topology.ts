@@ -1,6 +1,6 @@
 /**
- * `coordinator topology`: prints the last applied topology. Applying an edit of an older copy would revert later
- * changes.
+ * `coordinator topology`: prints the last applied topology. Operators should base their edits on this output, because
+ * applying an outdated copy would revert later changes.
  */
 import { parse } from 'yaml';
 import { coordinator } from '../../base/advice/coordinator.js';

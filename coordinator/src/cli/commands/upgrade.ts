@@ -10,7 +10,7 @@ import { table } from '../output/table.js';
 export interface UpgradeFlags {
   readonly canary: string | undefined;
   readonly soakMs: number;
-  /** Defaults to a new file in the current directory. */
+  /** Where to save the pre-upgrade snapshot. Defaults to a new file in the current directory. */
   readonly snapshot: string | undefined;
   readonly dryRun: boolean;
   /** With `dryRun`, report through the exit code whether any member still needs upgrading. */

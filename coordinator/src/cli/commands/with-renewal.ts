@@ -1,4 +1,4 @@
-/** Renews due certificates after another command succeeds, for installations that have no renewal timer. */
+/** Renews certificates that are due after another command succeeds. This covers installations without a renewal timer. */
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
@@ -6,7 +6,10 @@ import { isRenewalDue, RenewChange } from '../../operations/certificates/renew.j
 import { resultOfChange, runChange } from '../../operations/runner/run-change.js';
 import { renewalNotes } from './certs.js';
 
-/** Appends renewal notes to the command's output. A failed renewal does not fail the command. */
+/**
+ * Renews any certificates that are due and appends the outcome to the command's output. A failed renewal does not fail
+ * the command.
+ */
 export async function withRenewal(context: CommandContext, shown: View): Promise<View> {
   if ((shown.exit ?? 'ok') !== 'ok' || !(await isRenewalDue(context))) return shown;
   const noted = (...notes: string[]): View => ({ ...shown, notes: [...(shown.notes ?? []), ...notes] });

@@ -1,4 +1,4 @@
-/** Active alarms as a table. */
+/** Formats the active alarms as a table. */
 import type { AlarmRow } from '../../cluster/status/alarms.js';
 import { table } from './table.js';
 

@@ -1,4 +1,4 @@
-/** Certificates as a table. */
+/** Formats certificates as a table. */
 import type { CertificateView } from '../../cluster/status/certificates.js';
 import { table } from './table.js';
 

@@ -21,11 +21,11 @@ export interface ExplainInputs {
   readonly own:
     | { readonly kind: 'answers'; readonly status: HealStatus }
     | { readonly kind: 'silent'; readonly why: string };
-  /** Views from the other reachable agents. */
+  /** The state of the cluster as seen by each of the other reachable agents. */
   readonly views: readonly PeerView[];
   /** True if the cluster record marks the node as removed. */
   readonly isUnwanted: boolean;
-  /** Set if a TLS failure explains why the agent sees no quorum. */
+  /** Commands that fix a TLS failure. Set only if that failure is the reason the agent cannot detect a quorum. */
   readonly tlsRemedy?: readonly string[] | undefined;
   readonly now: Date;
 }
@@ -78,7 +78,10 @@ function othersWords(
     : [...reachabilityTable([node], rows, names).split('\n'), ...troubles];
 }
 
-/** `isWell` is true if there is no advice and no other agent reports a problem. */
+/**
+ * Describes what the agent will do next. `isWell` is true if the node needs no advice and no other agent reports a
+ * problem with it.
+ */
 function nextWords({ own, isUnwanted }: ExplainInputs, now: Date, isWell: boolean): string[] {
   if (own.kind === 'silent') return ["no automatic action: this node's agent is unreachable"];
   const { repair, next, waiting, view } = own.status;
@@ -102,7 +105,7 @@ function known({ node, dataDir, own, isUnwanted, tlsRemedy }: ExplainInputs): re
     : adviceOnNode({ node, dataDir }, own.status, tlsRemedy);
 }
 
-/** Lists operator actions first and the watch command last. */
+/** Returns the suggested commands. Corrective actions come first, followed by the command for watching progress. */
 export function adviceLines(inputs: ExplainInputs): readonly string[] {
   const { node, own } = inputs;
   const lines = new Set(known(inputs).flatMap(({ next }) => withoutCommand(next, `explain ${node}`)));

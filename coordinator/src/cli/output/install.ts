@@ -58,7 +58,7 @@ function detailOf({ failure, before, version, kept }: HostOutcome): string {
   return [...from, ...(kept.length === 0 ? [] : [`unchanged: ${keptText(kept)}`]), 'reachable'].join('; ');
 }
 
-/** Display names for the `kept` values, which must stay stable in JSON output. */
+/** Display labels for the `kept` values. The values themselves cannot be reworded because they appear in JSON output. */
 const keptLabels: Readonly<Record<string, string>> = {
   runs: 'running',
   'has the join token': 'join token installed',
@@ -68,7 +68,10 @@ function keptText(kept: readonly string[]): string {
   return kept.map((value) => keptLabels[value] ?? value).join(', ');
 }
 
-/** An interruption takes precedence. Otherwise, as in `check`, use an identity error if any, or else the first failure. */
+/**
+ * Chooses one exit code for all failures. An interruption takes precedence, then an identity error (as in `check`),
+ * then the first failure.
+ */
 function exitOf(failures: readonly Failure[]): ExitName {
   const exits = failures.map(({ parts }) => parts.exit);
   for (const grave of ['interrupted', 'identity'] as const) if (exits.includes(grave)) return grave;
@@ -89,12 +92,12 @@ function nextNotes(exit: ExitName, bootstrapped: boolean, results: readonly Inst
   if (exit === 'interrupted') return [`interrupted; ${runAgainToResume}`];
   if (exit !== 'ok') return [];
   if (!bootstrapped) return [`next: ${coordinator()} check, then ${coordinator()} bootstrap`];
-  // A newly enrolled agent in a running cluster needs a bootstrap to assign the member that it replaces.
+  // Suggest `bootstrap` if an agent was just enrolled, because that command tells the agent which member it replaces.
   const newcomers = results.some(({ outcome }) => outcome.done.includes('token'));
   return [`next: ${coordinator()} ${newcomers ? 'bootstrap' : 'status'}`];
 }
 
-/** The exact commands that would run on each host. */
+/** Formats the dry-run output, which lists the exact commands that would run on each host. */
 export function installPlanView(
   plans: readonly HostPlan[],
   { tag }: Pick<InstallContext, 'tag'>,

@@ -1,4 +1,4 @@
-/** Applications that authentication locks out, and the commands that give them access. */
+/** Lists the applications that cannot use etcd with authentication enabled, and the commands that grant them access. */
 import { refusals } from '../../base/advice/refusals.js';
 import { type LockedOut, lockedOutText } from '../../operations/clients/plan/access.js';
 

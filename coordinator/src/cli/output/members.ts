@@ -1,4 +1,4 @@
-/** Cluster members as a table. */
+/** Formats the cluster members as a table. */
 import { sizeText } from '@etcd-agent/protocol';
 import type { MemberRow } from '../../cluster/status/members.js';
 import { table } from './table.js';

@@ -1,13 +1,14 @@
 /** Progress on stderr: a spinner per phase on a terminal, plain lines otherwise. */
 import type { Progress } from '../../base/progress.js';
 
-/** Spinner lines wrap on narrower terminals. */
+/** The minimum terminal width for spinners. On a narrower terminal their lines would wrap. */
 const columnsMin = 40;
 
 /** Uses spinners if stderr is a capable terminal, and plain lines otherwise. */
 export function chooseProgress(environment: NodeJS.ProcessEnv = process.env): Progress {
   const { isTTY, columns } = process.stderr;
-  // A terminal that does not report its width (a serial console, script(1)) would show one character per line.
+  // Also use plain output if the terminal does not report its width (such as a serial console or script(1)), because
+  // the spinner would print one character per line.
   const plain =
     !isTTY || !(columns >= columnsMin) || environment.NO_COLOR !== undefined || environment.TERM === 'dumb';
   return plain ? plainProgress : spinnerProgress;
@@ -51,7 +52,7 @@ const spinnerProgress: Progress = {
       ],
       { rendererOptions: { showErrorMessage: false }, forceTTY: true },
     );
-    // listr2 draws on stdout by default, but stdout is reserved for command output.
+    // Redirect the spinner to stderr. listr2 draws on stdout by default, but stdout is reserved for command output.
     await withStdoutOnStderr(() => tasks.run());
     return value as Awaited<ReturnType<typeof run>>;
   },

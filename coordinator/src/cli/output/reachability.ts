@@ -1,10 +1,13 @@
-/** The reachability matrix of the agents. */
+/** Formats the matrix that shows which nodes each agent can reach. */
 import { ageText } from '../../base/durations.js';
 import type { Reachability } from '../../cluster/status/reachability.js';
 import { etcdTrouble } from '../../cluster/status/reachability.js';
 import { table } from './table.js';
 
-/** Rows are observers and columns are targets. An agent that did not respond has an empty row. */
+/**
+ * Builds a table with a row for each observing agent and a column for each node. An agent that did not respond has an
+ * empty row.
+ */
 export function reachabilityTable(
   names: readonly string[],
   rows: readonly Reachability[],
@@ -27,7 +30,7 @@ function cellText(row: Reachability): string {
   return [etcd === '' && agent === '' ? 'ok' : etcd, agent].filter(Boolean).join(', ');
 }
 
-/** Returns an empty string if etcd is healthy. */
+/** Describes etcd's problem and how long it has lasted. Returns an empty string if etcd is healthy. */
 function etcdText(row: Reachability): string {
   if (row.etcd === 'unknown') return '?';
   const trouble = etcdTrouble(row);

@@ -1,4 +1,4 @@
-/** One renderer per format. */
+/** Renders a command's result as a table, JSON or YAML. */
 import { stringify } from 'yaml';
 import { apiVersion, type OutputFormat, type View } from '../../base/view.js';
 

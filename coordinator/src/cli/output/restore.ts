@@ -1,4 +1,4 @@
-/** Plans and results of `restore`, `restore undo` and `--resume`. */
+/** Formats the plans and results of `restore`, `restore undo` and `restore --resume`. */
 import { coordinator, storedCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
@@ -97,7 +97,7 @@ export function restoredView(
   };
 }
 
-/** `begin` is the command that starts a new operation. */
+/** Reports that there is no restore to resume. `begin` is the command to suggest for starting a new one. */
 export function nothingToResumeView({ record: now, updated: told, missed }: Published, begin: string): View {
   return {
     document: { kind: 'Restore', outcome: 'nothingUnderWay', generation: now.generation, told },

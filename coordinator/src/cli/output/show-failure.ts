@@ -17,7 +17,7 @@ export function showFailure(error: unknown): { readonly text: string; readonly e
   return { text: `${lines.join('\n')}\n`, exitCode: error.exitCode };
 }
 
-// Local file errors, such as a full disk, are expected failures and should not be reported as bugs.
+// Converts a local file error, such as a full disk, to an ordinary Failure so that it is not reported as a bug.
 function ofThisHost(error: FileError): Failure {
   const full = error.code === 'ENOSPC' || error.code === 'EDQUOT';
   const advice = refusals[full ? 'ownDiskFull' : 'ownFileClosed'](error);

@@ -38,7 +38,7 @@ export function verifiedLines(name: string, { on, bytes, sha256, content }: Veri
   ]);
 }
 
-/** `there` is true if the file still exists at its original path. */
+/** A snapshot saved on this machine. `there` is true if the file still exists at its original path. */
 export type LocalSnapshot = SavedSnapshotEntry & { readonly there: boolean };
 export type RemoteSnapshot = StoredSnapshot & { readonly where: string };
 

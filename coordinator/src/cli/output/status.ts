@@ -76,7 +76,8 @@ export function statusPage(status: ClusterStatus): string {
       ...trustLines(status.trust),
       ...pauseLines(status.healing),
       ...advice
-        // `pauseLines` already reports the pause with its expiry and reason.
+        // Skip the advice about paused healing, because `pauseLines` already shows the pause with its expiry and
+        // reason.
         .filter(({ situation }) => situation !== 'notPaused')
         .map(({ nodes, cause }) => `${nodes.join(', ')}: ${cause}`),
     ]),
@@ -128,7 +129,8 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   if (status.trust.stateOutdated) return remedy;
   if (status.stale !== undefined) return [`next: ${refusals.stateStale().next}`];
   if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
-  // Other findings are symptoms until TLS works. The remedy needs the agents, and an unfinished change may be the cause.
+  // If TLS is failing, omit the other advice, since those problems are only symptoms. Still mention unreachable agents,
+  // which block the TLS fix, and any unfinished change, which may have caused the failure.
   if (verdict === 'identity')
     return [
       ...new Set([
@@ -137,7 +139,8 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
         ...remedy,
       ]),
     ];
-  // Finishing the change comes first: it may be the reason for a lost quorum, and it restarts the pending members.
+  // Suggest resuming an unfinished change first. It may be the reason that quorum was lost, and resuming it also
+  // performs any pending restarts.
   const upgrade = versionLines(status).length === 0 ? [] : [refusals.upgradeInstead().next];
   const resume = [
     ...(status.unfinished === undefined ? upgrade : [status.unfinished.next]),
@@ -191,7 +194,10 @@ function underWayText(
   return `${what} on ${nodes.join(', ')} (operation ${id}); healing is suspended until it finishes: ${storedCommand(command)}`;
 }
 
-/** Uses the recorded version for members that are down, because they may be crashing on data from an upgraded member. */
+/**
+ * Reports an unfinished upgrade if the members have different etcd versions. Members that are down are assumed to have
+ * the recorded version, because they may be crashing on data sent by an upgraded member.
+ */
 function versionLines({ members, record }: ClusterStatus): readonly string[] {
   const versions = runningVersions(
     members.map(({ version }) => ({ version: version || record?.etcdVersion })),
@@ -221,7 +227,7 @@ function section(lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : ['', ...lines];
 }
 
-/** Agents that were paused together report the same pause, so duplicates are removed. */
+/** Describes each active healing pause once, even if several agents report it. */
 function pauseLines(healing: readonly HealStatus[]): readonly string[] {
   const pauses = healing.flatMap(({ pause }) =>
     pause === null ? [] : [`healing is paused until ${pause.until} by ${pause.by}: ${pause.reason}`],

@@ -20,7 +20,7 @@ const borderless = {
   middle: '  ',
 };
 
-/** Lines have no trailing spaces. Empty cells are printed as `-` to keep the column count constant. */
+/** Renders a table without trailing spaces. Empty cells are printed as `-` so that every row has the same column count. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const drawn = new Table({
     chars: borderless,

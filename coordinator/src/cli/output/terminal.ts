@@ -1,4 +1,4 @@
-/** Prompts on the terminal of this process. */
+/** Implements the Terminal interface on this process's stdin and stderr. */
 import { createInterface, type Interface } from 'node:readline/promises';
 import type { Terminal } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -17,13 +17,15 @@ export function processTerminal(): Terminal {
 /** Prompts for an answer, then closes the terminal. Throws Failure if interrupted. */
 export async function promptOnTerminal(terminal: Interface, question: string): Promise<string> {
   const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted' });
-  // A disconnected terminal only emits `close`, which would leave the prompt pending forever.
+  // Treat `close` as an interruption. It is the only event that a disconnected terminal emits, so the prompt would
+  // otherwise hang forever.
   const closed = new Promise<never>((_, reject) => terminal.once('close', () => reject(interrupted)));
   closed.catch(() => {});
   try {
     return await Promise.race([terminal.question(question), closed]);
   } catch (error) {
-    // Ctrl-C and Ctrl-D also reject the prompt. Which rejection comes first depends on the Node version.
+    // Depending on the Node version, Ctrl-C and Ctrl-D may reject the prompt with AbortError before `close` is emitted.
+    // Treat that as an interruption too.
     if ((error as Error).name === 'AbortError') throw interrupted;
     throw error;
   } finally {

@@ -1,6 +1,6 @@
 /**
- * Injects one of five faults into a playground member. For safety, the process environment must reference the node's
- * data directory, and that directory must be inside the node's playground directory.
+ * Injects one of five faults into a playground member. To avoid harming an unrelated etcd, it first checks that the
+ * process uses the node's data directory and that this directory is inside the playground.
  */
 import { open, readFile } from 'node:fs/promises';
 import { join, sep } from 'node:path';
@@ -38,7 +38,7 @@ export const faultDescriptions: Readonly<Record<Fault, string>> = {
   remove: 'removed the member from the cluster',
 };
 
-/** Faults after which the node comes back as a new member. */
+/** Returns true if the node has to rejoin as a new member after this fault. */
 export function losesMember(fault: Fault): boolean {
   return fault === 'wipe' || fault === 'corrupt' || fault === 'remove';
 }
@@ -54,7 +54,10 @@ export interface Victim {
 }
 
 const removeCallMsMax = 5_000;
-/** etcd rejects removals until all members have been connected for five seconds, which a recent fault can delay. */
+/**
+ * How long to retry a member removal. etcd rejects removals until all members have been connected for five seconds,
+ * which may not be the case just after another fault.
+ */
 const removeMsMax = 10_000;
 const removeRetryMs = 500;
 

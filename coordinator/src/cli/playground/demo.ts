@@ -23,7 +23,7 @@ import { down, up } from './playground.js';
 import { findMissingWrites, type SteadyWriterResult, startWriter } from './steady-writer.js';
 import { victimOf } from './victim.js';
 
-/** The cluster must keep quorum after losing one member. */
+/** The smallest cluster that keeps its quorum when the demo wipes one member. */
 const demoNodesMin = 3;
 /** How long the client writes before the fault and after the repair. */
 const calmMs = 1_500;
@@ -38,7 +38,10 @@ interface Run {
   readonly tell: (text: string) => void;
 }
 
-/** `print` shows the running cluster and `tell` reports live progress. Returns the closing notes after cleanup. */
+/**
+ * Runs the demo, cleans up and returns the closing notes. Live progress is reported through `tell`, and the final state
+ * of the cluster through `print`.
+ */
 export async function demo(
   etcd: string,
   nodes: number,
@@ -62,7 +65,8 @@ export async function demo(
   let exit: ExitName = 'failed';
   const running = show(dir, etcd, nodes, { progress: untilAborted(progress, signal), signal, tell });
   try {
-    // The demo may reject first with a generic abort error. Prefer the more informative interruption error.
+    // On Ctrl-C, the demo may reject with a generic abort error. Replace it with the more informative `interrupted`
+    // error.
     const shown = await Promise.race([
       running.catch((error: unknown) => (signal.aborted ? interrupted : Promise.reject(error))),
       interrupted,

@@ -6,8 +6,9 @@ import { findOnPath, findUnpacked, isExecutable } from '../../base/advice/user-s
 import { Failure } from '../../base/failure.js';
 
 /**
- * Tries `--etcd`, the playground's previous binary (`former`), `ETCD_BIN`, the PATH, and the binary unpacked into the
- * checkout, in that order. Throws Failure if no executable is found.
+ * Returns the path of the etcd binary. The order of precedence is `--etcd`, the playground's previous binary
+ * (`former`), `ETCD_BIN`, the PATH, and the binary unpacked into the checkout. Throws Failure if no executable is
+ * found.
  */
 export function findEtcd(flag: string | undefined, former?: string): string {
   if (flag === undefined && former !== undefined && isExecutable(former)) return former;

@@ -16,11 +16,11 @@ import { waitingText } from '../../cluster/status/healing-text.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { describeRepairEvent } from './repair-messages.js';
 
-/** Poll frequently, because a repair takes only seconds. */
+/** The polling interval, kept short because a repair takes only seconds. */
 const pollMs = 100;
 const readMsMax = 1_000;
 
-/** A timeline entry. `atMs` is relative to the fault. */
+/** One entry in the repair timeline. `atMs` is the time elapsed since the fault was injected. */
 export interface RepairTimelineEntry {
   readonly atMs: number;
   readonly node: string;
@@ -31,13 +31,13 @@ export interface FollowHealingOptions {
   readonly cluster: Cluster;
   readonly credentials: AdminCredentials;
   readonly nodeAddress: NodeAddress;
-  /** The newest event before the fault. */
+  /** The sequence number of the last event before the fault. Only later events are reported. */
   readonly afterEvent: number;
   /** Time of the fault in Unix milliseconds, on the same clock as event timestamps. */
   readonly faultAt: number;
-  /** If set, the repaired member must have a different ID. */
+  /** The member ID before the fault. If set, the node counts as repaired only once it has a different ID. */
   readonly formerMemberId: string | undefined;
-  /** If set, this process must have exited before the member counts as repaired. */
+  /** The etcd process from before the fault. If set, the node counts as repaired only once that process has exited. */
   readonly formerEtcd: ProcessIdentity | undefined;
   readonly tell: (line: RepairTimelineEntry) => void;
   readonly signal: AbortSignal;
@@ -59,7 +59,7 @@ export async function newestEvent(cluster: Cluster, nodeAddress: NodeAddress): P
   }
 }
 
-/** Resolves when the member is healthy. After `timeoutMs`, throws a Failure with the agent's wait reason. */
+/** Follows the repair until the member is healthy. After `timeoutMs`, throws a Failure with the agent's last status. */
 export async function followHealing(options: FollowHealingOptions): Promise<Healed> {
   const { cluster, nodeAddress, faultAt, tell, signal, timeoutMs } = options;
   const name = nodeAddress.name;

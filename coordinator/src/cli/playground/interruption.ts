@@ -5,7 +5,10 @@
 import { systemClock } from '@etcd-agent/platform';
 import type { Progress } from '../../base/progress.js';
 
-/** Maximum wait for the interrupted phase to finish. Only the last phase takes longer, and it writes nothing. */
+/**
+ * How long to wait for an interrupted startup phase to finish. Only the last phase can exceed this limit, which is
+ * harmless because it writes no files.
+ */
 const settleMsMax = 3_000;
 
 export interface Interruption {

@@ -36,14 +36,14 @@ import {
 } from './layout.js';
 import { freePorts } from './ports.js';
 
-/** An agent needs about half a second of CPU time to start listening, but a busy machine can take much longer. */
+/** Timeout for an agent to start listening. This normally takes about half a second, but much longer on a busy machine. */
 const agentStartMsMax = 30_000;
 /** Timeout for one connection attempt to the agent's loopback port. */
 const agentAcceptMsMax = 1_000;
 const agentStopMsMax = 10_000;
 /**
- * A stopping leader first transfers leadership, which takes seconds if the other members are stopping too. This grace
- * period is skipped if the data is being deleted.
+ * How long etcd is given to shut down gracefully, unless its data is about to be deleted anyway. The leader first tries
+ * to transfer leadership, which takes seconds if the other members are stopping too.
  */
 const etcdStopMsMax = 15_000;
 const tokenMs = 10 * 60 * 1000;
@@ -92,7 +92,7 @@ export async function up(options: UpOptions): Promise<Cluster> {
   return cluster;
 }
 
-/** The agent is packaged separately, so check for it before creating anything. */
+/** Throws Failure if etcd-agent, which is a separate package, is not installed. Call this before creating any files. */
 function requireAgent(): void {
   if (agentProgram() !== undefined) return;
   throw new Failure({
@@ -129,8 +129,8 @@ export async function down(
       }),
     ),
   );
-  // The marker file proves that the whole directory belongs to the playground. Retry the removal, because an agent that
-  // was just stopped may still have a write in flight.
+  // Deleting the whole directory is safe because the marker file identifies it as a playground. Retries are needed
+  // because an agent that was just stopped may still have a write in flight.
   if (options.remove) await rm(dir, { recursive: true, maxRetries: 5, retryDelay: 100 });
   else if (nodes.length === mark.nodes.length)
     await writePlaygroundMarker(at, { ...mark, nodes: nodes.map(({ name }) => ({ name })) });
@@ -221,8 +221,8 @@ function agentEnded(log: string): Failure {
 }
 
 /**
- * Tuned for fast local runs: P-256 keys, etcd's default timings and short healing delays. The repair limit is high
- * because users break playground nodes repeatedly on purpose.
+ * Generates the playground's topology file, tuned for fast local runs with P-256 keys, etcd's default timings and short
+ * healing delays. The daily repair limit is high because users break playground nodes repeatedly on purpose.
  */
 async function topologyText(at: Layout, names: readonly string[]): Promise<string> {
   const ports = await freePorts(names.length * 3);

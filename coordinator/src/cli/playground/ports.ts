@@ -1,6 +1,6 @@
 /**
- * Finds free loopback ports below the kernel's ephemeral range. An outgoing connection could take an ephemeral port
- * before etcd binds to it.
+ * Finds free loopback ports. The kernel's ephemeral range is avoided because an outgoing connection could take such a
+ * port before etcd binds to it.
  */
 import { randomInt } from 'node:crypto';
 import { probeListen } from '@etcd-agent/platform';

@@ -1,7 +1,7 @@
 /** Converts agent events to readable progress messages. Has no side effects. */
 import type { AgentEvent } from '@etcd-agent/protocol';
 
-/** Steps that are reported, with a reason, when the agent decides to run them. */
+/** Messages shown when the agent decides to run a step, keyed by step name. The agent's reason is appended. */
 const decided: Readonly<Record<string, string>> = {
   beginRepair: 'replacing the member',
   abandonRepair: 'abandoning the repair',
@@ -12,7 +12,7 @@ const decided: Readonly<Record<string, string>> = {
   restoreFiles: "restoring etcd's files",
 };
 
-/** Steps that are reported on completion. */
+/** Messages shown when a step completes, keyed by step name. */
 const done: Readonly<Record<string, string>> = {
   moveLeader: 'transferred leadership',
   stopEtcd: 'stopped etcd',
@@ -26,7 +26,7 @@ const done: Readonly<Record<string, string>> = {
   restartEtcd: 'restarted etcd',
 };
 
-/** Returns a message without the node name, or undefined if the event adds no information. */
+/** Returns the progress message for an event, without the node name, or undefined if the event is not worth showing. */
 export function describeRepairEvent({ kind, message }: AgentEvent): string | undefined {
   const [, step = message, why = ''] = /^(\w+)(?:: (.*))?$/s.exec(message) ?? [];
   switch (kind) {
@@ -35,7 +35,7 @@ export function describeRepairEvent({ kind, message }: AgentEvent): string | und
     case 'done':
       return done[step];
     case 'failed':
-      // The disk check fails if data is deleted while being read. The next check detects the missing data.
+      // Hide failed disk checks. They are expected when data is deleted mid-read, and the next check detects the loss.
       return step === 'checkDisk' ? undefined : `retrying: ${message}`;
     case 'waiting':
       return message.startsWith('waiting') ? message : `waiting: ${message}`;

@@ -20,7 +20,7 @@ const readMsMax = 5_000;
 export interface SteadyWriterResult {
   /** Key and value of every write that etcd acknowledged. */
   readonly acknowledged: ReadonlyMap<string, string>;
-  /** Number of unacknowledged attempts across all members. */
+  /** The number of write attempts that etcd did not acknowledge, across all members. */
   readonly refused: number;
   /** Longest gap between consecutive acknowledgments. */
   readonly longestStallMs: number;
@@ -33,7 +33,7 @@ export interface SteadyWriter {
   stop(): Promise<SteadyWriterResult>;
 }
 
-/** Returns once the first write has been acknowledged. */
+/** Starts the writer and waits until its first write has been acknowledged. */
 export async function startWriter(
   nodeAddresses: readonly NodeAddress[],
   credentials: AdminCredentials,

@@ -9,7 +9,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { playgroundEtcdProcess, type Victim } from './break-node.js';
 import type { Layout } from './layout.js';
 
-/** Throws Failure if the name is unknown or the node is already broken. */
+/** Looks up the member to inject a fault into. Throws Failure if the name is unknown or the node is already broken. */
 export async function victimOf(
   name: string,
   at: Layout,

@@ -10,7 +10,10 @@ import {
   wholeNumber,
 } from './program.js';
 
-/** Long enough to deliver the token manually, but short enough that a forgotten token file soon becomes harmless. */
+/**
+ * The default lifetime of a join token. It is long enough to deliver the token manually, but short enough that a
+ * forgotten token file soon becomes harmless.
+ */
 const tokenMsDefault = 24 * 60 * 60 * 1000;
 
 export function clusterCommands(): void {

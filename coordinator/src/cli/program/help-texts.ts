@@ -21,7 +21,7 @@ const groups = {
   'Experiment:': ['playground'],
 } as const;
 
-/** Keyed by command path. The examples omit the program name. */
+/** Two usage examples for each command, keyed by the full command name. The program name is omitted. */
 export const examples: Readonly<Record<string, readonly [string, string]>> = {
   template: ['template > cluster.yaml', 'template --schema > cluster.schema.json'],
   init: ['init -f cluster.yaml', '--state ./state init -f cluster.yaml'],
@@ -84,7 +84,10 @@ export const examples: Readonly<Record<string, readonly [string, string]>> = {
   'playground demo': ['playground demo', 'playground demo --nodes 5'],
 };
 
-/** Call once, after all commands are registered. */
+/**
+ * Groups and sorts the commands in the help output and adds their examples. Call this once, after all commands are
+ * registered.
+ */
 export function arrangeHelp(program: Command): void {
   const order = Object.values(groups).flat() as readonly string[];
   for (const [heading, names] of Object.entries(groups))

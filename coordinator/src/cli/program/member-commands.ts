@@ -6,7 +6,7 @@ interface ChangeOptions {
   readonly yes?: boolean;
 }
 
-/** Transferring a large database to a new member takes minutes. */
+/** The default timeout for `member replace`. It allows several minutes for copying a large database to the new member. */
 const replaceMsDefault = 10 * 60_000;
 
 export function memberCommands(): void {

@@ -33,7 +33,7 @@ Try a local cluster: coordinator playground up`,
   .configureHelp({ optionDescription: (option) => new Help().optionDescription(withTypedDefault(option)) })
   .showHelpAfterError('(run coordinator --help for usage)')
   .exitOverride()
-  // Set these first, because any error message may include a suggested command.
+  // Record `--state` and the arguments before any command runs, because error messages use them to suggest commands.
   .hook('preAction', () => {
     setStateFlag(program.opts<{ state?: string }>().state);
     setCommandArgs(process.argv.slice(2));
@@ -144,7 +144,7 @@ export function wholeNumber(text: string): number {
   return Number(text);
 }
 
-/** Default time to monitor the cluster after a canary. */
+/** How long to monitor the cluster by default after restarting or upgrading the canary member. */
 export const soakMsDefault = 10 * 60_000;
 
 /** Parses a duration such as `90s`, `30m` or `24h` into milliseconds. */

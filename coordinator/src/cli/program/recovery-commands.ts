@@ -2,7 +2,7 @@
 import { Option } from 'commander';
 import { command, context, duration, program, runCommand } from './program.js';
 
-/** etcd reads the whole database at startup, which can take minutes. */
+/** The default timeout for members to start. It is several minutes because etcd reads its whole database at startup. */
 const timeoutMsDefault = 5 * 60_000;
 
 interface RecoverOptions {

@@ -2,7 +2,7 @@
 import { type Command, Help, InvalidArgumentError, Option } from 'commander';
 import { command, context, duration, program, runCommand } from './program.js';
 
-/** etcd reads the whole database at startup, which can take minutes. */
+/** The default timeout for members to start. It is several minutes because etcd reads its whole database at startup. */
 const timeoutMsDefault = 5 * 60_000;
 /** The largest revision bump that an agent accepts. */
 const bumpMax = 1_000_000_000_000;
@@ -72,7 +72,10 @@ export function restoreCommands(): void {
     );
 }
 
-/** `restore` parses the options for `restore undo`, so commander does not list them in the subcommand's help by default. */
+/**
+ * Returns the options to show in the help for `restore undo`. They are defined on the parent `restore` command, so
+ * commander would not list them by default.
+ */
 function undoHelpOptions(restore: Command): Option[] {
   return [
     new Option('--dry-run', 'print the plan without changing the cluster'),
@@ -80,7 +83,10 @@ function undoHelpOptions(restore: Command): Option[] {
   ];
 }
 
-/** `--without NODE...` consumes all following arguments, so a trailing file name must be split off again. */
+/**
+ * Separates the snapshot file name from the node names. This is needed because `--without NODE...` consumes all
+ * following arguments, including a trailing file name.
+ */
 export function fileAndNodes(
   file: string | undefined,
   without: readonly string[],

@@ -7,7 +7,10 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { BundledFile } from './collect.js';
 
-/** Throws Failure if the file already exists or cannot be written. Leaves no partial file behind. */
+/**
+ * Writes the archive to `path`. Throws Failure if the file already exists or cannot be written, and never leaves a
+ * partial file behind.
+ */
 export async function writeBundle(
   path: string,
   folder: string,

@@ -8,9 +8,10 @@ import type { NodeLink } from '../link/dial-node.js';
 import { askAgents } from './ask-agents.js';
 
 /**
- * 1: bootstrap, healing, restore and `quota set`.
- * 2: adds settings, address changes, upgrades and pending restarts.
- * 3: adds rehearsal and rollback.
+ * Returns the agent's feature level:
+ * - Level 1 supports bootstrap, healing, restore and `quota set`.
+ * - Level 2 adds setting changes, address changes, upgrades and pending restarts.
+ * - Level 3 adds rehearsal and rollback.
  */
 export async function agentLevel(link: NodeLink): Promise<number> {
   const reported = await ignoreUnknownMethod(link.call('agent.level', {}));
@@ -18,13 +19,13 @@ export async function agentLevel(link: NodeLink): Promise<number> {
   return (await ignoreUnknownMethod(link.call('etcd.tryOptions', { options: {} }))) === undefined ? 1 : 2;
 }
 
-/** Returns the levels by node name, omitting agents that do not respond. */
+/** Returns each agent's feature level, keyed by node name. Agents that do not respond are omitted. */
 export async function agentLevels(reached: Reached): Promise<ReadonlyMap<string, number>> {
   const { answered } = await askAgents(reached, agentLevel);
   return new Map(answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
 }
 
-/** Undefined if the agent is too old to have the method. */
+/** Returns the result of an RPC call, or undefined if the agent is too old to support the method. */
 export function ignoreUnknownMethod<T>(call: Promise<T>): Promise<T | undefined> {
   return call.catch((error: unknown) => {
     if (error instanceof Fault && error.kind === 'unknownMethod') return undefined;

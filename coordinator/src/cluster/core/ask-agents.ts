@@ -16,15 +16,15 @@ export interface FailedAgent {
   readonly failure: Failure;
 }
 export interface Answers<T> {
-  /** In the same order as the links. */
+  /** The successful responses, in the order in which the agents were listed. */
   readonly answered: readonly Answered<T>[];
   /** Nodes that were unreachable or whose request failed. */
   readonly silent: readonly FailedAgent[];
 }
 
 /**
- * Connects to the nodes for the duration of `act`. Never enrols a node or consumes a token. See ReachOptions for
- * `mayBeExpired`.
+ * Connects to the agents, runs `act` and closes the connections. Never enrols a node or consumes a join token. If
+ * `mayBeExpired` is set, expired agent certificates are accepted.
  */
 export async function withAgents<T>(
   cluster: Cluster,
@@ -40,7 +40,7 @@ export async function withAgents<T>(
   }
 }
 
-/** Like `withAgents`, but the caller closes the links. */
+/** Connects to the agents like `withAgents`, but leaves it to the caller to close the connections. */
 export async function reachAgents(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],
@@ -68,7 +68,7 @@ export function ignoreRemovedNodeFailures(
   };
 }
 
-/** Per-node failures are returned in `silent` rather than thrown. */
+/** Runs `ask` on all connected agents in parallel. Per-node failures are returned in `silent` rather than thrown. */
 export async function askAgents<T>(
   { links, failures }: Reached,
   ask: (link: NodeLink) => Promise<T>,

@@ -1,6 +1,7 @@
 /**
- * etcd stores authentication settings with its data, so a restore replaces them too. The previous settings stay on
- * record until the cluster matches them again, or until `auth enable` or `auth disable` confirms the new ones.
+ * Detects authentication changes caused by a restore. etcd stores these settings with its data, so a restore replaces
+ * them too. The previous settings are remembered until the cluster matches them again, or until the operator confirms
+ * the new ones with `auth enable` or `auth disable`.
  */
 import * as z from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
@@ -15,7 +16,7 @@ const file = ['admin', 'auth.json'] as const;
 const authRecordSchema = z.strictObject({
   enabled: z.boolean(),
   users: z.array(z.strictObject({ name: z.string(), roles: z.array(z.string()) })).optional(),
-  /** A restore may have changed these settings. */
+  /** Set if a restore may have changed the cluster's authentication settings and they have not been confirmed since. */
   unconfirmed: z.literal(true).optional(),
 });
 
@@ -32,7 +33,10 @@ export function confirmAuth(state: StateDir, enabled: boolean): Promise<void> {
   return state.writeJson({ enabled }, ...file);
 }
 
-/** Returns the settings expected after a restore, ignoring unconfirmed changes from an earlier restore. */
+/**
+ * Returns the authentication settings that the cluster should have after a restore. These are the current settings or,
+ * if an earlier restore's changes are still unconfirmed, the settings from before that restore.
+ */
 export async function expectedAuth(cluster: Cluster, record: ClusterRecord): Promise<KnownAuth | undefined> {
   const stored = await readAuthRecord(cluster.state);
   return stored?.unconfirmed === true ? stored : ((await tryReadAccess(cluster, record)) ?? stored);
@@ -42,7 +46,10 @@ export function recordAuthBeforeRestore(state: StateDir, { enabled, users }: Kno
   return state.writeJson({ enabled, users, unconfirmed: true }, ...file);
 }
 
-/** Queries etcd only after an unconfirmed restore. If `confirmIfSame` is set, the caller must hold the state lock. */
+/**
+ * Reports how a restore changed the authentication settings. etcd is queried only if the settings have not been
+ * confirmed since the restore. If `confirmIfSame` is set, the caller must hold the state lock.
+ */
 export async function authDrift(
   cluster: Cluster,
   record: ClusterRecord | undefined,

@@ -43,7 +43,7 @@ export async function saveClusterRecord(
   await state.writeJson(record, 'bootstrap.json');
 }
 
-/** Returns the file name of the backup taken before `operation`. */
+/** Returns the name of the file that holds the cluster record as it was before `operation`. */
 export function recordFileBefore(operation: string): string {
   return `bootstrap.before-${operation}.json`;
 }

@@ -33,7 +33,7 @@ export async function oldestInstalled(
   return oldestOf([...installed.values()]) ?? parseEtcdVersion(record.etcdVersion)!;
 }
 
-/** Returns the version to record, based on the versions running on the `wanted` nodes. */
+/** Returns the etcd version to store in the cluster record, based on the versions running on the `wanted` nodes. */
 export async function currentEtcdVersion(
   { links }: Links,
   wanted: readonly string[],

@@ -5,7 +5,7 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { type Cluster, readClusterRecord } from './open-cluster.js';
 
-/** Throws Failure if the bootstrap has not completed or a restore is in progress. */
+/** Returns the cluster record. Throws Failure if the bootstrap has not completed or a restore is in progress. */
 export async function requireBootstrappedRecord({ state, topology }: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);
   refuseDuringRestore(record);
@@ -17,7 +17,7 @@ export async function requireBootstrappedRecord({ state, topology }: Cluster): P
   });
 }
 
-/** An interrupted restore must be resumed or rolled back before any other command changes the cluster. */
+/** Throws Failure if a restore is unfinished. It must be resumed or rolled back before any other change to the cluster. */
 export function refuseDuringRestore(record: Pick<ClusterRecord, 'underWay' | 'undoes'> | undefined): void {
   if (record?.underWay === undefined) return;
   const { id, kind, command, nodes } = record.underWay;

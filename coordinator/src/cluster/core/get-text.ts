@@ -7,7 +7,10 @@ export interface TextLimits {
   readonly bytesMax: number;
 }
 
-/** Returns '' for any status other than 200. Rejects on timeout or if the response is too large. */
+/**
+ * Fetches a URL and returns the response body, or an empty string if the status is not 200. Rejects on timeout or if
+ * the response is too large.
+ */
 export function getText(
   url: string,
   { ca, cert, key }: AdminCredentials,

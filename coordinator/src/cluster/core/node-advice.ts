@@ -1,4 +1,4 @@
-/** Derives the advice shown by `explain` and `status` from agent reports. Pure. */
+/** Pure functions that turn agent reports into the advice shown by `explain` and `status`. */
 import type { HealStatus } from '@etcd-agent/protocol';
 import { type Advice, adviceOn, adviceOnWait, type Situation } from '../../base/advice/advice.js';
 import type { AdviceContext } from '../../base/advice/row.js';
@@ -7,8 +7,8 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 const tlsSymptoms: readonly Situation[] = ['quorumLost', 'quorum', 'certificate'];
 
 /**
- * Returns one entry per cause, in the order the agent evaluates its rules. `tlsRemedy` replaces the advice for symptoms
- * of a TLS failure.
+ * Returns the advice for a node, with one entry per cause, in the order in which the agent evaluates its rules. If
+ * `tlsRemedy` is given, it replaces the advice for problems that are only symptoms of a TLS failure.
  */
 export function adviceOnNode(
   about: AdviceContext,

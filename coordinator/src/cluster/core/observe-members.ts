@@ -15,8 +15,8 @@ import { runningQuota } from './running-quota.js';
 const callMsMax = 5_000;
 
 /**
- * @param detailBytesMin minimum database size for reading the in-use size and the running quota, which are the most
- * expensive queries
+ * Returns the state of each member, along with etcd's member list and active alarms.
+ * @param detailBytesMin skip the expensive queries (space in use and effective quota) for databases below this size
  */
 export async function observeMembers(
   nodeAddresses: readonly NodeAddress[],
@@ -61,15 +61,15 @@ export async function observeMembers(
   const healthy = members.find((member) => member.healthy);
   const listed = view.members ?? [];
   if (healthy === undefined) return { members, listed, alarms: [] };
-  // Since etcd 3.4, a status without errors means that no alarm is active. This avoids the alarm request, which goes
-  // through raft.
+  // Skip the alarm request, which has to go through raft, if the status has no errors. Since etcd 3.4, that means that
+  // no alarm is active.
   const { status } = view.endpoints.find(({ name }) => name === healthy.node)!;
   if (status?.errors.length === 0 && status.raftAppliedIndex !== '0') return { members, listed, alarms: [] };
   try {
     return { members, listed, alarms: await readAlarms(healthy.endpoint, credentials) };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // The member failed after its health check.
+    // The member passed its health check but failed the alarm request, so report it as unhealthy.
     const failed = { ...healthy, healthy: false, why: error.reason };
     return { members: members.map((member) => (member === healthy ? failed : member)), listed, alarms: [] };
   }

@@ -26,7 +26,7 @@ export async function openCluster(path: string): Promise<Cluster> {
   return { state, topology, nodeAddresses };
 }
 
-/** Resolves file references in the topology to their copies in the state directory. */
+/** Parses the stored topology, reading any files that it references from their copies in the state directory. */
 export async function parseStoredTopology(state: StateDir, text: string): Promise<Topology> {
   const named = new Map<string, string>();
   for (const name of await state.names('cfssl')) named.set(name, (await state.text('cfssl', name)) ?? '');
@@ -47,7 +47,7 @@ export function storedName(name: string): string {
   return name.replace(/[^A-Za-z0-9._-]/g, '_').replace(/^\.+/, '_');
 }
 
-/** Throws Failure if the node does not exist. `command` is the subcommand to suggest in the error. */
+/** Looks up a node by name. If it does not exist, throws a Failure that suggests rerunning `command` with a valid name. */
 export function nodeAddressOf({ nodeAddresses }: Cluster, name: string, command: string): NodeAddress {
   const nodeAddress = nodeAddresses.find((each) => each.name === name);
   if (nodeAddress !== undefined) return nodeAddress;

@@ -1,4 +1,4 @@
-/** Opens a cluster for maintenance commands. */
+/** Loads the cluster configuration and credentials that maintenance commands need. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -14,13 +14,13 @@ import type { AdminCredentials } from './probe-members.js';
 export interface Maintenance {
   readonly cluster: Cluster;
   readonly record: ClusterRecord;
-  /** Excludes removed members. */
+  /** The cluster's nodes, excluding those that an operator has removed. */
   readonly nodeAddresses: readonly NodeAddress[];
   readonly credentials: AdminCredentials;
   readonly observe: () => Promise<ClusterState>;
 }
 
-/** Throws Failure if the cluster is not bootstrapped yet. */
+/** Loads the topology, cluster record and admin credentials. Throws Failure if the cluster is not bootstrapped yet. */
 export async function openMaintenance(stateDir: string): Promise<Maintenance> {
   const cluster = await openCluster(stateDir);
   const record = await requireBootstrappedRecord(cluster);
@@ -35,7 +35,7 @@ export async function openMaintenance(stateDir: string): Promise<Maintenance> {
   };
 }
 
-/** Prefers a follower. Throws Failure if no member is healthy. */
+/** Returns a healthy member, preferably a follower. Throws Failure if there is none. */
 export function healthyMember({ members }: ClusterState): MemberState {
   const healthy = members.filter((member) => member.healthy);
   const found = healthy.find(({ isLeader }) => isLeader !== true) ?? healthy[0];

@@ -1,13 +1,13 @@
 /**
- * When members reject each other's certificates, the symptoms resemble quorum loss. The agents run this check because
- * only they have peer certificates.
+ * Detects members that reject each other's certificates, which would otherwise look like quorum loss. The check runs on
+ * the agents because only they have peer certificates.
  */
 import type { Reached } from '../link/connect.js';
 import { ignoreUnknownMethod } from './agent-level.js';
 import { askAgents } from './ask-agents.js';
 import type { ClusterView } from './probe-members.js';
 
-/** Adds peer port handshake errors to the view if no member is healthy. */
+/** If no member is healthy, asks the agents for TLS handshake errors on the peer ports and adds them to `view`. */
 export async function withPeerErrors(view: ClusterView, reached: Reached): Promise<ClusterView> {
   if (view.endpoints.some(({ health }) => health.kind === 'healthy')) return view;
   const { answered } = await askAgents(reached, (link) =>

@@ -22,21 +22,21 @@ export interface EndpointView {
     | { readonly kind: 'healthy'; readonly tookMs: number }
     | { readonly kind: 'unhealthy'; readonly why: string; readonly error?: EtcdErrorKind };
   readonly status: MemberStatus | undefined;
-  /** Set by `viewCluster` if the TLS handshake failed. */
+  /** The error message if the TLS handshake failed. Filled in by `viewCluster`. */
   readonly tlsError?: string | undefined;
-  /** The error from the write probe. Set only if writes were probed and reads succeed. */
+  /** The error from a failed test write. A write is attempted only if `probeWrites` is set and the read succeeded. */
   readonly writeError?: EtcdError | undefined;
 }
 
 export interface ClusterView {
   readonly endpoints: readonly EndpointView[];
-  /** Taken from the first endpoint that returns a list. Linearizable if the cluster has quorum. */
+  /** etcd's member list, from the first endpoint that returns it. The read is linearizable if the cluster has quorum. */
   readonly members: readonly Member[] | undefined;
 }
 
 /**
- * During an address change, a member may serve on either address. The previous address may no longer exist, so its
- * timeout is short.
+ * Timeout for a member's previous address, which is also probed during an address change. It is short because that
+ * address may no longer exist.
  */
 const formerMsMax = 1_000;
 
@@ -58,7 +58,8 @@ export async function viewCluster(
   ]);
   try {
     const view = await viewClusterWithClients(clients);
-    // Probe writes only after a successful read. Without quorum, the request would remain in an isolated leader's log.
+    // Attempt a test write only after a successful read. Without quorum, the write would be left uncommitted in the
+    // raft log of an isolated leader.
     const views = await Promise.all(
       view.endpoints.map(async (each, at) =>
         probeWrites && each.health.kind === 'healthy'
@@ -83,7 +84,10 @@ export function contactsOf(endpoints: readonly EndpointView[]): Contact[] {
 
 const neverConnected = /^(connect|getaddrinfo) E|^no connection in time/;
 
-/** A rejected certificate can look like a dropped connection, so repeat the handshake to distinguish the two. */
+/**
+ * Adds `tlsError` to the view if TLS is the reason the endpoint failed. A rejected certificate can look like a dropped
+ * connection, so the handshake is repeated to tell the two apart.
+ */
 async function withTlsError(view: EndpointView, credentials: AdminCredentials): Promise<EndpointView> {
   const { health, status, endpoint } = view;
   if (health.kind === 'healthy' || status !== undefined) return view;
@@ -99,7 +103,8 @@ async function writeErrorOf(probe: Promise<void>): Promise<EtcdError | undefined
     return undefined;
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // etcd checks permissions after the commit, and alarms are reported separately.
+    // Two errors do not count as failed writes: a permission error, which etcd returns only after committing the
+    // request, and an active alarm, which is reported separately.
     return error.kind === 'permissionDenied' || error.kind === 'alarmed' ? undefined : error;
   }
 }
@@ -137,7 +142,7 @@ async function healthOf(admin: EtcdReader): Promise<EndpointView['health']> {
   }
 }
 
-// The list is linearizable if there is quorum. Otherwise, fall back to one member's local copy.
+// Reads the member list, linearizably if there is a quorum and otherwise from one member's local copy.
 async function memberList(
   views: readonly EndpointView[],
   admins: readonly EtcdReader[],

@@ -17,17 +17,18 @@ import { memberSpecs, specDigests } from './specs.js';
 export interface Published {
   /** The record as saved on disk. */
   readonly record: ClusterRecord;
-  /** The nodes that now have this generation. */
+  /** The nodes that now have the latest spec. */
   readonly updated: readonly string[];
   /** The nodes that are still using an earlier spec. */
   readonly missed: readonly FailedAgent[];
 }
 
 /**
- * `given` may differ from the stored record, and is synced to disk before any agent receives it. Its etcd version is
+ * Saves the cluster record `given` to disk, then sends the resulting specs to the agents. The record's etcd version is
  * updated to match the running members, unless an operation is in progress.
- * `keep` saves the topology first, so that after an interruption the digests show what still has to be sent. Nothing is
- * written if the state is rejected as stale.
+ *
+ * The `keep` callback runs first and should save the topology, so that a rerun after an interruption can detect the
+ * unsent changes. Nothing is written if the state directory is stale.
  */
 export async function publish(
   cluster: Cluster,
@@ -47,7 +48,7 @@ export async function publish(
     state,
     nodeAddresses.map(({ name }) => name),
   );
-  // Skip new nodes that are not enrolled yet. The bootstrap that enrols them republishes to all agents.
+  // Skip new nodes that are not enrolled yet. When `bootstrap` enrols them, it sends updated specs to all agents.
   const known = nodeAddresses.filter(({ name }) => certificates.has(name) || !isToJoin(name, record));
   const inputs = { topology, nodeAddresses: known, record, certificates };
   const digests = specDigests(inputs);
@@ -75,7 +76,10 @@ export async function publishToAll(...order: Parameters<typeof publish>): Promis
   return record;
 }
 
-/** If an agent has a newer generation, the cluster was changed from another copy of the state directory. */
+/**
+ * Throws Failure if any agent has a newer configuration generation, which means that the cluster was changed from
+ * another copy of the state directory.
+ */
 export function refuseOlderState({ generation }: ClusterRecord, { links }: Reached): void {
   const ahead = links.filter(({ hello }) => hello.generation > generation);
   if (ahead.length === 0) return;
@@ -89,7 +93,8 @@ export function refuseOlderState({ generation }: ClusterRecord, { links }: Reach
   });
 }
 
-// A node must not be configured before it has certificates. Bootstrap handles both steps.
+// Builds the error for a node that has never received a spec. Only `bootstrap` may send the first spec, because the
+// node needs its certificates first.
 function withoutSpec(name: string): Failure {
   return new Failure({
     exit: 'failed',

@@ -5,7 +5,7 @@
 import { getText } from './get-text.js';
 import type { AdminCredentials } from './probe-members.js';
 
-/** A typical metrics response is a few hundred kilobytes. */
+/** Time and size limits for the metrics request. A typical response is only a few hundred kilobytes. */
 const metricsLimits = { msMax: 5_000, bytesMax: 8 * 1024 * 1024 };
 
 /** Returns the quota in bytes, or undefined if the member is unreachable or does not report it. */
@@ -16,7 +16,7 @@ export async function runningQuota(
   return parseQuotaMetric(await getText(`${endpoint}/metrics`, credentials, metricsLimits).catch(() => ''));
 }
 
-/** The value uses Go's float format, such as `2.147483648e+09`. */
+/** Extracts the quota in bytes from etcd's metrics, where it appears as a float such as `2.147483648e+09`. */
 export function parseQuotaMetric(metrics: string): number | undefined {
   const found = /^etcd_server_quota_backend_bytes (\S+)$/m.exec(metrics)?.[1];
   const bytes = Number(found ?? Number.NaN);

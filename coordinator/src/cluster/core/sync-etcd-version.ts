@@ -6,7 +6,10 @@ import { wantedNodes } from './finished-record.js';
 import { type Cluster, openCluster, readClusterRecord } from './open-cluster.js';
 import { publish } from './publish-specs.js';
 
-/** Returns the current record, or undefined before the first bootstrap. Has no side effects if the version is unchanged. */
+/**
+ * Records and publishes the running etcd version if it has changed. Returns the current cluster record, or undefined
+ * before the first bootstrap.
+ */
 export async function syncEtcdVersion(
   cluster: Cluster,
   reached: Reached,
@@ -17,7 +20,7 @@ export async function syncEtcdVersion(
   const wanted = wantedNodes(nodeAddresses, record).map(({ name }) => name);
   if ((await currentEtcdVersion(reached, wanted, record)) === record.etcdVersion) return record;
   return state.whileLocked('coordinator check', async () => {
-    // Another command may have changed the topology or the record since they were read.
+    // Reread the record and topology while holding the lock, because another command may have changed them.
     const now = await readClusterRecord(state);
     return isSettled(now) ? (await publish(await openCluster(state.path), now, reached)).record : now;
   });

@@ -14,7 +14,7 @@ import { oldestRunning } from './plan/versions.js';
 const callMsMax = 10_000;
 
 export interface Access extends AuthSettings {
-  /** etcd 3.3 does not support passwordless users. */
+  /** Whether every user must have a password, as etcd 3.3 requires. */
   readonly needsPasswords: boolean;
 }
 
@@ -49,7 +49,10 @@ export async function readAccess(access: EtcdAuthClient): Promise<Access> {
   };
 }
 
-/** Returns undefined if no member responds. Used by commands that must also work while the cluster is down. */
+/**
+ * Reads the authentication settings, or returns undefined if they are unavailable. Used by commands that must also work
+ * while the cluster is down.
+ */
 export async function tryReadAccess(
   { state, nodeAddresses }: Cluster,
   record: ClusterRecord | undefined,

@@ -1,4 +1,4 @@
-/** Follows events from several agents. Each agent has its own link, which reconnects indefinitely. */
+/** Streams events from several agents, using one connection per agent and reconnecting whenever it drops. */
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { NodeLink } from '../link/dial-node.js';
 import {
@@ -14,9 +14,9 @@ const pollMs = 1_000;
 export interface FollowOptions {
   readonly nodeAddresses: readonly NodeAddress[];
   readonly reach: (nodeAddress: NodeAddress) => Promise<NodeLink>;
-  /** Selects the past events to show before following. */
+  /** Selects the past events to show before new events are streamed. */
   readonly filter: EventFilter;
-  /** Receives one batch per poll, in chronological order. */
+  /** Called with each batch of new events, in chronological order. */
   readonly emit: (events: readonly NodeEvent[]) => void;
   /** Called when an agent disconnects or reconnects. */
   readonly notify: (text: string) => void;
@@ -24,7 +24,10 @@ export interface FollowOptions {
   readonly sleep?: (ms: number, signal: AbortSignal) => Promise<void>;
 }
 
-/** Resolves when the signal is aborted. Events logged while an agent is disconnected are emitted once it reconnects. */
+/**
+ * Streams the agents' events until the signal is aborted. Events logged while an agent is disconnected are emitted once
+ * it reconnects.
+ */
 export async function followAgents(options: FollowOptions): Promise<void> {
   const { nodeAddresses, emit, signal, sleep = sleepUnlessAborted } = options;
   const arrived: NodeEvent[] = [];

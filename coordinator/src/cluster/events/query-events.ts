@@ -6,7 +6,7 @@ import { reachNode } from '../link/reach-node.js';
 import { followAgents } from './follow.js';
 import { mergeByTime, readNewestEvents } from './read-events.js';
 
-/** About two screens of events. Applies if neither --since nor --limit is given. */
+/** The number of events to show if neither --since nor --limit is given. This fills about two screens. */
 const limitDefault = 100;
 
 export interface EventQuery {

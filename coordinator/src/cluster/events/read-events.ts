@@ -13,7 +13,7 @@ export interface EventFilter {
 
 type Agent = Pick<NodeLink, 'call' | 'nodeAddress'>;
 
-/** Pages backward from the end to avoid fetching the whole log. */
+/** Returns the most recent events that match the filter, paging backward from the end to avoid fetching the whole log. */
 export async function readNewestEvents(
   agent: Agent,
   { sinceMs, limit }: EventFilter,
@@ -26,7 +26,7 @@ export async function readNewestEvents(
     const page = (await readPage(agent, after)).filter(({ seq }) => seq <= above);
     found.unshift(...page);
     const [first] = page;
-    // An empty page means that older events have been discarded.
+    // Stop on reaching events older than `sinceMs`, or on an empty page, which means that older events were discarded.
     if (first === undefined || (sinceMs !== undefined && Date.parse(first.at) < sinceMs)) break;
     above = after;
   }

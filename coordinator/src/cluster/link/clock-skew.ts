@@ -4,12 +4,15 @@ import { ageText } from '../../base/durations.js';
 import type { FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Certificates are backdated by five minutes, so a smaller skew cannot cause a rejection. */
+/**
+ * The smallest clock skew that can cause a certificate to be rejected, since certificates are backdated by five
+ * minutes.
+ */
 const offMsMax = 5 * 60_000;
 
 /**
- * `offsetMs` is the agent's clock minus the local clock. Returns undefined if clock skew does not explain the
- * rejection.
+ * Builds the error for an agent that rejected a certificate or token because of clock skew. Returns undefined if
+ * `offsetMs` (the agent's clock minus the local clock) is unknown or too small to be the cause.
  */
 export function clockSkewFailureParts(
   { name }: Pick<NodeAddress, 'name'>,

@@ -11,7 +11,7 @@ export interface Reached {
   readonly failures: readonly { readonly nodeAddress: NodeAddress; readonly failure: Failure }[];
 }
 
-/** Per-node errors are returned in `failures` rather than thrown. */
+/** Connects to all nodes in parallel. Per-node errors are returned in `failures` rather than thrown. */
 export async function reachAll(
   nodeAddresses: readonly NodeAddress[],
   options: ReachOptions,

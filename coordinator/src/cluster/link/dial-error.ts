@@ -7,7 +7,7 @@ import { Failure, type FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { clockSkewFailureParts } from './clock-skew.js';
 
-/** A Failure that names the node, its address, the likely cause and what to do. */
+/** Converts an error to a Failure that includes the node's name and address, the likely cause and the next step. */
 export function nodeFailure(nodeAddress: NodeAddress, error: unknown): Failure {
   if (error instanceof Failure) return error;
   const where = [`${nodeAddress.name} (${nodeAddress.address} port ${nodeAddress.agentPort})`];
@@ -75,7 +75,7 @@ function refusalOf({ status, message }: DialError) {
   return message.includes('CERT_HAS_EXPIRED') ? 'agentCaExpired' : 'enrolledByOtherState';
 }
 
-/** Whether either side may have rejected the other's CA. */
+/** Returns true if the connection may have failed because the coordinator and the agent trust different CAs. */
 export function isForeignCa({ stage, status, code = '' }: DialError): boolean {
   return status === 401 || (stage === 'tls' && foreignCertificate.test(code));
 }

@@ -28,12 +28,12 @@ export interface NodeLink extends RpcClient<AgentMethods> {
   /** The agent's certificate, as PEM. */
   readonly certificate: string;
   readonly certificateSha256: string;
-  /** The agent's clock minus ours, and the uncertainty (half the round-trip time), in milliseconds. */
+  /** How far the agent's clock is ahead of the local clock, and the margin of error (half the round-trip time). */
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
   close(): void;
 }
 
-/** How a member spec identifies an agent. */
+/** The certificate and public key hashes by which a member spec identifies an agent. */
 type Pin = Pick<MemberSpec['agents'][number], 'certificateSha256' | 'publicKeySha256'>;
 
 /**

@@ -1,6 +1,7 @@
 /**
- * The coordinator's side of enrolment. It sends its proof, verifies the agent's proof, and saves the signed certificate
- * before sending it. Retries with the same token and key return the same certificate. A different key is rejected.
+ * The coordinator's side of enrolment. The coordinator and the agent each prove that they know the join token. The
+ * coordinator then signs the agent's certificate, saves it and sends it. A retry with the same token gets the same
+ * certificate if the key is unchanged, and is rejected otherwise.
  */
 import { certificateSha256, readRequest } from '@etcd-agent/pki';
 import { dialLink } from '@etcd-agent/platform';
@@ -32,12 +33,12 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { saveTokenRecord } from './join-tokens.js';
 import { saveNodeRecord } from './node-records.js';
 
-/** Must exceed the agent's delay before it rejects an enrolment. */
+/** Timeout for enrolment requests. It must exceed the delay that the agent adds before rejecting an enrolment. */
 const answerMsMax = limits.enrolmentRefusalDelayMs + 10_000;
 
 /**
- * Enrols a node with its pending token. `onClock` receives the agent's clock minus ours, if known. Throws DialError,
- * Fault, LinkError or Failure. Every rejection is written to the audit log.
+ * Enrols a node with its pending join token, and passes the agent's clock offset, if known, to `onClock`. Throws
+ * DialError, Fault, LinkError or Failure. Every rejection is written to the audit log.
  */
 export async function enrolNode(
   state: StateDir,
@@ -55,7 +56,8 @@ export async function enrolNode(
     subprotocol: subprotocols.enrolment,
     certificate: credentials.certificate,
     key: credentials.key,
-    // The agent has no identity to verify yet. Instead, it sends a proof of the token that is bound to this connection.
+    // Skip certificate verification, because the agent has no trusted certificate yet. It authenticates by proving that
+    // it knows the join token, and that proof is valid only for this TLS connection.
     trust: { kind: 'nobody' },
     limits,
   });
@@ -108,7 +110,10 @@ export async function enrolNode(
   }
 }
 
-/** Binds the token to the key by saving the certificate and key hash before the agent receives the certificate. */
+/**
+ * Issues the agent's certificate. The certificate and key hash are first saved with the join token, so that the token
+ * cannot be reused with a different key.
+ */
 async function certify(
   state: StateDir,
   nodeAddress: NodeAddress,

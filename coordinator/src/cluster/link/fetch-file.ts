@@ -7,7 +7,7 @@ import type { NodeLink } from './dial-node.js';
 
 const pieceMsMax = 60_000;
 
-/** Deletes the partial file and throws Failure if the checksum does not match `sha256`. */
+/** Downloads a snapshot to `path`. If its checksum does not match `sha256`, deletes the download and throws Failure. */
 export async function fetchSnapshot(link: NodeLink, sha256: string, path: string): Promise<void> {
   const growing = await PartialFile.begin(`${path}.part`);
   try {

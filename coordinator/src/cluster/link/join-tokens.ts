@@ -1,6 +1,6 @@
 /**
- * A join token is issued for one node, bound to a key on first use, and deleted once the agent responds with its new
- * identity.
+ * Creates and stores join tokens. A token is issued for one node, bound to the agent's key on first use, and deleted
+ * once the agent has authenticated with its new certificate.
  */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { certificateSha256 } from '@etcd-agent/pki';

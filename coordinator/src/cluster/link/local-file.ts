@@ -9,7 +9,7 @@ export interface LocalFile {
   close(): Promise<void>;
 }
 
-/** The caller must already have read the whole file to compute the size and checksum in `about`. */
+/** Opens a file for upload. The caller supplies the file's precomputed size and checksum in `about`. */
 export async function openLocalFile(
   path: string,
   about: Pick<LocalFile, 'sha256' | 'bytes'>,

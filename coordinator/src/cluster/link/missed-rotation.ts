@@ -12,7 +12,10 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { isForeignCa } from './dial-error.js';
 import type { ReachOptions } from './reach-node.js';
 
-/** The agents cannot bring this state up to date, because only a newer copy has the CA keys. */
+/**
+ * The error for a state directory that predates a rotation of the agent CA. It cannot be refreshed from the agents,
+ * because the new CA keys exist only in a newer copy of the directory.
+ */
 export class OutdatedCa extends Failure {
   constructor(node: string) {
     super({
@@ -23,7 +26,7 @@ export class OutdatedCa extends Failure {
   }
 }
 
-/** Undefined if `error` has another cause. */
+/** Returns a Failure if the connection failed because either side missed a CA rotation, and undefined otherwise. */
 export async function missedRotation(
   nodeAddress: NodeAddress,
   error: unknown,
@@ -44,7 +47,10 @@ export async function missedRotation(
   });
 }
 
-/** Undefined unless the presented certificate names this node. */
+/**
+ * Returns the issuer's common name from the certificate that the agent presents, or undefined if that certificate does
+ * not belong to this node.
+ */
 async function issuerOf(
   { name, address, agentPort }: NodeAddress,
   { cluster, credentials: { agentCa: ca, certificate: cert, key } }: ReachOptions,
@@ -61,7 +67,10 @@ async function issuerOf(
   }
 }
 
-/** Each rotation increments the suffix of the common name: `prod agents`, `prod agents G2`. */
+/**
+ * Extracts a CA's generation number from its common name. Each rotation increments it: `prod agents` is generation 1,
+ * `prod agents G2` is generation 2, and so on.
+ */
 function generationOf(commonName: string): number {
   return Number(/ G(\d+)$/.exec(commonName)?.[1] ?? 1);
 }

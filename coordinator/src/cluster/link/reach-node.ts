@@ -19,13 +19,13 @@ export interface ReachOptions {
   readonly state: StateDir;
   readonly cluster: string;
   readonly credentials: LinkCredentials;
-  /** False for read-only commands, which must not enrol nodes or consume tokens. */
+  /** Whether a node with a pending join token may be enrolled. False for read-only commands. */
   readonly mayEnrol: boolean;
   /** Accept expired agent certificates so that they can be renewed. */
   readonly mayBeExpired?: boolean;
 }
 
-/** Throws DialError, LinkError, Fault or Failure. Use `nodeFailure` to convert them for display. */
+/** Connects to a node's agent. Throws DialError, LinkError, Fault or Failure, which `nodeFailure` converts for display. */
 export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions): Promise<NodeLink> {
   const { state, cluster, credentials } = options;
   const [node, token] = await Promise.all([
@@ -36,7 +36,8 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
     if (node === undefined) throw notEnrolled(nodeAddress, token !== undefined);
     return dialNode(nodeAddress, cluster, credentials, node.certificate, options.mayBeExpired);
   }
-  // An earlier run was interrupted before it deleted the used token, so the agent may already be enrolled.
+  // The token was used by an interrupted run, so the agent may already be enrolled. Try connecting before enrolling
+  // again.
   if (token.bound !== undefined) {
     const link = await tryDial(nodeAddress, cluster, credentials, token.bound.certificate);
     if (link !== undefined) return burnt(state, nodeAddress, link, token.bound.certificate);
@@ -51,7 +52,8 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
       const link = await dialNode(nodeAddress, cluster, credentials, enrolled?.certificate);
       return await burnt(state, nodeAddress, link, enrolled!.certificate);
     } catch (error) {
-      // An enrolled node may not have received its new token yet. Its previous identity is still valid.
+      // Fall back to the node's existing certificate, which is still valid if the agent has not received the new token
+      // yet.
       const link =
         node === undefined || !mayStillBeOld(error)
           ? undefined

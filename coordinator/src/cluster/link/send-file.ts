@@ -5,17 +5,17 @@ import { Failure } from '../../base/failure.js';
 import type { NodeLink } from './dial-node.js';
 import type { LocalFile } from './local-file.js';
 
-/** Allows enough time for 1 MiB over a 1 Mbit/s link or to a slow disk. */
+/** Timeout for one chunk. It allows enough time to send 1 MiB at 1 Mbit/s or to write it to a slow disk. */
 const pieceMsMax = 60_000;
 /**
- * Limit on consecutive responses without progress. A stall suggests that another process is modifying or deleting the
- * file.
+ * How many chunks in a row may fail to advance the upload before it is aborted. Such a stall suggests that another
+ * process is modifying or deleting the file.
  */
 const standstillsMax = 3;
 
 /**
- * Resumes any interrupted upload. `what` selects the RPC methods. `onProgress` is called with the number of bytes
- * received so far.
+ * Uploads an etcd installation file or a snapshot to an agent, resuming any interrupted upload. `onProgress` is called
+ * with the number of bytes that the agent has received so far.
  */
 export async function sendFile(
   link: NodeLink,

@@ -1,4 +1,4 @@
-/** Reports the known gaps in authentication, if it is enabled. */
+/** Reports known weaknesses of etcd's authentication that affect this cluster, if authentication is enabled. */
 import type { EtcdView } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Cluster } from '../core/open-cluster.js';

@@ -2,7 +2,7 @@
 import type { PreflightFacts, ProbeResult } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Check names. Each is documented in docs/troubleshooting.md. */
+/** The names of the preflight checks. Each is documented in docs/troubleshooting.md. */
 export const checks = [
   'agent',
   'clock',
@@ -54,7 +54,7 @@ export interface NodeReport {
 /** The recorded state that a resumed bootstrap must match. Absent before the first bootstrap. */
 export interface Expectation {
   readonly bootstrapId: string;
-  /** The oldest etcd version last seen on any member. */
+  /** The oldest etcd version among the members when they were last checked. */
   readonly etcdVersion: string;
   /** The time at which all members became healthy. Undefined if the bootstrap has not finished. */
   readonly completedAt?: string | undefined;

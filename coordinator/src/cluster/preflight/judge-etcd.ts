@@ -1,4 +1,4 @@
-/** Preflight checks for the etcd binary, version, unit, account and data directory. Pure. */
+/** Pure functions that evaluate the preflight checks for the etcd binary, version, unit, account and data directory. */
 import {
   checkVersionSupport,
   compareVersions,
@@ -31,8 +31,8 @@ export function etcdBinary({ nodeAddress, facts: { etcd } }: NodeReport): Findin
   }
 }
 
-// A new cluster needs the same version on every node, or it would silently run at the oldest member's version. An
-// existing cluster may have mixed versions during a rolling upgrade.
+// Checks the installed etcd version. A new cluster needs the same version on every node, or it would silently run at
+// the oldest member's version. An existing cluster may have mixed versions during a rolling upgrade.
 export function etcdVersion(
   { nodeAddress, facts }: NodeReport,
   reports: readonly NodeReport[],
@@ -95,7 +95,7 @@ export function etcdVersion(
     : finding(nodeAddress, check, 'ok', version.text);
 }
 
-/** Returns no findings if there is nothing to report. */
+/** Returns a failed check for each problem that etcd reported with `etcd.options`. */
 export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): Finding[] {
   return optionProblems.map((problem) =>
     finding(nodeAddress, 'etcd-options', 'fail', problem, refusals.optionsWrong()),
@@ -103,8 +103,9 @@ export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): F
 }
 
 /**
- * Warns if the database is too large for the agents' automatic key comparison. Returns at most one finding, because all
- * members have similar sizes. etcd 3.6 and later run their own check on compaction.
+ * Warns if the database is too large for the agents to compare keys across members automatically. One warning is
+ * enough, because all members have similar sizes. etcd 3.6 and later are exempt because they run their own comparison
+ * on compaction.
  */
 export function keyComparisonFindings(
   members: readonly { nodeAddress: NodeAddress; etcd: EtcdView }[],
@@ -126,8 +127,8 @@ export function keyComparisonFindings(
 export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
   const { unit: found } = service;
   const message = found.detail === '' ? found.style : `${service.manager}: ${found.detail}`;
-  // Installing the Debian package starts etcd. That process would keep running under our unit name with its own data
-  // and configuration, and ours would never start.
+  // Fail if an unmanaged etcd is already running, as it is after the Debian package is installed. It would keep running
+  // as etcd.service with its own data and configuration, so this cluster's member would never start.
   const runs = ['active', 'activating', 'restarting'].includes(service.state.kind);
   if (service.manager === 'systemd' && found.style !== 'ours' && runs) {
     return finding(
@@ -164,7 +165,7 @@ export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
   }
 }
 
-/** Returns no findings if there is nothing to report. */
+/** Reports any environment variables on the host that the agent overrides, or proxy settings that etcd will not use. */
 export function environment({ nodeAddress, facts: { environment: found } }: NodeReport): Finding[] {
   const check = 'environment';
   const { proxies = [], overridden = [] } = found ?? {};

@@ -1,20 +1,26 @@
-/** Preflight checks for the host's clock, disk, memory and snapshot prerequisites. Pure. */
+/** Pure functions that evaluate the preflight checks for the host's clock, disk, memory and snapshot prerequisites. */
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { type Finding, finding, type NodeReport } from './findings.js';
 
-/** etcd warns at one second of clock skew. Much more than that causes problems with certificates and leases. */
+/** Clock skew thresholds. etcd itself warns at one second, and a much larger skew disrupts certificates and leases. */
 const clockWarnMs = 1_000;
 const clockFailMs = 5_000;
-/** By default, etcd preallocates two 64 MB WAL segments. With less free space than this, it fails within hours. */
+/**
+ * The minimum free disk space. etcd preallocates two 64 MB WAL segments by default, and would fail within hours with
+ * less than this minimum.
+ */
 const freeFailBytes = 256 * 1024 ** 2;
-/** Twice etcd's default quota of 2 GiB, for the data and one copy of it. */
+/** The recommended free disk space, which fits a full database at etcd's default 2 GiB quota plus one copy. */
 const freeWarnBytes = 4 * 1024 ** 3;
-/** etcd recommends a p99 WAL fsync latency below 10 ms. */
+/** Warning threshold for fsync latency, based on etcd's recommendation of a p99 below 10 ms for WAL writes. */
 const fsyncWarnMs = 10;
-/** etcd memory-maps its whole database (2 GiB at the default quota) and also keeps an index of all keys in memory. */
+/**
+ * Warn if less than this much memory is available. etcd memory-maps its whole database (up to 2 GiB at the default
+ * quota) and also keeps an index of all keys in memory.
+ */
 const memoryWarnBytes = 1024 ** 3;
-/** High enough to ignore idle pages that are swapped out after boot. */
+/** Warning threshold for swap usage, set high enough to ignore idle pages that are swapped out after boot. */
 const swapWarnBytes = 256 * 1024 ** 2;
 
 export function clock({ nodeAddress, clock: { offsetMs, uncertainMs } }: NodeReport): Finding {
@@ -93,7 +99,10 @@ export function memory({ nodeAddress, facts: { memory: found } }: NodeReport): F
   ];
 }
 
-/** Snapshot problems do not block a bootstrap, but without a warning they could go unnoticed until a restore is needed. */
+/**
+ * Warns if the agent cannot take snapshots. This does not block a bootstrap, but it could otherwise go unnoticed until
+ * a restore is needed.
+ */
 export function snapshots({ nodeAddress, facts: { snapshots: found } }: NodeReport): Finding[] {
   if (found === undefined) return [];
   return [

@@ -1,4 +1,4 @@
-/** Preflight checks for addresses, ports, connectivity between nodes and source addresses. Pure. */
+/** Pure functions that evaluate the preflight checks for addresses, ports and connectivity between nodes. */
 import type { PreflightFacts } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { canonicalAddress } from '../../store/topology/addresses.js';
@@ -20,7 +20,8 @@ export function address({ nodeAddress, facts }: NodeReport): Finding {
       );
 }
 
-// All of 127.0.0.0/8 is local, even though the interface lists only 127.0.0.1.
+// Returns true for addresses that any host can listen on: wildcards and all of 127.0.0.0/8, even though the loopback
+// interface lists only 127.0.0.1.
 function isOnEvery(address: string, { addresses }: PreflightFacts): boolean {
   return (
     ['0.0.0.0', '::'].includes(address) || (address.startsWith('127.') && addresses.includes('127.0.0.1'))
@@ -87,7 +88,7 @@ export function reach({ nodeAddress, probes }: NodeReport): Finding[] {
   });
 }
 
-// etcd checks a peer's source address against the addresses in its certificate.
+// Checks that the node connects to its peers from an address in its certificate, because etcd rejects it otherwise.
 export function sourceAddress({ nodeAddress, probes }: NodeReport): Finding {
   const certified = [nodeAddress.address, ...nodeAddress.ips].map(canonicalAddress);
   const seen = probes.flatMap(({ target, outcome }) =>

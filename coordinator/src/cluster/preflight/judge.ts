@@ -1,13 +1,16 @@
 /**
  * Evaluates the facts that agents report before a bootstrap. Every check runs on every node, so the operator sees all
- * problems at once. Pure.
+ * problems at once. This module has no side effects.
  */
 import { type Expectation, type Finding, finding, type NodeReport } from './findings.js';
 import { account, dataDir, environment, etcdBinary, etcdOptions, etcdVersion, unit } from './judge-etcd.js';
 import { clock, disk, memory, snapshots } from './judge-host.js';
 import { address, port, reach, sourceAddress } from './judge-network.js';
 
-/** `toInstall` maps node names to the etcd that bootstrap will install. The existing etcd on those nodes is not checked. */
+/**
+ * Returns the results of all preflight checks. `toInstall` lists the nodes on which bootstrap will install etcd, so
+ * their existing etcd binary is not checked.
+ */
 export function judge(
   reports: readonly NodeReport[],
   expected: Expectation | undefined,
@@ -40,7 +43,7 @@ export function judge(
     dataDir(report, expected),
     ...disk(report),
     ...memory(report),
-    // The restore tool is installed together with etcd.
+    // Skip the snapshot check if etcd is still to be installed, because it needs the restore tool that comes with etcd.
     ...(stays.includes(report) ? snapshots(report) : []),
     ...reach(report),
     sourceAddress(report),

@@ -1,4 +1,4 @@
-/** Formats the suggested fixes for findings, grouping nodes that get the same advice. Pure. */
+/** Formats the suggested fixes for findings, grouping nodes that get the same advice. This module has no side effects. */
 import type { Finding } from './findings.js';
 
 export function nextLines(findings: readonly Finding[]): string[] {

@@ -13,7 +13,7 @@ import type { NodeLink } from '../link/dial-node.js';
 import type { NodeReport } from './findings.js';
 import { sourceAddress } from './judge-network.js';
 
-/** Rejects with a Failure for the first node that fails to respond. */
+/** Collects a preflight report from each node. Rejects with a Failure for the first node that fails to respond. */
 export async function runPreflight(
   links: readonly NodeLink[],
   {
@@ -45,7 +45,7 @@ export async function runPreflight(
         named(link, () => link.call('preflight.probe', { nonce, targets: targetsOf(link, links) })),
       ),
     );
-    // A separate check reports a missing etcd binary.
+    // Test `etcd.options` only on nodes that have an etcd binary. A missing binary is reported by a separate check.
     const tried = await Promise.all(
       links.map(async (link, index) =>
         options === undefined || facts[index]!.etcd.kind !== 'found'
@@ -67,7 +67,10 @@ export async function runPreflight(
   }
 }
 
-/** After an address change, a member may still connect from its previous address, which remains in its certificate. */
+/**
+ * Adds to the report any previous addresses that remain in the node's certificate. After an address change, the member
+ * may still legitimately connect from one of them.
+ */
 async function withKeptAddresses(
   report: NodeReport,
   links: readonly NodeLink[],

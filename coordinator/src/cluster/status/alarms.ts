@@ -1,4 +1,4 @@
-/** Reports active etcd alarms. An alarm blocks writes even if every member responds. Pure. */
+/** Reports active etcd alarms. An alarm blocks writes even if every member responds. This module has no side effects. */
 import { featuresOf, memberIdFromUint64, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { Waiting } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -8,7 +8,7 @@ import type { MemberRow } from './members.js';
 export interface AlarmRow {
   /** `NOSPACE`, `CORRUPT`, or a type added by a future etcd version. */
   readonly type: string;
-  /** 16 hex digits, or null if the member is unknown. */
+  /** The ID of the member that raised the alarm, as 16 hex digits, or null if unknown. */
   readonly memberId: string | null;
   /** The member's name, or null if it is not in the member list. */
   readonly node: string | null;
@@ -23,7 +23,10 @@ export function alarmsOf({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRo
   });
 }
 
-/** Maps waiting rules to the alarm they indicate. Before etcd 3.4, agents poll for alarms once a minute. */
+/**
+ * Maps each healing rule that an agent may be waiting on to the alarm that it implies. Before etcd 3.4, agents poll for
+ * alarms only once a minute, so their reports can lag.
+ */
 const waitingRules: Readonly<Record<string, string>> = {
   noSpace: 'NOSPACE',
   corruptAlarm: 'CORRUPT',
@@ -31,8 +34,8 @@ const waitingRules: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns the distinct alarms across all endpoints. Before etcd 3.4, the status omits alarms and listing them requires
- * a raft write, so they are inferred from the agents' waiting rules and have no member ID.
+ * Returns the distinct alarms across all endpoints. Before etcd 3.4, the status response omits alarms and listing them
+ * requires a raft write. On those versions, alarms are inferred from the agents' reports and have no member ID.
  */
 export function alarmRows(
   endpoints: readonly Pick<EndpointView, 'status'>[],
@@ -70,6 +73,6 @@ export function withAlarmHealth(view: EndpointView): EndpointView {
 
 function tellsAlarms(version: string): boolean {
   const parsed = parseEtcdVersion(version);
-  // Alarms were added to the status response in the same release as learners.
+  // Use learner support as the test, because etcd added alarms to the status response in the same release.
   return parsed !== undefined && featuresOf(parsed).learners;
 }

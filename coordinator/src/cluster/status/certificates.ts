@@ -1,4 +1,4 @@
-/** Reports when the cluster's certificates expire and how to renew them. Pure. */
+/** Reports when the cluster's certificates expire and how to renew them. This module has no side effects. */
 import { classifyExpiry, type ExpiryStatus } from '@etcd-agent/pki';
 import type { CertificateUse } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';
@@ -37,7 +37,7 @@ function renewedBy({ name, isClient, replacedSerial }: CertificateRow, own: read
   return own.includes(name) ? 'apply -f FILE' : commands[certificateUse(name)];
 }
 
-/** Sorted by expiry, earliest first. */
+/** Adds the expiry status and renewal command to each certificate, and sorts them by expiry date, earliest first. */
 export function certificateRows(certificates: readonly CertificateRow[], now: Date): CertificateView[] {
   const own = certificates.filter(({ isOwn }) => isOwn === true).map(({ name }) => name);
   const rows = certificates.map((row): CertificateView => {
@@ -60,8 +60,8 @@ export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>
 }
 
 /**
- * Returns the commands that renew expiring certificates. If etcd's loaded CA has expired, `certs renew` also restarts
- * etcd.
+ * Returns the commands that renew expiring certificates. If the CA that etcd loaded at startup has already expired,
+ * suggests `certs renew`, which also restarts etcd.
  */
 export function renewals(rows: readonly CertificateView[]): string[] {
   const ending = rows.filter(({ standing }) => standing !== 'good');

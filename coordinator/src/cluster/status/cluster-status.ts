@@ -1,4 +1,4 @@
-/** Computes the cluster status independently of the output format. Pure. */
+/** Computes the cluster status independently of the output format. This module has no side effects. */
 import type { EtcdErrorKind, Member } from '@etcd-agent/etcd';
 import type { HealStatus } from '@etcd-agent/protocol';
 import type { ExitName } from '../../base/failure.js';
@@ -99,7 +99,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
       allAgents: wantedAgents.every(({ connected }) => connected),
       missing: missing.length,
       alarms,
-      // Trusting a compromised CA is as serious as an expiring certificate.
+      // Also report the cluster as degraded while it may still trust a compromised CA.
       certificateEnds: certificateExit(certificates) !== 'ok' || facts.rotation?.stolen === true,
     }),
     quorum,
@@ -127,8 +127,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 }
 
 /**
- * An agent's report can be stale after a restart or renewal. A successful linearizable read on its member proves that
- * the cluster has quorum.
+ * Drops an agent's report of quorum loss if its member has just served a linearizable read, which proves that there is
+ * a quorum. Such reports can be stale after a restart or certificate renewal.
  */
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');

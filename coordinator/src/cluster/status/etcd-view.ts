@@ -46,7 +46,7 @@ export async function readHealth(stateDir: string) {
   return { judged, exit };
 }
 
-/** Throws Failure if the cluster has not been bootstrapped. */
+/** Loads the cluster and its record. Throws Failure if the cluster has not been bootstrapped. */
 async function openBootstrapped(stateDir: string): Promise<{ cluster: Cluster; record: ClusterRecord }> {
   const cluster = await openCluster(stateDir);
   const record = await readClusterRecord(cluster.state);

@@ -45,19 +45,19 @@ export interface AgentRow {
 /** The input to `clusterStatus`. */
 export interface StatusFacts {
   readonly cluster: Pick<Cluster, 'topology' | 'nodeAddresses'>;
-  /** Undefined before the bootstrap. */
+  /** The cluster record, or undefined if the cluster has not been bootstrapped. */
   readonly record: ClusterRecord | undefined;
-  /** Excludes members that the operator removed. */
+  /** The cluster's nodes, excluding those that an operator has removed. */
   readonly wanted: readonly NodeAddress[];
-  /** Undefined before the bootstrap. */
+  /** The member list and endpoint health read from etcd, or undefined if the cluster has not been bootstrapped. */
   readonly observed: ClusterView | undefined;
   readonly agents: AgentsView;
-  /** Set if the cluster was changed from another copy of this state. */
+  /** Set if this state directory is out of date because the cluster was changed from another copy of it. */
   readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
   readonly unfinished: UnfinishedChange | undefined;
   readonly authDrift?: AuthDrift | undefined;
   readonly at: Date;
-  /** Undefined unless a CA rotation is in progress. */
+  /** The CA rotation in progress, if any. */
   readonly rotation: RotationRecord | undefined;
   /** The certificates in the coordinator's state directory. */
   readonly certificates: readonly CertificateRow[];
@@ -106,7 +106,7 @@ async function checkPeerPorts(
 /** If the local state is stale, queries the members at the addresses in the agents' newer spec. */
 async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Promise<Partial<StatusFacts>> {
   if (spec === undefined) return {};
-  // Reread the record, because a concurrent command may have just published that generation.
+  // Reread the cluster record, because a concurrent command may have just saved the newer generation locally.
   const generation = (await readClusterRecord(state))?.generation ?? 0;
   if (generation >= spec.generation) return {};
   const endpoints = spec.agents
@@ -123,7 +123,7 @@ async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Pro
   };
 }
 
-/** Queries etcd directly. Unwanted nodes are included only if they are still members. */
+/** Queries the etcd members directly. Nodes marked as removed are included only if they are still in the member list. */
 async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Promise<ClusterView> {
   const credentials = await readAdminCredentials(cluster.state);
   const seen = await viewCluster(wanted, credentials, undefined, { probeWrites: true });
@@ -141,7 +141,7 @@ interface AgentsView {
   /** Each reachable agent's view of its peers. */
   readonly views: PeerView[];
   readonly certificates: CertificateRow[];
-  /** The same certificates with their fingerprints. */
+  /** The entries of `certificates`, each with its SHA-256 fingerprint. */
   readonly hashed: HashedCertificate[];
   readonly caOutdated: boolean;
   /** The conditions that reachable agents are waiting for. */
@@ -149,7 +149,7 @@ interface AgentsView {
   /** Each agent's self-healing status, including anything that blocks it. */
   readonly healing: readonly HealStatus[];
   readonly notes: string[];
-  /** The newest member spec, if its generation is above the stored one. */
+  /** The newest member spec on any agent, if it is newer than the configuration in the state directory. */
   readonly newerSpec: MemberSpec | undefined;
 }
 
@@ -237,7 +237,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
 
 function describeService({ service, waiting }: NodeObservation): string {
   const detail = service.detail === undefined || service.detail === '' ? '' : ` (${service.detail})`;
-  // Omit wait reasons that already appear as advice. `explain` shows the full list.
+  // Show only the reasons for waiting that the advice section does not already cover. `explain` shows all of them.
   const others = waiting.filter((wait) => adviceOnWait(wait, { node: '' }) === undefined);
   const waits = others.map(({ reason }) => `; waiting: ${reason}`).join('');
   return `${service.kind}${detail}${waits}`;

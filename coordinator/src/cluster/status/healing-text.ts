@@ -1,14 +1,14 @@
-/** One-line descriptions of a repair and of a waiting rule. */
+/** Formats one-line descriptions of a repair in progress and of the reason an agent is waiting. */
 import type { RepairView, Waiting } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 
-/** Example: `join 8e9e05c52164694d -> 1408afb048a27fe7 for 12s`. */
+/** Describes a repair's stage, member IDs and duration, as in `join 8e9e05c52164694d -> 1408afb048a27fe7 for 12s`. */
 export function repairText({ stage, oldMemberId, newMemberId, startedAt }: RepairView, now: Date): string {
   const ids = newMemberId === undefined ? oldMemberId : `${oldMemberId} -> ${newMemberId}`;
   return `${stage} ${ids} for ${ageText(now.getTime() - Date.parse(startedAt))}`;
 }
 
-/** Example: `waiting (startEtcd): REASON [forMs=48000]`. */
+/** Describes why an agent is waiting, as in `waiting (startEtcd): REASON [forMs=48000]`. */
 export function waitingText({ rule, reason, evidence }: Waiting): string {
   const numbers = Object.entries(evidence ?? {}).map(
     ([name, value]) => `${name}=${typeof value === 'number' ? Math.round(value) : value}`,

@@ -1,10 +1,10 @@
-/** Builds member rows by joining etcd's member list with each endpoint's status. Pure. */
+/** Builds member rows by joining etcd's member list with each endpoint's status. This module has no side effects. */
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { ClusterView } from '../core/probe-members.js';
 
 export interface MemberRow {
   readonly name: string;
-  /** 16 hex digits, or empty if the member list is unavailable. */
+  /** The member ID as 16 hex digits, or an empty string if it is unknown. */
   readonly id: string;
   readonly role: 'voter' | 'learner' | 'unknown';
   readonly isLeader: boolean;

@@ -1,8 +1,11 @@
-/** Builds the reachability matrix from the agents' peer views and summarizes the problems per node. Pure. */
+/**
+ * Builds the reachability matrix from the agents' peer views and summarizes the problems per node. This module has no
+ * side effects.
+ */
 import type { PeerView } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 
-/** One agent's view of one node. If `by` equals `node`, the row describes the agent's local etcd. */
+/** The state of `node` as seen by the agent on `by`. If both are the same node, the agent is describing its own etcd. */
 export interface Reachability {
   readonly by: string;
   readonly node: string;
@@ -32,8 +35,8 @@ export function etcdTrouble({ etcd }: Reachability): string {
 }
 
 /**
- * Describes each node that a peer reports as unhealthy. If all peers agree, the node is the likely cause. Otherwise,
- * the network is.
+ * Describes each node that a peer reports as unhealthy. The message points to the node itself if all peers agree, and
+ * to the network if they do not.
  */
 export function reachabilityProblems(names: readonly string[], rows: readonly Reachability[]): string[] {
   return names.flatMap((node) => {
@@ -54,7 +57,7 @@ export function reachabilityProblems(names: readonly string[], rows: readonly Re
 
 interface Opinion {
   readonly by: string;
-  /** Empty if the node appears healthy. */
+  /** The problem that this observer sees, or an empty string if the node appears healthy. */
   readonly trouble: string;
   readonly forMs: number;
 }
@@ -65,7 +68,7 @@ function disagreement(node: string, what: string, opinions: readonly Opinion[]):
   const longest = Math.max(...troubled.map(({ forMs }) => forMs));
   const state = `${[...new Set(troubled.map(({ trouble }) => trouble))].join(' or ')} for ${ageText(longest)}`;
   const who = troubled.map(({ by }) => by).join(', ');
-  // A single report cannot distinguish a node failure from a network failure.
+  // Do not suggest a cause, because a single observer cannot distinguish a node failure from a network failure.
   if (opinions.length === 1) return [`${what}: ${state} according to ${who} (no other agent is responding)`];
   if (troubled.length === opinions.length) return [`${what}: ${state} according to all peers; check ${node}`];
   const well = opinions.filter(({ trouble }) => trouble === '').map(({ by }) => by);

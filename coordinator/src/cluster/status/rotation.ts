@@ -1,9 +1,12 @@
-/** Describes a CA rotation for `status`. Pure. */
+/** Describes a CA rotation for `status`. This module has no side effects. */
 import { authoritiesOf, type RotationStage, stageOf } from '../../store/ca/plan/rotation-stages.js';
 import { rotationAdvice } from '../../store/ca/rotation-record.js';
 import type { RotationRecord } from '../../store/state/records.js';
 
-/** Each stage is saved before it starts, so these descriptions apply to both running and interrupted rotations. */
+/**
+ * Describes the work that remains at each rotation stage. A stage is saved before it starts, so the text is accurate
+ * whether the rotation is still running or was interrupted.
+ */
 const remainingWork: Readonly<Record<RotationStage, string>> = {
   trusting: 'the previous CAs issue certificates until every member trusts the new ones',
   issuing: 'nodes may still lack certificates from the new CAs',
@@ -23,7 +26,10 @@ export function rotationLines(rotation: RotationRecord | undefined): readonly st
   ];
 }
 
-/** The command that resumes a rotation, unless it is only waiting for applications. */
+/**
+ * Returns the command that resumes an unfinished CA rotation, unless the rotation is just waiting for applications to
+ * get new certificates.
+ */
 export function resumeRotation(rotation: RotationRecord | undefined): string[] {
   return rotation === undefined || stageOf(rotation) === 'overlapping' ? [] : [rotationAdvice(rotation).next];
 }

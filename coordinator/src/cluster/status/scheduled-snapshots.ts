@@ -1,4 +1,4 @@
-/** Summarizes scheduled snapshots for `status`. Pure. */
+/** Summarizes scheduled snapshots for `status`. This module has no side effects. */
 import type { PeerView } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { ageText, parseDuration } from '../../base/durations.js';

@@ -7,13 +7,16 @@ import { clusterStatus } from './cluster-status.js';
 import { gatherStatus } from './gather.js';
 import { remedyFor } from './trust.js';
 
-/** Returns undefined if the agent's own advice applies. */
+/**
+ * If an agent's report of quorum loss is really caused by a TLS failure, returns the commands that fix it. Otherwise
+ * returns undefined.
+ */
 export async function tlsRemedy(
   cluster: Cluster,
   status: HealStatus | undefined,
 ): Promise<readonly string[] | undefined> {
   if (!status?.waiting.some(({ rule }) => rule === 'quorumLost')) return undefined;
-  // Try the handshakes first, because gathering the full status without quorum runs into several timeouts.
+  // Rule out TLS errors with a quick handshake first, because gathering the full status is slow without a quorum.
   const credentials = await readAdminCredentials(cluster.state);
   const errors = await Promise.all(
     cluster.nodeAddresses.map(({ clientURL }) => handshakeError(clientURL, credentials)),

@@ -1,4 +1,4 @@
-/** Diagnoses TLS failures and mismatched CAs, and selects the remedy. Pure. */
+/** Diagnoses TLS failures and mismatched CAs, and selects the remedy. This module has no side effects. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CertificateRow } from '../../store/ca/certificate-row.js';
@@ -12,9 +12,9 @@ export interface TrustFacts {
   readonly members: readonly Contact[];
   /** The certificates and CAs reported by the nodes, excluding removed members. */
   readonly reported: readonly HashedCertificate[];
-  /** All CA certificates in the state. Within each name, the signing CA comes first. */
+  /** All CA certificates in the state directory. If several share a name, the one used for signing comes first. */
   readonly known: readonly HashedCertificate[];
-  /** An agent rejected the link because it has a newer agent CA. */
+  /** Whether a connection to an agent failed because the agent has a newer agent CA than this state directory. */
   readonly agentCaOutdated: boolean;
   readonly operatorRevoked?: boolean;
   readonly rotation: RotationRecord | undefined;
@@ -24,11 +24,11 @@ export interface TrustFacts {
 export interface Trust {
   readonly tlsFailures: readonly { readonly node: string; readonly reason: string }[];
   readonly hidesQuorum: boolean;
-  /** The CAs were renewed or rotated from another copy of the state. */
+  /** Whether the CAs were renewed or rotated from another copy of the state directory. */
   readonly stateOutdated: boolean;
   /**
-   * CAs that were removed from the state but that a node still trusts. `installed` is false if the CA remains only in
-   * the running etcd process.
+   * CAs that a node still trusts although they were removed from the state directory. `installed` is false if the CA is
+   * gone from the node's disk but still loaded in the running etcd process.
    */
   readonly stale: readonly { readonly node: string; readonly ca: string; readonly installed: boolean }[];
   readonly next: readonly string[];
@@ -45,7 +45,7 @@ export function diagnoseTrust(facts: TrustFacts): Trust {
     reason === undefined ? [] : [{ node, reason }],
   );
   const found = { tlsFailures, hidesQuorum: tlsHidesQuorum(members) };
-  // The nodes are expected to differ from the state during a rotation.
+  // Do not compare CAs during a rotation, when the nodes are expected to differ from the state directory.
   const isSettled = facts.rotation === undefined;
   if (facts.agentCaOutdated || (isSettled && authorities.some((ca) => isSuperseded(ca, facts))))
     return { ...found, stateOutdated: true, stale: [], next: refusals.stateCaOutdated().next.split('\n') };
@@ -54,7 +54,10 @@ export function diagnoseTrust(facts: TrustFacts): Trust {
   return { ...found, stateOutdated: false, stale, next: needsRemedy ? remedy(facts) : [] };
 }
 
-/** The coordinator has no peer certificate, so it infers failures between members from expiry dates. */
+/**
+ * Returns an error message if an unhealthy member's peer certificate or CA has expired. The coordinator cannot test
+ * peer connections directly, because it has no peer certificate.
+ */
 function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustFacts): string | undefined {
   if (healthy || !answers) return undefined;
   const expired = reported.find(
@@ -63,7 +66,10 @@ function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustF
   return expired && `certificate has expired: ${expired.name}`;
 }
 
-/** An unknown CA on a node is not necessarily newer, because a renewal can be interrupted before it reaches any node. */
+/**
+ * Returns true if the nodes have a newer version of this CA than the state directory. A mere difference does not prove
+ * that, because an interrupted renewal can leave the state directory ahead of every node.
+ */
 function isSuperseded(ca: string, { reported, known, members, at }: TrustFacts): boolean {
   const own = known.find(({ name }) => name === ca);
   const current = reported.filter(({ name }) => name === ca);
@@ -105,7 +111,10 @@ function isExpired({ notAfter }: CertificateRow, at: Date): boolean {
   return Date.parse(notAfter) <= at.getTime();
 }
 
-/** Returns undefined unless a certificate problem explains why the agent on `node` reports quorum loss. */
+/**
+ * Returns the commands that fix a certificate problem, if such a problem explains why the agent on `node` reports
+ * quorum loss. Otherwise returns undefined.
+ */
 export function remedyFor(
   node: string,
   { hidesQuorum, tlsFailures, stale, next }: Trust,

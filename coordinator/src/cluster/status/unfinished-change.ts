@@ -11,14 +11,20 @@ export interface UnfinishedChange {
   readonly next: string;
 }
 
-/** Restores and CA rotations have records of their own, and `auth` switches in a single etcd call. */
+/**
+ * Actions for which the audit log is not used to detect interruptions. Restores and CA rotations track their own
+ * progress, and `auth` enables or disables authentication in a single etcd call.
+ */
 const notResumedFromLog = /^(restore|recover|certs rotate-ca|auth)\b/;
 
-/** Undefined while a command is running. */
+/**
+ * Returns the interrupted change, if any. Returns undefined while a command is running, because its change would be
+ * mistaken for an interrupted one.
+ */
 export async function unfinishedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
   if ((await runningCommand(state)) !== undefined) return undefined;
   const found = await recordedChange(state);
-  // A command may have started in between.
+  // Check again for a running command, in case one started while the records were being read.
   return found === undefined || (await runningCommand(state)) !== undefined ? undefined : found;
 }
 
@@ -32,8 +38,8 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
   if (record.completedAt === undefined) return { action: 'bootstrap', ...refusals.notBootstrapped() };
   const { moving = [], rollout = [] } = record;
   if (moving.length + rollout.length === 0) return undefined;
-  // The stored topology cannot be used to roll back if it already contains a new address or references files by
-  // relative path.
+  // Suggest rolling back with the stored topology file, unless it already contains a new address or references other
+  // files by relative path.
   const isUsable = moving.length === 0 && (await state.names('cfssl')).length === 0;
   const file = isUsable ? state.file('cluster.yaml') : 'PREVIOUS_FILE';
   return { action: 'apply', ...refusals.finishApply({ file }) };

@@ -1,4 +1,4 @@
-/** Summarizes cluster health as an exit status and a one-line message. Pure. */
+/** Summarizes cluster health as an exit status and a one-line message. This module has no side effects. */
 import { quorum, tolerates } from '@etcd-agent/etcd';
 import type { ExitName } from '../../base/failure.js';
 import type { AlarmRow } from './alarms.js';
@@ -11,7 +11,7 @@ export interface VoterCounts {
   readonly tolerates: number;
 }
 
-/** `nodes` is the expected number of voters, used if the member list is unavailable. */
+/** Counts the total and healthy voters. If the member list is unavailable, `nodes` is used as the total. */
 export function countVoters(
   nodes: number,
   members: readonly Pick<MemberRow, 'role' | 'health'>[],
@@ -25,13 +25,16 @@ export function countVoters(
 
 export interface VerdictInputs {
   readonly bootstrapped: boolean;
-  /** A stale state may have outdated addresses or certificates, so connection failures do not prove quorum loss. */
+  /**
+   * Whether the state directory is out of date. If so, connection failures may be due to old addresses or certificates
+   * rather than quorum loss.
+   */
   readonly isStale?: boolean;
   readonly writesFail?: boolean;
-  /** A restore changed authentication, and the operator has not confirmed it. */
+  /** Whether a restore changed the authentication settings and the operator has not yet confirmed them. */
   readonly authChanged?: boolean;
   readonly tlsHidesQuorum?: boolean;
-  /** The nodes and the state disagree about the CAs. */
+  /** Whether the CAs on the nodes differ from those in the state directory. */
   readonly trustDiffers?: boolean;
   readonly counts: VoterCounts;
   /** At least one etcd endpoint or agent responds. */
@@ -45,7 +48,10 @@ export interface VerdictInputs {
   readonly certificateEnds: boolean;
 }
 
-/** An active alarm blocks writes, so the cluster is degraded even if all members are healthy. */
+/**
+ * Returns the exit status that summarizes the cluster's health. An active alarm blocks writes, so it makes the cluster
+ * degraded even if all members are healthy.
+ */
 export function verdictOf(inputs: VerdictInputs): ExitName {
   const { bootstrapped, counts, anyAnswers, allAgents, missing, alarms, certificateEnds } = inputs;
   const { voters, healthy } = counts;

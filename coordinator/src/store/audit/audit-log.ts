@@ -83,7 +83,7 @@ export interface AuditRecord {
 }
 
 export interface AuditLog {
-  /** Sorted by start time, oldest first. */
+  /** The logged operations, sorted by start time, oldest first. */
   readonly records: readonly AuditRecord[];
   /** Line numbers of entries that could not be parsed. */
   readonly unreadable: readonly number[];
@@ -99,8 +99,8 @@ export async function runningCommand(state: StateDir): Promise<string | undefine
 }
 
 /**
- * The last resumable change, if it never finished and its command has not been run since. It may still be running. Earlier ones are
- * superseded: resuming them could revert a later change.
+ * Returns the most recent resumable operation if it has neither finished nor been rerun successfully. It may still be
+ * running. Earlier operations are ignored, because resuming them could revert a later change.
  */
 export async function interruptedChange(state: StateDir): Promise<AuditRecord | undefined> {
   const text = (await state.text('audit.jsonl')) ?? '';
@@ -187,7 +187,10 @@ function ofOneLine(number: number, line: z.infer<typeof oneLineSchema>): AuditRe
   };
 }
 
-/** A resumed operation keeps its original start time, its `before` facts and all earlier steps. */
+/**
+ * Builds the record for a `began` log line. If the line resumes an earlier operation, the original start time, `before`
+ * state and steps are kept.
+ */
 function begun(former: AuditRecord | undefined, line: z.infer<typeof beganSchema>): AuditRecord {
   const { at, by, action, nodes = [], plan = [], before, resume } = line;
   const base = former ?? { beganAt: at, steps: [], runs: 0 };

@@ -39,7 +39,7 @@ export function outcomeOf(error: unknown): { readonly outcome: 'refused' | 'fail
   };
 }
 
-/** Includes the invoking user under sudo, for example `ann as root`. */
+/** Returns the current user name. Under sudo it also names the invoking user, as in `ann as root`. */
 export function userName(environment: NodeJS.ProcessEnv = process.env): string {
   const { username } = userInfo();
   return environment.SUDO_USER === undefined ? username : `${environment.SUDO_USER} as ${username}`;

@@ -1,6 +1,7 @@
 /**
- * After an aborted rotation, etcd still accepts the abandoned CA through its cross-certificate. Applications updated
- * during the overlap depend on this, so the cross-certificate is revoked only after all of their certificates are.
+ * Tracks the CA that an aborted rotation leaves behind. etcd still accepts that CA through its cross-certificate, and
+ * applications that got new certificates during the rotation depend on this. The cross-certificate is therefore revoked
+ * only once those certificates have been revoked or have expired.
  */
 import { readCertificate, serialsOf, splitCertificates } from '@etcd-agent/pki';
 import type { StateDir } from '../state/state-dir.js';
@@ -24,7 +25,7 @@ export async function recordAbandoned(
 
 export async function revokeAbandoned(state: StateDir): Promise<void> {
   const { abandoned } = await readLedger(state);
-  // Nodes keep presenting the cross-certificate until the abort has finished.
+  // Do not revoke the cross-certificate until the abort has finished, because the nodes are still presenting it.
   if (abandoned === undefined || (await readRotation(state))?.stage === 'aborting') return;
   const presented = (await readIssued(state))
     .filter(

@@ -18,7 +18,10 @@ import { readOwnCa } from './own-ca.js';
 import type { AuthorityName } from './plan/renewal.js';
 import { authorityKeyFiles, readAuthority, saveAuthority } from './signing-authority.js';
 
-/** Link keys are always P-256, regardless of the etcd key type, because no external tool uses them. */
+/**
+ * The key type for coordinator and agent connections. It is always P-256, regardless of the key type configured for
+ * etcd, because no external tool uses these keys.
+ */
 export const linkKey = { algo: 'ecdsa', size: 256 } as const;
 
 export interface LinkCredentials {
@@ -83,7 +86,10 @@ export function initialAuthority(
   return createAuthority({ subject, key: ca.key, expiry: ca.expiry, now });
 }
 
-/** Reads the coordinator's link credentials and verifies them against the stored agent CA. */
+/**
+ * Reads the certificate and key that the coordinator presents to agents, and verifies the certificate against the agent
+ * CA.
+ */
 export async function readLinkCredentials(state: StateDir, now: Date): Promise<LinkCredentials> {
   const { known: agentCa } = await readAuthority(state, 'agent', now);
   const [certificate, key] = await Promise.all([
@@ -153,7 +159,8 @@ export function operatorRequest(key: string, { leaf }: PkiSettings): Promise<str
   return createRequest({ key, subject: operatorSubject(leaf) });
 }
 
-// The pki package can derive a public key only through a CSR, so create a temporary one.
+// Derives the public key from a private key. The pki package can only do this through a CSR, so a temporary one is
+// created.
 export async function publicKeyOf(key: string): Promise<string> {
   return (await readRequest(await createRequest({ key, subject: { CN: 'self', names: [] } }))).publicKey;
 }

@@ -4,20 +4,20 @@ import { readCertificate } from '@etcd-agent/pki';
 export interface CertificateRow {
   readonly node: string;
   readonly name: string;
-  /** Older agents omit this field. */
+  /** The start of the validity period. Older agents do not report it. */
   readonly notBefore?: string | undefined;
   readonly notAfter: string;
-  /** A user-provided CA, which the user is responsible for renewing. */
+  /** Set for a user-provided CA, which the user is responsible for renewing. */
   readonly isOwn?: true;
-  /** Issued to an application. */
+  /** Set for a client certificate that was issued to an application. */
   readonly isClient?: true;
-  /** A client certificate that no longer chains to a trusted CA. */
+  /** Set for a client certificate that no longer chains to a trusted CA. */
   readonly isUntrusted?: true;
   /** The serial number of a client certificate that was renewed but may still be deployed. */
   readonly replacedSerial?: string;
 }
 
-/** The `node` value for application certificates. Their `name` is the application name. */
+/** The placeholder used as the node name for application certificates, which do not belong to any node. */
 export const clientNode = 'client';
 
 export function rowOf(node: string, name: string, pem: string): CertificateRow {

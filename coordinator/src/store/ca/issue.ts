@@ -9,12 +9,12 @@ import type { SigningAuthority } from './signing-authority.js';
 
 const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth'] as const;
 
-/** The lifetime of link certificates, whose keys are not used for anything else. */
+/** The lifetime of the certificates that are used only for coordinator and agent connections. */
 export const linkExpiry = '87600h';
-/** Twice the lifetime of the certificates it issues. */
+/** The lifetime of the agent CA, which is twice that of the certificates it issues. */
 export const agentCaExpiry = '175200h';
 
-/** Issues an agent's link certificate. */
+/** Issues the certificate that identifies an agent to the coordinator and to other agents. */
 export function issueIdentity(
   authority: SigningAuthority,
   cluster: string,
@@ -26,7 +26,7 @@ export function issueIdentity(
   return issueLink({ authority, publicKey, now, CN: name, hosts: [address], uris, usages: linkUsages });
 }
 
-/** Issues the coordinator's link certificate. */
+/** Issues the certificate that identifies the coordinator to the agents. */
 export function issueCoordinator(
   authority: SigningAuthority,
   cluster: string,
@@ -40,12 +40,12 @@ export function issueCoordinator(
 
 interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<ExternalSigningRequest, 'omittedHosts'> {
   readonly authority: SigningAuthority;
-  /** Identifies the CSR to operators and external signers. The built-in CA uses only the CSR's public key. */
+  /** A label that identifies the CSR to operators and external signers. The built-in CA ignores it. */
   readonly name: string;
   readonly request: string;
 }
 
-/** Returns the certificate followed by its chain. */
+/** Signs a CSR with the CA's key or its external signer. Returns the certificate followed by its chain. */
 async function issueFor({ name, request, ...input }: Issue): Promise<string> {
   const { signer } = input.authority;
   if (signer !== undefined) return signExternally(signer, input.authority, { ...input, name, request });
@@ -88,8 +88,8 @@ export function operatorSubject({ names }: Pick<PkiSettings['leaf'], 'names'>): 
 export interface ClientIssueRequest {
   readonly name: string;
   /**
-   * etcd uses the CN as the user name. With authentication enabled, its JSON gateway rejects certificates that have a
-   * CN.
+   * Whether to include a common name, which etcd uses as the user name. With authentication enabled, etcd's JSON
+   * gateway rejects certificates that have one.
    */
   readonly hasCN: boolean;
   readonly request: string;
@@ -163,7 +163,8 @@ export function issueMember(
   });
 }
 
-// Node names may contain underscores, which are not valid in hostnames.
+// Returns the hosts for a node's server certificate. The node name is left out if it is not a valid hostname, for
+// example because it contains an underscore.
 function serverHosts(
   { address, dns, ips, name }: NodeAddress,
   kinds: PkiSettings['defaultHosts'] = defaultHostKinds,
@@ -173,7 +174,10 @@ function serverHosts(
   return [...new Set([address, ...dns, ...ips, ...defaults])];
 }
 
-/** Omits loopback addresses unless the node itself runs on loopback, as in a playground. */
+/**
+ * Returns the IP addresses for a node's peer certificate. Loopback addresses are omitted unless the node itself runs on
+ * loopback, as in a playground.
+ */
 function peerHosts({ address, ips }: NodeAddress): string[] {
   const isLoopback = (each: string) => /^(127\.|::1$)/.test(each);
   return [...new Set([address, ...ips.filter((each) => isLoopback(address) || !isLoopback(each))])];

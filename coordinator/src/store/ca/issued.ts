@@ -47,7 +47,8 @@ export async function clientsOnPreviousCa(state: StateDir): Promise<string[]> {
 export async function readClients(state: StateDir, now: Date) {
   const all = await readIssued(state);
   const authority = (await state.text('ca', 'etcd-root-ca.pem')) ?? '';
-  // With an offline CA, the same certificate is reused until it is due for renewal, so it may be recorded twice.
+  // Deduplicate by name and serial number. With an offline CA, a certificate is reused until it is due for renewal, so
+  // it may have been recorded twice.
   const bySerial = new Map(
     all.map((each) => [`${each.name} ${readCertificate(each.certificate).serial}`, each]),
   );

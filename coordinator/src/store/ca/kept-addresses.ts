@@ -1,14 +1,17 @@
 /**
  * Finds addresses that are no longer in the topology but must stay in a node's certificate because the host still has
  * them. After an address change, the node may still connect from its previous address, which peers check against the
- * certificate. Pure.
+ * certificate. This module has no side effects.
  */
 import type { Certificate } from '@etcd-agent/pki';
 import type { NodeAddress } from '../topology/node-addresses.js';
 
 type Named = Pick<NodeAddress, 'name' | 'address' | 'ips'>;
 
-/** `present` is the current certificate, issued by this cluster's CA. `has` lists the addresses that the host reports. */
+/**
+ * Returns the previous IP addresses to keep in the node's certificate. `present` is the current certificate, issued by
+ * this cluster's CA, and `has` lists the addresses currently assigned to the host.
+ */
 export function keptAddresses(
   node: Named,
   all: readonly Named[],
@@ -17,7 +20,7 @@ export function keptAddresses(
 ): string[] {
   if (present.subject.CN !== node.name) return [];
   const named = all.flatMap(({ address, ips }) => [address, ...ips]);
-  // Nodes on loopback all connect from 127.0.0.1, even if that is another node's address.
+  // Keep 127.0.0.1 even if it belongs to another node, because all nodes on loopback use it as their source address.
   const isShared = (ip: string) => ip === '127.0.0.1' && ip !== node.address;
   return present.ips.filter((ip) => has.includes(ip) && (isShared(ip) || !named.includes(ip)));
 }

@@ -32,7 +32,10 @@ export async function updateLedger(
   return after;
 }
 
-/** Call before installing a certificate, so that it can be revoked later. Idempotent. Drops expired entries. */
+/**
+ * Adds certificates to the ledger, dropping duplicate and expired entries. Call this before installing a certificate,
+ * so that it can be revoked later.
+ */
 export async function recordCertificates(
   state: StateDir,
   holder: { node: string } | 'operator',
@@ -54,8 +57,8 @@ export async function recordCertificates(
 }
 
 /**
- * Returns all revocations. Also updates the application certificate list, which older releases use instead of the
- * ledger.
+ * Adds revoked serial numbers to the ledger and returns the complete lists. Also marks them in the application
+ * certificate list, which older releases read instead of the ledger.
  */
 export async function addRevocations(
   state: StateDir,
@@ -86,15 +89,15 @@ export async function revokeCertificate(state: StateDir, list: ListName, pem: st
   await addRevocations(state, { [list]: serialsOf(pem).slice(0, 1) });
 }
 
-/** Like `revokeRecorded`, returns the entries that could not be revoked. */
+/** Revokes all operator certificates that do not use the current key. Returns the entries that could not be revoked. */
 export async function revokePreviousOperatorKeys(state: StateDir): Promise<LedgerEntry[]> {
   const current = readCertificate((await state.text('admin', 'etcd-client.pem'))!).publicKeySha256;
   return revokeRecorded(state, ({ node, publicKeySha256 }) => node === null && publicKeySha256 !== current);
 }
 
 /**
- * Revokes entries on both lists, because the etcd CA and the peer CA may share a root. Returns the entries that could
- * not be revoked because another certificate uses the same serial number.
+ * Revokes the matching certificates on both the client and peer revocation lists, because the two CAs may share a root.
+ * Returns the entries that could not be revoked because another certificate uses the same serial number.
  */
 export async function revokeRecorded(
   state: StateDir,
@@ -115,8 +118,9 @@ export async function revokeRecorded(
 }
 
 /**
- * Returns the serial numbers that the nodes and the operator depend on. etcd checks every certificate in a chain
- * against the revocation list and ignores the issuer, so sequential serial numbers from different CAs can collide.
+ * Returns the serial numbers that must not be revoked because the nodes or the operator use them. etcd checks every
+ * certificate in a chain by serial number alone, so revoking one certificate could also block another from a different
+ * CA.
  */
 export async function clusterSerials(
   state: StateDir,
@@ -142,8 +146,8 @@ export async function revokedSerialIn(
 }
 
 /**
- * Throws Failure if etcd would reject a newly issued chain. An external CA may return an old certificate or reuse a
- * serial number.
+ * Throws Failure if a newly issued chain contains a revoked serial number. This can happen if an external CA returns an
+ * old certificate or reuses a serial number.
  */
 export async function refuseRevoked(
   state: StateDir,

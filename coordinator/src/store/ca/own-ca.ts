@@ -1,4 +1,4 @@
-/** User-provided CAs. A CA's key is read from the path in the topology when it becomes the signing CA. */
+/** Imports user-provided CAs. A CA's key is read from the path in the topology when that CA is first used for signing. */
 import {
   type Authority,
   authorityProblems,
@@ -62,8 +62,8 @@ export async function syncOwnCas(state: StateDraft, all: OwnCas = {}): Promise<A
     const isSameCa = known.startsWith(own.certificates);
     const isSame = isSameCa && JSON.stringify(signer) === wanted;
     if (isSame || !haveSameRoot(known, own.certificates)) continue;
-    // The new CA lacks the cross-certificate that applications may still need, so defer the change unless the current
-    // CA has expired.
+    // During a rotation, postpone switching to a different CA certificate unless the current one has expired. Switching
+    // would drop the cross-certificate that applications may still need.
     const isWaiting = !isSameCa && readCertificate(present).notAfter > now;
     if (isWaiting && (await readRotation(state)) !== undefined) continue;
     const { certificate, key } = await readOwnCa(state, own);

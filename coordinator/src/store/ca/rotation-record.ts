@@ -1,4 +1,4 @@
-/** Stores the CA rotation record and the standby CAs. */
+/** Stores the progress of a CA rotation, and the CAs that are inactive while it runs. */
 import * as z from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
 import { type RotationRecord, rotationRecordSchema } from '../state/records.js';
@@ -7,7 +7,7 @@ import { nextAction } from './plan/rotation-stages.js';
 
 const file = ['ca', 'rotation.json'] as const;
 
-/** Returns undefined if no rotation is in progress. */
+/** Reads the CA rotation record. Returns undefined if no rotation is in progress. */
 export function readRotation(state: StateDir): Promise<RotationRecord | undefined> {
   return state.json(rotationRecordSchema, ...file);
 }
@@ -30,8 +30,8 @@ const authoritySchema = z.strictObject({ certificate: z.string(), key: z.string(
 const standbySchema = z.partialRecord(z.enum(['etcd', 'peer', 'agent']), authoritySchema);
 
 /**
- * Holds the new CAs during `trusting`, and afterward the previous CAs for use by `--abort`. Each certificate is
- * followed by its issuers.
+ * The CAs that are inactive during a rotation. In the `trusting` stage these are the new CAs. After that they are the
+ * previous CAs, which `--abort` needs. Each certificate is followed by its issuers.
  */
 export type Standby = z.infer<typeof standbySchema>;
 

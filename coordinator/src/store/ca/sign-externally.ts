@@ -27,11 +27,14 @@ export interface ExternalSigningRequest extends Requested {
   readonly name: string;
   /** A CSR containing the requested subject and hosts. */
   readonly request: string;
-  /** Default hosts that the topology omits. A stored certificate that includes any of them predates that setting. */
+  /** Default host names that the topology excludes. A stored certificate that still includes one of them is outdated. */
   readonly omittedHosts?: readonly string[];
 }
 
-/** CSRs that must be signed manually. A file name may be followed by the reason its existing certificate is unusable. */
+/**
+ * The error thrown when CSRs are waiting to be signed manually. Each entry in `files` is the path of a CSR, optionally
+ * followed by the reason that the existing certificate cannot be used.
+ */
 export class UnsignedRequests extends Failure {
   constructor(readonly files: readonly string[]) {
     super({
@@ -47,8 +50,8 @@ export class UnsignedRequests extends Failure {
 }
 
 /**
- * Returns the certificate and its chain. Throws Failure if it does not match the request. `msMax` is the timeout for a
- * signer program.
+ * Has the external CA sign a request, and returns the certificate with its chain. Throws Failure if the certificate
+ * does not match the request. `msMax` is the timeout for a signer program.
  */
 export async function signExternally(
   signer: Signer,
@@ -107,8 +110,8 @@ async function fromDirectory(
 }
 
 /**
- * Certificates remain in the directory after use, so any objection other than `invalid` may just mean that the file is
- * stale.
+ * Returns the manually signed certificate in `file`, or the reason it cannot be used. Certificates stay in the
+ * directory after use, so any reason other than `invalid` may just mean that the file is from an earlier request.
  */
 async function storedAnswer(
   file: string,
@@ -122,7 +125,7 @@ async function storedAnswer(
   if (typeof leaf !== 'string') return leaf;
   const found = readCertificate(leaf);
   if (isDueForRenewal(found, asked.now)) return { kind: 'outdated', why: 'it is due for renewal' };
-  // Some CAs always add the common name to the hosts.
+  // Allow an excluded host if it equals the common name, which some CAs always add as a subject alternative name.
   const unwanted = (asked.omittedHosts ?? []).filter(
     (host) => host !== asked.subject.CN && hasHost(found, host),
   );
@@ -130,7 +133,7 @@ async function storedAnswer(
   return checkSignedCertificate(leaf, authority, asked) ?? leaf;
 }
 
-/** Whether two CSRs have the same content. A node's names may have changed since the earlier request. */
+/** Returns true if two CSRs have the same content. They can differ if a node's names changed between the requests. */
 async function areSame(one: string, other: string): Promise<boolean> {
   const requests = await Promise.all([one, other].map((text) => readRequest(text).catch(() => undefined)));
   return requests[0]?.contentSha256 === requests[1]?.contentSha256;

@@ -16,7 +16,10 @@ import type { SigningAuthority } from './signing-authority.js';
 
 const livesMsMin = 3 * 24 * 3_600_000;
 
-/** The first certificate of `known` is the signing CA. Previous CAs may follow its root. */
+/**
+ * The certificates of an external CA. `known` lists the signing CA, its issuers up to the root, and then any previous
+ * CAs.
+ */
 export type ExternalCa = Pick<SigningAuthority, 'known' | 'chain'>;
 export type Requested = Pick<IssueInput, 'subject' | 'hosts' | 'usages' | 'now'>;
 
@@ -38,7 +41,7 @@ export function findLeafForKey(answer: Uint8Array, publicKeySha256: string): str
   }
 }
 
-/** Undefined if the current signing CA issued `leaf` with the requested names and usages. */
+/** Checks that the current signing CA issued `leaf` with the requested names and usages. Returns the problem, if any. */
 export function checkSignedCertificate(
   leaf: string,
   { known, chain }: ExternalCa,

@@ -7,7 +7,10 @@ export const answerBytesMax = 64 * 1024;
 /** How long to wait for output after the program has exited. */
 const leftMs = 1_000;
 
-/** Passes the certificate name in `ETCD_CERTIFICATE` so that the program can select a signing profile. */
+/**
+ * Runs the signer program with the CSR on stdin and returns its output. The certificate name is passed in
+ * `ETCD_CERTIFICATE` so that the program can select a signing profile.
+ */
 export function runSigner(
   [program, ...args]: readonly string[],
   { name, request }: { readonly name: string; readonly request: string },
@@ -41,7 +44,7 @@ export function runSigner(
     child.stderr.setEncoding('utf8').on('data', (text: string) => {
       said = (said + text).slice(-2_000);
     });
-    // The program may exit without reading all of its input.
+    // Ignore write errors, because the program may exit without reading all of its input.
     child.stdin.on('error', () => {});
     child.on('error', (error) => fail(`cannot be run: ${error.message}`));
     const settle = (code: number | null) => {
@@ -54,7 +57,8 @@ export function runSigner(
       resolve(answer);
     };
     child.on('close', settle);
-    // Background children may keep the output open, in which case `close` never fires.
+    // Also finish shortly after `exit`, because `close` never fires if a background child process keeps the output
+    // open.
     child.on('exit', (code) => setTimeout(settle, leftMs, code).unref());
     child.stdin.end(request);
   });

@@ -26,7 +26,7 @@ interface AuthorityFiles {
   readonly certificate: string;
   readonly key: string;
   readonly chain: string;
-  /** Left behind by an interrupted rotation in state format 2. */
+  /** The file for the replacement key. It exists only if a rotation was interrupted under version 2 of the state format. */
   readonly nextKey: string;
 }
 
@@ -51,7 +51,10 @@ export interface SigningAuthority extends Authority {
   readonly signer?: Signer;
   /** The trust bundle for nodes and applications, including previous CAs that are still trusted. */
   readonly trusted: string;
-  /** The coordinator's own trust bundle. Nodes may still present certificates from a previous CA. */
+  /**
+   * The coordinator's own trust bundle. It includes previous CAs, because nodes may still present certificates from
+   * them.
+   */
   readonly known: string;
   /**
    * Intermediates and cross-certificates appended to every issued certificate, so that clients trusting only the root
@@ -119,7 +122,8 @@ export async function readAuthority(
     const path = pathToRoot(known);
     const rotation = await readRotation(state);
     const isAlone = rotation !== undefined && stageOf(rotation) === 'dropping';
-    // Format 2 cross-signed the signing CA instead of its root, and could leave a cross-certificate for an unused key.
+    // Use the cross-certificate only if it certifies a key in the current chain. In version 2 of the state format, it
+    // covered the signing CA rather than the root, and could be left over from a key that is no longer used.
     const cross = chain !== '' && path.map(keyId).includes(keyId(chain)) ? chain : '';
     return {
       ...{ certificate, key: key ?? '', known },
@@ -134,7 +138,8 @@ export async function readAuthority(
   }
 }
 
-// Detects a corrupt but parsable certificate before it is copied to every node.
+// Verifies a certificate's signature. This catches a corrupt but parsable certificate before it is copied to every
+// node.
 function isSignedBy(pem: string, issuer: string): boolean {
   return new X509Certificate(pem).verify(new X509Certificate(issuer).publicKey);
 }
@@ -143,7 +148,7 @@ function isKeyOf(certificate: string, text: string): boolean {
   return isPrivateKey(text) && keyMatches(certificate, text);
 }
 
-/** Stored in the key file if the CA uses an external signer. */
+/** The external signer's configuration, which is stored in the CA's key file in place of a private key. */
 const signerSchema = z.union([
   z.strictObject({ program: z.array(z.string()).min(1) }),
   z.strictObject({ requests: z.string() }),
@@ -161,9 +166,10 @@ export function saveCaBundle(state: StateDir, name: AuthorityName, known: string
 }
 
 /**
- * Installs this CA as the signing CA. Several files change, so `state` must be a draft unless the directory is new.
- * @param authority its certificate is followed by its issuers, then by any other CAs that remain trusted
- * @param cross the cross-certificate and its issuers; undefined keeps the stored ones
+ * Saves `authority` as the signing CA. Unless the directory is new, `state` must be a StateDraft, so that all files
+ * change atomically.
+ * @param authority the key and a bundle of the CA certificate, its issuers and any other CAs that remain trusted
+ * @param cross the cross-certificate and its issuers, or undefined to keep the stored ones
  */
 export async function saveAuthority(
   state: StateDir,
@@ -187,7 +193,7 @@ export function storedForm({ known, key, signer }: SigningAuthority): Authority 
   };
 }
 
-/** Identifies a CA across renewals. */
+/** Returns the hash of a certificate's public key, which identifies a CA even after its certificate is renewed. */
 export function keyId(certificate: string): string {
   return readCertificate(certificate).publicKeySha256;
 }
@@ -196,7 +202,7 @@ export function rootOf(bundle: string): string {
   return pathToRoot(bundle).at(-1)!;
 }
 
-/** The same leaf with this CA's current chain, or undefined if another CA issued it. */
+/** Returns the leaf certificate from `issued` followed by this CA's current chain, or undefined if another CA issued it. */
 export function rebundled(issued: string, { certificate, chain }: SigningAuthority): string | undefined {
   return isIssuedBy(issued, certificate) ? splitCertificates(issued)[0]! + chain : undefined;
 }

@@ -7,8 +7,8 @@ const unfinishedName =
   /^(ca|admin|link|cfssl|etcd|nodes|tokens|audit\.jsonl|commit\.json|snapshots\.json|bootstrap.*\.json)$/;
 
 /**
- * Our lock files, temporary files and leftovers that were already moved aside. Any other hidden file is treated as
- * foreign.
+ * Matches the entries that `init` can ignore: the coordinator's lock files and temporary files, and leftovers that were
+ * already moved aside. Other hidden files are not ignored.
  */
 const besideName =
   /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|commit\.json|bootstrap.*\.json)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;

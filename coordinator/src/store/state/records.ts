@@ -19,7 +19,7 @@ import {
 } from '@etcd-agent/protocol';
 import * as z from 'zod';
 
-/** A join token. On first use, `bound` records the key that used it and the certificate issued for that key. */
+/** A stored join token. Once the token has been used, `bound` holds the agent's public key hash and certificate. */
 export const tokenRecordSchema = z.strictObject({
   token: joinTokenSchema,
   madeAt: instantSchema,
@@ -37,8 +37,8 @@ export const nodeRecordSchema = z.strictObject({
 export type NodeRecord = z.infer<typeof nodeRecordSchema>;
 
 /**
- * Identifies each node's etcd by file checksum or as the distribution package. `version` is the oldest version across
- * the nodes.
+ * Specifies which etcd binary each node uses: either a file, identified by its checksum, or the distribution package.
+ * `version` is the oldest version across the nodes.
  */
 export const etcdProgramsSchema = z.strictObject({
   version: z.string(),
@@ -73,7 +73,7 @@ export const clusterRecordSchema = z.strictObject({
   etcdVersion: z.string(),
   /** The latest generation that may have been sent to an agent. */
   generation: z.int().min(1),
-  /** Digest of that generation's specs, excluding the generation number. */
+  /** A hash of the latest member specs, ignoring their generation number. */
   specsSha256: sha256Schema,
   /** Digest of the etcd settings only. Absent after an import that updated the record from the agents. */
   settingsSha256: sha256Schema.optional(),
@@ -87,20 +87,26 @@ export const clusterRecordSchema = z.strictObject({
   moving: z.array(z.strictObject({ node: nameSchema, clientURL: z.string() })).optional(),
   /** Nodes already updated by an unfinished `apply`. Their settings override the stored topology. */
   rollout: z.array(z.strictObject({ node: nameSchema, settings: tuningSchema })).optional(),
-  /** Agents also pin each other's public keys. Set the first time an agent certificate is renewed. */
+  /**
+   * Whether agents recognize each other by public key as well as by certificate. Set the first time an agent
+   * certificate is renewed.
+   */
   pinsKeys: z.literal(true).optional(),
   /** The cluster's identities before each restore, newest first. */
   previous: z.array(previousClusterSchema).max(previousClustersMax).default([]),
   /** An unfinished restore or restore rollback. It blocks all other changes. */
   underWay: operationSchema.optional(),
-  /** The etcd binaries that the `underWay` operation switches the nodes to. */
+  /** The etcd binaries that the nodes will run once the operation in `underWay` finishes. */
   switchTo: etcdProgramsSchema.optional(),
-  /** `underWay` rebuilds the cluster at new addresses, and its snapshot has not been taken yet. */
+  /** Set when the operation in `underWay` is rebuilding the cluster at new addresses and has not yet taken its snapshot. */
   readdressing: z
     .strictObject({
-      /** Overrides cluster.yaml, so that the addresses and member IDs change in a single write. */
+      /**
+       * The new topology, which overrides cluster.yaml. Storing it here lets the addresses and member IDs change in a
+       * single write.
+       */
       topology: z.string(),
-      /** Voters with intact data. Any subset of size `quorum` contains every acknowledged write. */
+      /** The voters whose data is intact. Any group of `quorum` of these nodes together holds every acknowledged write. */
       sources: z.array(nameSchema),
       quorum: z.int().min(1),
     })
@@ -113,32 +119,35 @@ export const clusterRecordSchema = z.strictObject({
       repeated: z.boolean(),
     })
     .optional(),
-  /** The ID of the restore that this record rolls back, using the data from before that restore. */
+  /** If this record was created by `restore undo`, the ID of the restore that it rolls back. */
   undoes: z.uuid().optional(),
   recordedAt: instantSchema,
-  /** A reset is moving the data directories aside. No other operation may run until it finishes. */
+  /** Set while `bootstrap --reset` is moving the data directories aside. No other operation may run until it finishes. */
   resetting: z.literal(true).optional(),
   /** The time at which all members were confirmed healthy with the expected IDs. */
   completedAt: instantSchema.optional(),
 });
 export type ClusterRecord = z.infer<typeof clusterRecordSchema>;
 
-/** A CA rotation, from its first write until the previous CAs are deleted. See `store/ca/plan/rotation-stages.ts`. */
+/** The progress of a CA rotation, kept until the previous CAs are deleted. See `store/ca/plan/rotation-stages.ts`. */
 export const rotationRecordSchema = z.strictObject({
   startedAt: instantSchema,
-  /** The CAs that are being replaced, by the SHA-256 of their public keys. */
+  /** SHA-256 hashes of the public keys of the CAs being replaced. */
   former: z.strictObject({
     etcd: sha256Schema.optional(),
     peer: sha256Schema.optional(),
     agent: sha256Schema.optional(),
   }),
-  /** Absent in state format 2. */
+  /** The current stage of the rotation. Version 2 of the state format did not record it. */
   stage: z
     .enum(['trusting', 'issuing', 'restarting', 'overlapping', 'dropping', 'finishing', 'aborting'])
     .optional(),
-  /** A previous key is compromised. */
+  /** Set if the key of a CA being replaced is compromised. */
   stolen: z.literal(true).optional(),
-  /** Format 2 had these two flags instead of `stage`, and `status -o json` still shows them. */
+  /**
+   * Legacy progress flags, which version 2 of the state format used instead of `stage`. `status -o json` still shows
+   * them.
+   */
   exchanged: z.literal(true).optional(),
   finishing: z.literal(true).optional(),
 });
@@ -168,20 +177,23 @@ export type IssuedRecord = z.infer<typeof issuedRecordSchema>;
 export const ledgerRecordSchema = z.strictObject({
   certificates: z.array(
     z.strictObject({
-      /** Null for the operator. */
+      /** The node that the certificate was issued to, or null for an operator certificate. */
       node: nameSchema.nullable(),
       list: z.enum(['etcd', 'peer']),
       serial: serialSchema,
-      /** Serial numbers of the CA certificates in its chain. */
+      /** Serial numbers of the CA certificates in this certificate's chain. */
       chain: z.array(serialSchema),
       publicKeySha256: sha256Schema,
       notAfter: instantSchema,
     }),
   ),
   revoked: revocationsSchema,
-  /** The cross-certificates of aborted rotations. */
+  /** Serial numbers of the cross-certificates left behind by aborted CA rotations. */
   abandoned: revocationsSchema.optional(),
-  /** The number of revocations last sent to each agent that cannot report its revocation lists. */
+  /**
+   * How many revocations were last sent to each agent. Tracked for agents that cannot report their own revocation
+   * lists.
+   */
   delivered: z.record(nameSchema, z.int().min(0)),
 });
 export type LedgerRecord = z.infer<typeof ledgerRecordSchema>;

@@ -16,7 +16,7 @@ import { Failure } from '../../base/failure.js';
 import type { StateDir } from './state-dir.js';
 
 const fileName = 'snapshots.json';
-/** Beyond this limit, the oldest entries are dropped. Their files are not deleted. */
+/** The maximum number of index entries. The oldest entries are dropped first, but their snapshot files are not deleted. */
 const notesMax = 500;
 
 const savedSnapshotSchema = z.strictObject({
@@ -27,17 +27,17 @@ const savedSnapshotSchema = z.strictObject({
   keys: z.int().min(0).nullable(),
   bytes: z.int().min(1),
   sha256: sha256Schema,
-  /** Null until a test restore succeeds. */
+  /** The result of a successful test restore, or null if the snapshot has not been verified. */
   verified: z.strictObject({ at: instantSchema, on: nameSchema, content: snapshotContentSchema }).nullable(),
 });
 export type SavedSnapshotEntry = z.infer<typeof savedSnapshotSchema>;
 
-/** Sorted oldest first. */
+/** Returns the entries in the snapshot index, oldest first. */
 export async function savedSnapshots(state: StateDir): Promise<readonly SavedSnapshotEntry[]> {
   return (await state.json(z.array(savedSnapshotSchema), fileName)) ?? [];
 }
 
-/** Updates the list under the state lock, which the running command may already hold. */
+/** Updates the snapshot index, acquiring the state lock unless this process already holds it. */
 export async function updateSnapshotIndex(
   state: StateDir,
   purpose: string,

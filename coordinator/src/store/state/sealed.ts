@@ -8,10 +8,13 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { apiVersion } from '../../base/view.js';
 
-/** Each derivation, and therefore each passphrase guess, takes 128 MiB and about half a second. */
+/** The scrypt cost parameters, chosen so that each passphrase guess takes 128 MiB of memory and about half a second. */
 const work = { N: 2 ** 17, r: 8, p: 1 } as const;
 const scryptBytesMax = 256 * 1024 ** 2;
-/** An attacker with the file can try thousands of passphrases per hour, so a single word is too weak. */
+/**
+ * The minimum passphrase length. A single word is too weak, because an attacker with the export can try thousands of
+ * passphrases per hour.
+ */
 export const passphraseCharsMin = 12;
 
 const base64 = z.string().regex(/^[A-Za-z0-9+/=]+$/);
@@ -62,8 +65,8 @@ export async function seal(files: StateFiles, cluster: string, passphrase: strin
 }
 
 /**
- * Throws Failure (usage) if the file is not a state export, or Failure (identity) if the passphrase is wrong or the
- * file was modified.
+ * Decrypts a state export. Throws Failure with exit status `usage` if the file is not an export, or `identity` if the
+ * passphrase is wrong or the file was modified.
  */
 export async function unseal(text: string, passphrase: string, label: string): Promise<StateFiles> {
   const parsed = sealedSchema.safeParse(parseJson(text));

@@ -12,7 +12,10 @@ import { leftoversIn } from './leftovers.js';
 
 const secret = { mode: 0o600 } as const;
 
-/** Precedence: `--state`, `COORDINATOR_STATE`, /var/lib (for root), then the XDG state directory. */
+/**
+ * Returns the state directory path from `--state` or, failing that, `COORDINATOR_STATE`. The default is under /var/lib
+ * for root and under the XDG state directory for other users.
+ */
 export function stateDirPath(flag: string | undefined, environment: NodeJS.ProcessEnv = process.env): string {
   const named = flag ?? environment.COORDINATOR_STATE;
   if (named !== undefined && named !== '') return resolve(named);
@@ -52,7 +55,8 @@ export class StateDir {
         ...refusals.stateMissing(),
       });
     }
-    // Acquiring the lock completes an interrupted commit. If another process holds the lock, that process completes it.
+    // If a commit was interrupted, take the lock briefly, which finishes the commit. If another process holds the lock,
+    // that process will finish it instead.
     if (await linuxFiles.exists(state.file(commitFile)))
       await state
         .whileLocked('coordinator', async () => {})
@@ -64,9 +68,10 @@ export class StateDir {
 
   /**
    * Creates a state directory and locks it for `purpose`. The caller must release the lock. Leftovers from an
-   * interrupted `init` are moved aside, which is safe because tokens can only be issued from a complete state.
-   * Throws Failure if the directory already contains a state, is being initialized by another coordinator, or contains
-   * unrelated files. Its contents and mode are then left unchanged.
+   * interrupted `init` are moved aside, which is safe because no join token can be issued until `init` completes.
+   *
+   * Throws Failure, leaving the directory unchanged, if it is already initialized, is being initialized by another
+   * coordinator, or contains unrelated files.
    */
   static async create(path: string, purpose: string): Promise<{ state: StateDir; lock: StateLock }> {
     await leftoversIn(path);
@@ -88,7 +93,7 @@ export class StateDir {
     }
   }
 
-  /** A view of this state whose writes stay in memory until `commit`. */
+  /** Returns a draft of the state directory, which buffers writes in memory until `commit` is called. */
   draft(): StateDraft {
     return new StateDraft(this);
   }
@@ -100,7 +105,8 @@ export class StateDir {
   /** Acquires the exclusive state lock. If it is already held, throws a Failure that identifies the holder. */
   async lock(purpose: string): Promise<StateLock> {
     let lock = await this.acquire(purpose);
-    // A failed release, for example on a full disk, must not mask an earlier error. The lock is freed on exit anyway.
+    // Ignore file errors (such as a full disk) when releasing the lock, so that they cannot mask an earlier error. The
+    // lock is freed on exit anyway.
     const release = () =>
       lock.release().catch((error: unknown) => {
         if (!(error instanceof FileError)) throw error;
@@ -212,7 +218,10 @@ export class StateDir {
   }
 }
 
-/** Only `text`, `json`, `write`, `writeJson` and `remove` see the draft. */
+/**
+ * A state directory that buffers edits in memory until `commit`. Only `text`, `json`, `write`, `writeJson` and `remove`
+ * use the buffer. All other methods access the disk directly.
+ */
 export class StateDraft extends StateDir {
   private readonly edits = new Map<string, { before: string | undefined; after: string | undefined }>();
 

@@ -1,4 +1,4 @@
-/** Cross-field topology checks that the schema cannot express. Pure. */
+/** Cross-field topology checks that the schema cannot express. This module has no side effects. */
 import { isIP } from 'node:net';
 import { whyReserved } from '@etcd-agent/etcd';
 import type { Path } from '@etcd-agent/strict-yaml';
@@ -34,7 +34,8 @@ function duplicateNames({ nodes }: TopologyFile): Finding[] {
   });
 }
 
-// Nodes may share an address, as in a playground, but must then use different ports.
+// Reports port and data directory conflicts. Nodes may share an address, as in a playground, if they have no such
+// conflict.
 function duplicateListeners(topology: TopologyFile): Finding[] {
   const seen = new Map<string, { readonly index: number; readonly key: string }>();
   const findings: Finding[] = [];
@@ -45,7 +46,7 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
       clientPort: node.clientPort ?? topology.etcd.clientPort,
       peerPort: node.peerPort ?? topology.etcd.peerPort,
     };
-    // The same IPv6 address can be written in several ways.
+    // Normalize the address before comparing it, because the same IPv6 address can be written in several ways.
     const host = canonicalAddress(node.address);
     const sameAddress = topology.nodes
       .slice(0, index)
@@ -99,7 +100,7 @@ function isLoopback(address: string): boolean {
   return address === '::1' || (isIP(address) === 4 && address.startsWith('127.'));
 }
 
-// etcd itself refuses to start below this ratio.
+// Checks that the election timeout is at least five heartbeat intervals, because etcd refuses to start otherwise.
 function timing({ etcd }: TopologyFile): Finding[] {
   if (etcd.electionTimeout >= 5 * etcd.heartbeatInterval) return [];
   const message = `${etcd.electionTimeout} ms is less than five heartbeat intervals of ${etcd.heartbeatInterval} ms: etcd would not start`;

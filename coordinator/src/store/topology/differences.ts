@@ -1,4 +1,4 @@
-/** Compares two topologies key by key. Pure. */
+/** Compares two topologies key by key. This module has no side effects. */
 import { dotted, type Path } from '@etcd-agent/strict-yaml';
 import type { Topology } from './read.js';
 
@@ -11,7 +11,7 @@ export interface Difference {
 
 /** Returns every changed key. Defaults are applied first, so omitting a default value is not a change. */
 export function differences(before: Topology, after: Topology): Difference[] {
-  // pkiSettings repeats pki.defaultHosts.
+  // Skip pkiSettings.defaultHosts, which is a copy of pki.defaultHosts and would be reported twice.
   return compare(before, after, [])
     .filter(({ path }) => !path.startsWith('pkiSettings.defaultHosts'))
     .map(({ path, ...values }) => ({

@@ -1,4 +1,4 @@
-/** Adds and removes nodes in topology YAML, preserving comments and all other content. Pure. */
+/** Adds and removes nodes in topology YAML, preserving comments and all other content. This module has no side effects. */
 import { parseDocument } from 'yaml';
 import type { Topology } from './read.js';
 

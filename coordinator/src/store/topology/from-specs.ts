@@ -1,4 +1,7 @@
-/** Edits a topology to match the agents' member specs. Preserves comments and any keys that specs do not cover. Pure. */
+/**
+ * Edits a topology to match the agents' member specs. Preserves comments and any keys that specs do not cover. This
+ * module has no side effects.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { isMap, parseDocument } from 'yaml';
@@ -59,8 +62,8 @@ export function deviatingSettings(topology: TopologyFile, newest: MemberSpec, sp
 }
 
 /**
- * Chooses the settings to roll back to if the specs differ. Prefers the stored settings if any node uses them, and
- * otherwise the most common settings.
+ * Chooses the cluster-wide etcd settings, which a rollback returns to if the nodes disagree. Prefers the stored
+ * settings if any node still uses them, and otherwise picks the most common ones.
  */
 function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   const all = currentSettings(newest, specs).map(({ settings }) => settings);
@@ -93,13 +96,16 @@ function settingsOf({ etcd }: MemberSpec) {
   return settings;
 }
 
-/** A node overrides only what differs from the defaults of `topology`. */
+/**
+ * Builds the topology's node list from the specs, adding per-node overrides only for values that differ from the
+ * defaults.
+ */
 function nodesOf(topology: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]): Node[] {
   const enrolled = newest.agents.map((agent) => {
     const { name, address } = agent;
     const node = { ...topology.nodes.find((each) => each.name === name), name, address };
     const resolved = nodeAddressesOf({ ...topology, nodes: [node] })[0]!;
-    // A node's data directory and listeners appear only in its own spec.
+    // Look up the node's own spec, which is the only one that contains its data directory and listeners.
     const own = specs.find((spec) => spec.node === name)?.etcd;
     const actual = { ...portsOf(agent, newest), dataDir: own?.dataDir ?? resolved.dataDir };
     const overrides = Object.entries(actual).filter(

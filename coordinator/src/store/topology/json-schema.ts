@@ -1,4 +1,4 @@
-/** The topology's JSON schema, for editors: `# yaml-language-server: $schema=...`. */
+/** Returns the topology's JSON schema, which editors can load with `# yaml-language-server: $schema=...`. */
 import * as z from 'zod';
 import { topologySchema } from './schema.js';
 

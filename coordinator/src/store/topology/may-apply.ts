@@ -1,9 +1,12 @@
-/** Determines which topology changes `apply` accepts at each stage, and what each change requires. Pure. */
+/**
+ * Determines which topology changes `apply` accepts at each stage, and what each change requires. This module has no
+ * side effects.
+ */
 import type { Difference } from './differences.js';
 
 /**
- * In stage `made`, bootstrap has not completed and members can still be discarded. In stage `running`, the cluster has
- * data and clients.
+ * The cluster's lifecycle stage. `made` means that bootstrap has not completed, so members can still be discarded.
+ * `running` means that the cluster has data and clients.
  */
 export type Stage = 'made' | 'running';
 
@@ -11,13 +14,13 @@ export type Stage = 'made' | 'running';
 const settings =
   /^etcd\.(heartbeatInterval|electionTimeout|quotaBackendBytes|autoCompactionMode|autoCompactionRetention|snapshotCount|maxRequestBytes|options)\b/;
 
-/** Node addresses, ports and certificate names. */
+/** Matches the topology keys for node addresses, ports and the host names in certificates. */
 const places =
   /^(nodes\[\d*\]\.(address|dns|ips|listenClient|agentPort|clientPort|peerPort)|agent\.port|etcd\.(clientPort|peerPort|listenClient))\b/;
 
 /** Returns the changes that `apply` rejects. */
 export function notApplicable(changes: readonly Difference[], stage: Stage): Difference[] {
-  // `init` has already created the CAs from the cluster name and PKI settings.
+  // Before bootstrap, only the cluster name and PKI settings are fixed, because `init` used them to create the CAs.
   if (stage === 'made') return changes.filter(({ path }) => /^(name$|pki\b(?!\.defaultHosts))/.test(path));
   return changes.filter(
     (change) =>
@@ -28,7 +31,7 @@ export function notApplicable(changes: readonly Difference[], stage: Stage): Dif
   );
 }
 
-/** The install source applies only to hosts without etcd and does not affect running members. */
+/** Returns true if the change is to `etcd.install`, which does not affect running members. */
 export function isInstall({ path }: Difference): boolean {
   return path === 'etcd.install' || path.startsWith('etcd.install.');
 }
@@ -38,7 +41,7 @@ export function isOwnCaChange({ path }: Difference): boolean {
   return /^pki\.(etcdCa|peerCa|own)\b/.test(path);
 }
 
-/** Address changes are applied one node at a time. */
+/** Returns true if the change affects a node's addresses or ports. Such changes are applied one node at a time. */
 export function isAddressChange({ path }: Pick<Difference, 'path'>): boolean {
   return places.test(path);
 }
@@ -52,7 +55,10 @@ export function changesMembers(changes: readonly Difference[]): boolean {
   return changes.some((change) => !isPolicy(change));
 }
 
-/** Policy changes need no restart. They apply as soon as agents receive them, or when certificates are next issued. */
+/**
+ * Returns true for policy changes, which need no restart. They take effect as soon as the agents receive them, or when
+ * certificates are next issued.
+ */
 function isPolicy(change: Difference): boolean {
   return (
     /^(healing\.|snapshots$|snapshots\.|pki\.((ca|leaf)\.expiry|expiry|caExpiry)$|pki\.(etcdCa|peerCa|own|defaultHosts)\b)/.test(

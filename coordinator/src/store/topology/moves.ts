@@ -1,4 +1,4 @@
-/** Handles changes to node addresses, ports and DNS names in a running cluster. Pure. */
+/** Handles changes to node addresses, ports and DNS names in a running cluster. This module has no side effects. */
 import { isDeepStrictEqual } from 'node:util';
 import { parseDocument } from 'yaml';
 import type { NodeAddress } from './node-addresses.js';
@@ -18,8 +18,8 @@ export function movesOf(before: readonly NodeAddress[], after: readonly NodeAddr
 }
 
 /**
- * Whether etcd must restart, because its listeners change or an earlier move is unfinished. A name change requires only
- * a new certificate.
+ * Returns true if etcd must restart, either because its listeners change or because an earlier address change is
+ * unfinished. Changing only DNS names requires a new certificate but no restart.
  */
 export function movesEtcd({ before, after }: Move): boolean {
   if (before.formerClientURL !== undefined) return true;
@@ -53,13 +53,16 @@ export function moveAddressConflicts(before: readonly NodeAddress[], moves: read
   });
 }
 
-/** Merges the old and new names, because the certificate must cover both during the move. */
+/** Merges a node's old and new addresses and DNS names, because its certificate must cover both during the change. */
 export function withOldAndNewAddresses({ before, after }: Move): NodeAddress {
   const ips = [...after.ips, before.address, ...before.ips].filter((each) => each !== after.address);
   return { ...after, dns: [...new Set([...after.dns, ...before.dns])], ips: [...new Set(ips)] };
 }
 
-/** A node's address keys, including those inherited from `agent` and `etcd`. */
+/**
+ * The topology keys that define a node's addresses and ports, including those with defaults in the `agent` and `etcd`
+ * sections.
+ */
 const placeKeys = ['address', 'dns', 'ips', 'listenClient', 'agentPort', 'clientPort', 'peerPort'] as const;
 
 /** Updates one node's addresses in the YAML to match `after`, preserving comments and all other content. */

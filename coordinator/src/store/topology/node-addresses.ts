@@ -1,4 +1,7 @@
-/** Resolves each node's addresses from the topology defaults and overrides. URLs use etcd's format. Pure. */
+/**
+ * Resolves each node's addresses from the topology defaults and overrides. URLs use etcd's format. This module has no
+ * side effects.
+ */
 import { isIPv6 } from 'node:net';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import { canonicalAddress } from './addresses.js';
@@ -14,9 +17,9 @@ export interface NodeAddress {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly clientURL: string;
-  /** During an address change, the URL that etcd serves on until it restarts. */
+  /** The previous client URL during an address change. etcd keeps serving on it until it restarts. */
   readonly formerClientURL?: string;
-  /** etcd's client listeners. One of them always covers `clientURL`. */
+  /** The URLs on which etcd listens for clients. They always include `clientURL` or a wildcard address that covers it. */
   readonly listenClientURLs: readonly string[];
   readonly peerURL: string;
   readonly dataDir: string;
@@ -46,7 +49,10 @@ export function nodeAddressesOf(topology: Pick<TopologyFile, 'nodes' | 'agent' |
   });
 }
 
-/** Drops addresses covered by a wildcard listener, since both cannot bind the same port. */
+/**
+ * Returns the hosts to listen on. Addresses that a wildcard already covers are dropped, because binding both would
+ * fail.
+ */
 function listenHosts(addresses: readonly string[]): readonly string[] {
   const hosts = [...new Set(addresses.map(inUrl))];
   if (hosts.includes('[::]')) return ['[::]'];

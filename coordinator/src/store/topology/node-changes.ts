@@ -1,8 +1,14 @@
-/** Compares a running cluster's topology with an edited version. Nodes are matched by name, regardless of order. Pure. */
+/**
+ * Compares a running cluster's topology with an edited version. Nodes are matched by name, regardless of order. This
+ * module has no side effects.
+ */
 import { type Difference, differences } from './differences.js';
 import type { Topology } from './read.js';
 
-/** An added or removed node has the path `nodes.NAME`, with `before` or `after` set to null. */
+/**
+ * Lists the differences between two topologies. An added or removed node is reported at the path `nodes.NAME`, with
+ * `before` or `after` set to null.
+ */
 export function changesByName(before: Topology, after: Topology): Difference[] {
   const named = (topology: Topology, name: string) => topology.nodes.find((node) => node.name === name);
   const common = before.nodes.filter(({ name }) => named(after, name) !== undefined);

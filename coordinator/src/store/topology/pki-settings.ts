@@ -1,4 +1,7 @@
-/** Resolves CA and certificate settings from the topology's `pki:` section, cfssl files and the defaults. Pure. */
+/**
+ * Resolves CA and certificate settings from the topology's `pki:` section, cfssl files and the defaults. This module
+ * has no side effects.
+ */
 import {
   type ConfigJson,
   type CsrJson,
@@ -22,7 +25,10 @@ export interface OwnCa {
   readonly key: { readonly file: string } | Signer;
 }
 
-/** `program` reads a CSR and prints the certificate. `requests` is a directory for manual signing. */
+/**
+ * An external signer: either a program that reads a CSR and prints the certificate, or a directory where CSRs are left
+ * for manual signing.
+ */
 export type Signer = { readonly program: readonly string[] } | { readonly requests: string };
 
 export type OwnCas = { readonly [name in 'etcd' | 'peer']?: OwnCa };
@@ -44,13 +50,13 @@ export interface PkiSettings {
     readonly expiry: string;
     readonly usages: readonly Usage[];
   };
-  /** Defaults to all of `defaultHostKinds`. */
+  /** The standard host names to add to every server certificate. Defaults to all of `defaultHostKinds`. */
   readonly defaultHosts?: readonly (typeof defaultHostKinds)[number][];
-  /** Absent if all CAs are generated. */
+  /** The user-provided CAs. Absent if the coordinator generates all CAs. */
   readonly own?: OwnCas;
 }
 
-/** Do not change these values. Existing topologies that omit a key depend on them. */
+/** The default PKI settings. Do not change them, because existing topologies that omit a setting rely on these values. */
 const defaults = {
   key: { algo: 'rsa', size: 4096 } as const,
   names: [{ C: 'CN', ST: 'Beijing', L: 'Beijing', O: 'etcd', OU: 'etcd Security' }],
@@ -63,8 +69,8 @@ const defaults = {
 const hourMs = 3_600_000;
 
 /**
- * A CA lasts twice as long as its certificates, so that it can still issue full-length certificates at the first
- * renewal.
+ * The default CA lifetime, as a multiple of the certificate lifetime. It lets the CA still issue certificates with a
+ * full lifetime when they are first renewed.
  */
 const caLives = 2;
 
@@ -116,7 +122,8 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
   return { settings, problems, warnings: (topology) => [...notes, ...hostWarnings(topology, files)] };
 }
 
-// Certificate hosts come from the nodes rather than the CSR file, so warn about hosts that are ignored.
+// Warns about hosts in the cfssl CSR file that will be ignored, because certificates take their hosts from the
+// topology.
 function hostWarnings(topology: TopologyFile, { csr }: CfsslFiles): string[] {
   if (csr === undefined) return [];
   const kinds = topology.pki.defaultHosts ?? defaultHostKinds;

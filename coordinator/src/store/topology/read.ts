@@ -28,11 +28,15 @@ export interface TopologyReading {
   readonly sources: ReadonlyMap<string, string>;
 }
 
-/** Reads and checks `file`. Throws Failure (usage) that lists every problem with its line. */
+/**
+ * Reads and validates a topology file. If it is invalid, throws a Failure that lists every problem with its line
+ * number.
+ */
 export function readTopology(file: string): TopologyReading {
   return parseTopology(readText(file), file, (name, kind) => {
     const path = resolve(dirname(file), name);
-    // Only the certificates are stored: the file may be binary, or also contain the key.
+    // Extract just the certificates from a CA file, because it may be in a binary format or also contain the private
+    // key.
     return kind === 'text' ? readText(path) : decodeCertificateFile(readBytes(path), name).join('');
   });
 }

@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { healingSchema } from './healing-settings.js';
 import { snapshotsSchema } from './snapshot-settings.js';
 
-/** etcd recommends at most seven voters. Two extra nodes allow for a migration. */
+/** The maximum number of nodes: etcd's recommended limit of seven voters, plus two for migrating to new hosts. */
 export const nodesMax = 9;
 
 export const defaultHostKinds = ['nodeName', 'localhost', '127.0.0.1'] as const;
@@ -184,7 +184,8 @@ export const topologySchema = z.strictObject({
         .describe(
           'Whether autoCompactionRetention is a duration (periodic) or a number of revisions (revision).',
         ),
-      // etcd accepts a bare value such as 8, which YAML parses as a number.
+      // Accept numbers as well as strings, because etcd allows a value without a unit, such as 8, which YAML parses as
+      // a number.
       autoCompactionRetention: z
         .union([z.int().min(0).transform(String), z.string().regex(/^\d+(h|m|s)?$/)], {
           error: 'must be a number or a duration such as "8h"',

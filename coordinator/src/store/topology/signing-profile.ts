@@ -1,6 +1,6 @@
 /**
  * Selects the signing profile from a cfssl configuration. Most configurations set the expiry in `default` and the
- * usages in a named profile, selected with `cfssl gencert -profile`. Pure.
+ * usages in a named profile, selected with `cfssl gencert -profile`. This module has no side effects.
  */
 import type { ConfigJson, SigningProfile } from '@etcd-agent/pki';
 import type { Path } from '@etcd-agent/strict-yaml';
@@ -12,8 +12,8 @@ export type ProfileChoice =
   | { readonly kind: 'problem'; readonly path: Path; readonly message: string };
 
 /**
- * Both usages are required, because etcd also presents its certificate as a client when connecting to peers and to its
- * own gateway.
+ * The key usages that a signing profile must allow. Client authentication is needed because etcd also presents its
+ * certificate when connecting to peers and to its own gateway.
  */
 const usagesNeeded = ['server auth', 'client auth'] as const;
 
@@ -37,7 +37,8 @@ export function chooseProfile(config: ConfigJson | undefined, name: string | und
     return why === undefined
       ? { kind: 'profile', profile: config.default }
       : problem('config', `default profile ${why}`);
-  // Existing clusters were created from such files, so their state must remain readable.
+  // With no default profile and no obvious alternative, fall back to cfssl's defaults and warn. An error would make the
+  // stored topology unreadable for existing clusters that were created from such a configuration.
   if (!config.hasDefault && (more.length > 0 || unfit(only[1]) !== undefined)) {
     const { expiry } = config.default;
     const note = `certificates use cfssl's default lifetime of ${expiry} because pki.config has no default profile; set pki.profile to choose a profile`;
@@ -46,7 +47,7 @@ export function chooseProfile(config: ConfigJson | undefined, name: string | und
   const fit = [...config.profiles].filter(([, profile]) => unfit(profile) === undefined);
   if (fit.length === 0) return problem('config', `profile ${only[0]} ${unfit(only[1])}`);
   const [[fitting, profile], ...others] = fit as [[string, SigningProfile], ...typeof fit];
-  // The other profiles are typically server-only or client-only.
+  // If exactly one profile is suitable, use it. The others are typically server-only or client-only.
   if (others.length === 0)
     return { kind: 'profile', profile, note: `certificates are issued with profile ${fitting}` };
   const names = fit.map(([each]) => each).join(' or ');

@@ -15,7 +15,7 @@ type LockedFacts = { readonly locked: readonly LockedOutApplication[] };
 export const clientRefusals = {
   lockedOut: ({ locked }: LockedFacts) => ({ next: grantAccess(locked) }),
   grantAccessFirst: ({ locked }: LockedFacts) => ({ next: `${grantAccess(locked)}\n${sameCommand()}` }),
-  /** `enabled` is the setting before the restore. */
+  /** Suggests how to confirm the authentication setting after a restore. `enabled` is the setting before the restore. */
   confirmAuth: ({ enabled }: { readonly enabled: boolean }) => ({
     next: enabled
       ? `${coordinator()} auth enable   # or "auth disable", to run without authentication`
@@ -46,9 +46,10 @@ function commandsFor({ user, program, lacks, needsPassword }: LockedOutApplicati
     program === 'patroni' ? '   # set the same username and password in Patroni, and reload it' : '';
   const add =
     lacks === 'user' ? [`etcdctl user add ${name}${needsPassword ? password : ' --no-password'}`] : [];
-  // Only the root role may compact.
+  // kube-apiserver needs the root role because it compacts the database, which no other role may do.
   if (program === 'kube-apiserver') return [...add, `etcdctl user grant-role ${name} root`];
-  // The shell rejects an unset variable, whereas a pasted placeholder would become the prefix.
+  // Use a required shell variable for the key prefix. A plain placeholder, if pasted unedited, would be accepted as the
+  // actual prefix.
   const prefix = program === 'patroni' ? '/service/' : `"\${KEY_PREFIX:?}"`;
   const hint =
     program === 'patroni'

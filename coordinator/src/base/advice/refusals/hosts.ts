@@ -4,7 +4,7 @@ import { coordinator } from '../coordinator.js';
 import { runAgain } from '../retry.js';
 import type { AdviceContext } from '../row.js';
 
-/** Commands that open ports, by firewall. */
+/** For each supported firewall, a function that builds the command to open the given ports. */
 const openPorts: Readonly<Record<string, (ports: readonly number[]) => string>> = {
   firewalld: (ports) =>
     `firewall-cmd --permanent --add-port={${ports.join(',')}}/tcp && firewall-cmd --reload`,
@@ -46,7 +46,7 @@ export const hostRefusals = {
     cause: "the address or port in the agent's configuration does not match the topology",
     next: `on ${node}: set listen: "[::]:${port}" in /etc/etcd-agent/agent.yaml, run systemctl restart etcd-agent; then ${runAgain}`,
   }),
-  /** `firewall` is the firewall detected on the host, if any. */
+  /** Advice for ports that are blocked on a node. `firewall` is the firewall detected on that host, if any. */
   portsClosed: ({
     node,
     ports,

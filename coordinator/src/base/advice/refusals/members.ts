@@ -6,7 +6,7 @@ import type { AdviceContext } from '../row.js';
 
 export const memberRefusals = {
   clusterUnhealthy: () => ({ next: `${coordinator()} status` }),
-  /** `command` finishes the remaining work. Defaults to the running command. */
+  /** Advises waiting until the cluster is healthy and then running `command`, which defaults to the current command. */
   onlyWhenHealthy: ({ command = sameCommand() }: { command?: string } = {}) => ({
     next: `${coordinator()} status; once the cluster is healthy: ${command}`,
   }),
@@ -33,7 +33,10 @@ export const memberRefusals = {
   }),
   upgradeInstead: () => ({ next: `${coordinator()} upgrade` }),
   restartPending: () => ({ next: `${coordinator()} restart --pending` }),
-  /** Uses `get` because it reports the latest revision the same way in every etcdctl version. */
+  /**
+   * Explains how to compare the members' keys manually. The latest revision is read with `etcdctl get`, which reports
+   * it the same way in every etcdctl version.
+   */
   keysNotCompared: () => ({
     next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,
   }),

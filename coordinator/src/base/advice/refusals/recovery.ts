@@ -41,7 +41,7 @@ export const recoveryRefusals = {
       `or, as a last resort, restore its database without the latest WAL entries: ${restoreCopyOf(dataDir, node)}`,
     ].join('\n'),
   }),
-  /** `enough` is true if bringing back the unreachable nodes would restore quorum. */
+  /** Advice for a recovery blocked by unreachable nodes. `enough` is true if bringing them back would restore quorum. */
   survivorsSilent: ({ nodes, enough }: { nodes: readonly string[]; enough: boolean }) => ({
     next: [
       enough
@@ -51,7 +51,7 @@ export const recoveryRefusals = {
       `or, if the hosts are permanently lost: ${sameCommand(...nodes.map((node) => `--give-up ${node}`))}`,
     ].join('\n'),
   }),
-  /** `aside` is the location of this cluster's quarantined data, if any. */
+  /** Advice for when no reachable node has data to recover from. `aside` locates any quarantined copy of the data. */
   noSurvivor: ({ aside }: { aside: { readonly node: string; readonly path: string } | undefined }) => ({
     next: [
       `${coordinator()} snapshot list; ${coordinator()} restore FILE`,

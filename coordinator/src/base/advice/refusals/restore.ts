@@ -59,7 +59,7 @@ export const restoreRefusals = {
     cause: "a disk fault or the restore corrupted one member's data",
     next: `${coordinator()} restore undo`,
   }),
-  /** Printed after any advice specific to the failed step. */
+  /** Explains how to resume or roll back a failed restore. This is printed after any advice specific to the failed step. */
   restoreStopped: ({ command, canTakeBack }: { command: string; canTakeBack: boolean }) => ({
     next: `then: ${storedCommand(command)}${canTakeBack ? `\nor roll back: ${coordinator()} restore undo` : ''}`,
   }),

@@ -17,7 +17,7 @@ export const spaceRefusals = {
     next: `${coordinator()} alarm list`,
   }),
   alarmOf: ({ type }: { type: string }) => ({ next: alarmNext(type) }),
-  /** The alarm stays active until it is disarmed, even after space has been freed. */
+  /** Suggests disarming the NOSPACE alarm, because etcd keeps it active even after space has been freed. */
   spaceFreed: () => ({ next: `${coordinator()} alarm disarm NOSPACE` }),
   severalAlarms: ({ types }: { types: readonly string[] }) => ({
     next: types.map((type) => `${coordinator()} alarm disarm ${type}`).join('\n'),
@@ -28,14 +28,14 @@ export const spaceRefusals = {
   stillDefragmenting: ({ node }: AdviceContext) => ({
     next: `defragmentation may still be running: ${coordinator()} health; once all members are healthy: ${coordinator()} defrag ${node}`,
   }),
-  /** Defragmentation is blocked only because some members are down. */
+  /** Advice for a defragmentation that was refused only because some members are down. */
   othersDown: () => ({
     next: [
       `${coordinator()} status; once the cluster is healthy: ${sameCommand()}`,
       `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
     ].join('\n'),
   }),
-  /** `bytes` is the configured quota. */
+  /** Advice for members that are running with a quota other than the configured one (`bytes`). */
   otherQuotaRuns: ({ bytes }: { bytes: number }) => ({ next: `${coordinator()} quota set ${bytes}` }),
   noSuchQuota: () => ({ next: `${coordinator()} quota set 8GiB` }),
   noSuchRevision: () => ({ next: `${coordinator()} compact, optionally with --revision N` }),
@@ -44,7 +44,7 @@ export const spaceRefusals = {
   }),
 };
 
-/** Reuses the advice that `status` prints for the same alarm. */
+/** Returns the next steps for an alarm type, reusing the advice that `status` prints. */
 function alarmNext(type: string): string {
   const about = { node: 'NODE' };
   switch (type) {

@@ -1,10 +1,13 @@
 /** Advice for SSH connection and remote account errors. */
 import { runAgain, runAgainToResume } from '../retry.js';
 
-/** Suggests the same command because --manual also needs the package source. */
+/**
+ * Suggests a manual installation. It says "rerun" because --manual needs the same package options as the failed
+ * command.
+ */
 const orByHand = 'or rerun with --manual to install without ssh';
 
-/** `manualSshCommand` is the command for connecting manually, such as `ssh -F FILE HOST`. */
+/** Holds the command that the user can run to connect manually, such as `ssh -F FILE HOST`. */
 type ByHand = { readonly byHand: string };
 
 export const sshRefusals = {

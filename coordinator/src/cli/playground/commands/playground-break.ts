@@ -27,7 +27,10 @@ export interface BreakFlags {
   readonly timeoutMs: number;
 }
 
-/** Reports live progress through `tell`. Throws Failure if the member does not recover in time. */
+/**
+ * Injects the fault and reports the repair's progress through `tell`. Throws Failure if the member does not recover in
+ * time.
+ */
 export async function playgroundBreak(
   name: string,
   flags: BreakFlags,
@@ -67,7 +70,7 @@ export async function playgroundBreak(
     afterEvent,
     faultAt,
     formerMemberId: losesMember(fault) ? victim.memberId : undefined,
-    // A hung process may be resumed manually instead of replaced. It serves no reads until then.
+    // Require the old process to exit only if the fault killed it. For example, the user may resume a hung process.
     formerEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
     tell: add,
     signal: interruption.signal,
@@ -89,7 +92,7 @@ async function openPlayground(dir: string): Promise<Cluster> {
   });
 }
 
-/** The node cannot be repaired unless its agent is running. */
+/** Throws Failure if the node's agent is not running, because nothing would repair the injected fault. */
 async function requireAgent(dir: string, { nodeAddress }: Victim): Promise<void> {
   const mark = await readPlaygroundMarker(layout(dir));
   if (mark !== undefined && (await runningAgents(mark)).has(nodeAddress.name)) return;

@@ -1,4 +1,4 @@
-/** Differences between authentication settings, and the known gaps in etcd's authentication. Pure. */
+/** Pure functions that compare authentication settings and list the known weaknesses of etcd's authentication. */
 import {
   type AuthSettings,
   authFixedIn,
@@ -9,13 +9,16 @@ import {
 import { refusals } from '../../../base/advice/refusals.js';
 import type { Topology } from '../../../store/topology/read.js';
 
-/** The users are unknown if the cluster had no quorum. */
+/** A cluster's authentication settings. `users` is undefined if they could not be read because there was no quorum. */
 export interface KnownAuth {
   readonly enabled: boolean;
   readonly users?: AuthSettings['users'] | undefined;
 }
 
-/** Returns one phrase per difference. User changes are ignored if authentication remains disabled. */
+/**
+ * Describes each difference between the old and new settings. Changes to users are ignored if authentication is
+ * disabled in both.
+ */
 export function authChanges(before: KnownAuth, after: AuthSettings): string[] {
   if (!before.enabled && !after.enabled) return [];
   const switched = after.enabled
@@ -35,7 +38,7 @@ function rolesByUser(users: AuthSettings['users']): Map<string, string> {
 }
 
 export interface AuthRisk {
-  /** Authentication must not be enabled. */
+  /** Set if the risk is so serious that authentication must not be enabled. */
   readonly isFatal?: true;
   readonly why: string;
   readonly next: string;

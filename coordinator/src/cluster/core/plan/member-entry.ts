@@ -1,4 +1,4 @@
-/** Finds a node in etcd's member list. Matches on the peer URL first, because an unstarted member has no name. Pure. */
+/** Finds a node in etcd's member list. Matches on the peer URL first, because an unstarted member has no name. */
 import type { Member } from '@etcd-agent/etcd';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 

@@ -10,15 +10,15 @@ export interface MemberState {
   readonly healthy: boolean;
   /** The reason the member is unhealthy. */
   readonly why: string;
-  /** Set if the TLS handshake failed. */
+  /** The error message, if the TLS handshake failed. */
   readonly tlsError?: string | undefined;
   readonly memberId: string | undefined;
   readonly version?: string;
   readonly isLeader?: boolean;
   readonly fileBytes?: number;
-  /** Undefined before etcd 3.4. */
+  /** The number of bytes in use in the database file. etcd versions before 3.4 do not report it. */
   readonly usedBytes?: number | undefined;
-  /** The quota of the running process, if reported. */
+  /** The database quota that the running etcd process enforces, if it reports one. */
   readonly quotaBytes?: number | undefined;
   readonly appliedIndex?: string;
 }

@@ -1,4 +1,4 @@
-/** Interprets the pending restart that an agent reports. */
+/** Helpers for an agent's report of the changes that will take effect when etcd next restarts. */
 import { minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { PendingRestart } from '@etcd-agent/protocol';
 

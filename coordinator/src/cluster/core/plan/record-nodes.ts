@@ -1,4 +1,4 @@
-/** Updates the cluster record when nodes are added to or removed from the topology. Pure. */
+/** Pure functions that update the cluster record when nodes are added to or removed from the topology. */
 import { bootstrapMemberId } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
@@ -8,8 +8,8 @@ type OfNodes = Pick<ClusterRecord, 'members' | 'token' | 'unwanted' | 'replaces'
   Partial<Pick<ClusterRecord, 'moving'>>;
 
 /**
- * Records each new node as the replacement for a placeholder member that never existed. Its agent then adds a member
- * and joins, just as it would on a reinstalled host.
+ * Adds nodes to the cluster record. Each one is recorded as replacing a placeholder member, so that its agent joins the
+ * cluster by the same procedure as on a reinstalled host.
  */
 export function withNodes<R extends OfNodes>(
   record: R,
@@ -35,12 +35,12 @@ export function withNodes<R extends OfNodes>(
   };
 }
 
-/** The maximum number of unwanted nodes in a member spec. */
+/** The maximum number of removed nodes that a member spec can list in `unwanted`. */
 const unwantedMax = 9;
 
 /**
- * Removes nodes that have left the topology. They remain in `unwanted`, because an agent still running on such a node
- * follows the latest generation it sees and would otherwise rejoin.
+ * Removes the `dropped` nodes from the cluster record. Their names stay in `unwanted`, because an agent that is still
+ * running on such a node would otherwise rejoin the cluster when it sees the new configuration.
  */
 export function withoutNodes<R extends OfNodes>(record: R, dropped: readonly string[]): R {
   return {

@@ -1,8 +1,11 @@
-/** Refuses a plan that needs newer agents. */
+/** Checks that the agents are recent enough for a planned change. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 
-/** `levels` comes from `agentLevels`; `change` is a noun phrase such as "an upgrade". */
+/**
+ * Throws Failure if any agent's feature level (see `agentLevels`) is below `needed`. `change` names the operation in
+ * the error message, for example "an upgrade".
+ */
 export function requireAgents(levels: ReadonlyMap<string, number>, needed: number, change: string): void {
   const nodes = [...levels].flatMap(([node, level]) => (level < needed ? [node] : []));
   if (nodes.length > 0)

@@ -16,8 +16,8 @@ export function tlsHidesQuorum(members: readonly Contact[]): boolean {
 }
 
 /**
- * Call this before concluding that quorum is lost. `ignored` lists nodes whose certificates are not expected to match
- * their addresses.
+ * Throws Failure if an apparent quorum loss is explained by TLS errors. Call this before concluding that quorum is
+ * lost. `ignored` lists nodes whose certificates are not expected to match their addresses.
  */
 export function refuseTlsFailure(all: readonly Contact[], ignored: readonly string[] = []): void {
   const members = all.map((each) => (ignored.includes(each.node) ? { ...each, tlsError: undefined } : each));

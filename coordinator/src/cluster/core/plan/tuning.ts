@@ -11,7 +11,10 @@ export function tuningOf({ etcd }: WithEtcd): Tuning {
   return tuning;
 }
 
-/** During a rollout, nodes that are already updated have newer settings than the stored topology. */
+/**
+ * Returns a node's etcd settings. These come from the stored topology, unless a rollout in progress has already given
+ * the node newer ones.
+ */
 export function tuningOfNode(
   topology: WithEtcd,
   { rollout }: Pick<ClusterRecord, 'rollout'>,

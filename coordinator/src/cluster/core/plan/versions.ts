@@ -1,7 +1,7 @@
-/** Compares etcd versions across nodes, which can differ during an upgrade. Pure. */
+/** Pure functions that compare the nodes' etcd versions, which can differ during an upgrade. */
 import { compareVersions, type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 
-/** The oldest version determines which features the cluster can use. */
+/** Returns the oldest version, which determines the features that the cluster can use. */
 export function oldestOf(versions: readonly EtcdVersion[]): EtcdVersion | undefined {
   return [...versions].sort(compareVersions)[0];
 }
@@ -27,8 +27,8 @@ export function versionToRecord(recorded: string, running: readonly (string | un
 type Members = readonly { readonly version?: string | undefined }[];
 
 /**
- * Returns the version that determines which requests are safe. Unreachable members are assumed to run the recorded
- * version.
+ * Returns the oldest etcd version among the members, which determines the requests that are safe to send. Unreachable
+ * members are assumed to run the recorded version.
  */
 export function oldestRunning(members: Members, recorded: string): EtcdVersion {
   const fallback = parseEtcdVersion(recorded)!;

@@ -1,30 +1,36 @@
 /**
  * Decides which certificates to renew. A CA is renewed only if it is about to issue a certificate that would outlive
- * it, because members must restart to load a new CA certificate. Pure.
+ * it, because members must restart to load a new CA certificate. This module has no side effects.
  */
 import { type CertificateLifetime, isDueForRenewal } from '@etcd-agent/pki';
 
-/** The `etcd` CA covers servers and clients, `peer` covers raft traffic, and `agent` covers agent links. */
+/**
+ * The cluster's three CAs: `etcd` signs server and client certificates, `peer` secures raft traffic, and `agent`
+ * secures connections to the agents.
+ */
 export type AuthorityName = 'etcd' | 'peer' | 'agent';
 
 export interface AuthorityFacts {
   readonly life: Required<CertificateLifetime>;
-  /** SHA-256 fingerprints of the primary trusted CA, followed by the other CAs in the state. */
+  /** SHA-256 fingerprints of the CA certificates in the state directory, starting with the primary trusted CA. */
   readonly known: readonly [string, ...string[]];
-  /** SHA-256 of the certificate that follows each leaf in its chain, either an intermediate CA or a cross-certificate. */
+  /**
+   * SHA-256 fingerprint of the intermediate CA or cross-certificate that should come directly after the leaf in each
+   * chain.
+   */
   readonly follower?: string | undefined;
   /** The lifetime of the certificates that this CA issues. */
   readonly signsForMs: number;
 }
 
 export interface PresentedCertificate extends CertificateLifetime {
-  /** See AuthorityFacts. */
+  /** SHA-256 fingerprint of the next certificate in this certificate's chain, if any. */
   readonly follower?: string | undefined;
 }
 
 export interface NodeFacts {
   readonly node: string;
-  /** Undefined if the node does not have the certificate. */
+  /** The node's agent, server and peer certificates. Each is undefined if the node does not have it. */
   readonly agent: CertificateLifetime | undefined;
   readonly etcd: PresentedCertificate | undefined;
   readonly peer: PresentedCertificate | undefined;
@@ -59,7 +65,7 @@ export interface Renewal {
 
 const names = ['etcd', 'peer', 'agent'] as const;
 
-/** If `all` is set, also renews certificates that are not due yet. */
+/** Selects the certificates and CAs to renew. If `all` is set, certificates that are not due yet are included too. */
 export function planRenewal(
   { authorities, operator, coordinator, nodes }: RenewalFacts,
   all: boolean,
@@ -90,7 +96,8 @@ export function planRenewal(
       isBehind(node, 'peer') ||
       !isFollowed(node.etcd, authorities.etcd) ||
       !isFollowed(node.peer, authorities.peer) ||
-      // etcd rejects new connections once its loaded CA expires. Reinstalling the CAs triggers a restart.
+      // Also select members whose running etcd has an expired CA loaded, since they reject new connections.
+      // Reinstalling the CAs restarts them.
       node.inUse.some((life) => endOf(life) <= now.getTime()),
   );
   const isShort = ({ life, signsForMs }: AuthorityFacts) =>
@@ -111,7 +118,10 @@ export function planRenewal(
   };
 }
 
-/** Returns the nodes that have a newer CA, meaning that it was renewed or rotated from another copy of the state. */
+/**
+ * Returns the nodes that have a newer CA, meaning that it was renewed or rotated from another copy of the state
+ * directory.
+ */
 export function nodesAhead({
   authorities,
   nodes,
@@ -122,14 +132,18 @@ export function nodesAhead({
         const life = node.authorities[name];
         const { known, life: own } = authorities[name];
         if (life === undefined || known.includes(life.sha256)) return false;
-        // A company root is often older than the CA that it replaces.
+        // A node is also ahead if it lists our current CA as a previous one. Dates alone are not enough, because a
+        // corporate root CA is often older than the CA that it replaces.
         return isNewer(life, own) || node.previous?.includes(known[0]) === true;
       }),
     )
     .map(({ node }) => node);
 }
 
-/** Falls back to the expiry date, because older agents do not report `notBefore`. */
+/**
+ * Returns true if `one` was issued after `other`. Compares expiry dates if `notBefore` is missing, as it is in reports
+ * from older agents.
+ */
 function isNewer(one: CertificateLifetime, other: CertificateLifetime): boolean {
   return one.notBefore === undefined || other.notBefore === undefined
     ? endOf(one) > endOf(other)

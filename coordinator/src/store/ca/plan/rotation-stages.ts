@@ -51,7 +51,7 @@ export function authoritiesOf({ former }: RotationRecord): AuthorityName[] {
   return (['etcd', 'peer', 'agent'] as const).filter((name) => former[name] !== undefined);
 }
 
-/** The form of `certs rotate-ca` that advances this rotation. */
+/** Returns the `certs rotate-ca` action that the operator must run next to continue this rotation. */
 export function nextAction(record: RotationRecord): 'rotate' | 'finish' | 'abort' {
   const stage = stageOf(record);
   if (stage === 'aborting') return 'abort';
