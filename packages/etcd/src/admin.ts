@@ -12,13 +12,14 @@ export interface EtcdAdmin {
   /** The endpoint's URL, e.g. "https://10.0.0.1:2379". */
   readonly endpoint: string;
   /**
-   * Served locally, so it works without quorum. With authentication enabled, later 3.5 releases (seen with 3.5.30)
-   * require the root role, so even a healthy member can return `permissionDenied`.
+   * Returns this member's status. The request is served locally, so it works without quorum. With authentication
+   * enabled, later 3.5 releases (seen with 3.5.30) require the root role, so even a healthy member can return
+   * `permissionDenied`.
    */
   status(): Promise<MemberStatus>;
   /**
-   * With `linearizable`, the list is current as of the call and requires quorum. Otherwise it reflects this member's
-   * applied state and may be stale.
+   * Lists the cluster's members. With `linearizable`, the list is up to date and the call requires quorum. Otherwise
+   * the list comes from this member's local state and may be stale.
    */
   memberList(options: { readonly linearizable: boolean }): Promise<Member[]>;
   put(key: string, value: string): Promise<void>;
@@ -52,8 +53,8 @@ export interface EtcdAdmin {
    */
   memberPromote(id: MemberId): Promise<void>;
   /**
-   * Sets a voter's peer URLs. Passing the current URLs makes every member rewrite that voter's database row. Never call
-   * this for a learner: etcd 3.4 through 3.5.30 and 3.6.11 then list it as a voter.
+   * Sets a voter's peer URLs. Even if the URLs are unchanged, every member rewrites its database record for that voter.
+   * Never call this for a learner, because etcd (3.4 through 3.5.30, and 3.6.11) would then list it as a voter.
    */
   memberUpdate(id: MemberId, peerURLs: readonly string[]): Promise<void>;
   /**
@@ -89,13 +90,13 @@ export interface MemberStatus {
   readonly dbSizeBytes: number;
   readonly raftIndex: string;
   readonly raftTerm: string;
-  /** Always "0" before etcd 3.4, which added this field. */
+  /** Index of the last applied raft entry. Always "0" before etcd 3.4, which added this field. */
   readonly raftAppliedIndex: string;
   /** The store revision on this member. */
   readonly revision: string;
-  /** Lists "no leader" and any active alarms. Always empty before etcd 3.4, which added this field. */
+  /** Problems that the member reports: "no leader" and any active alarms. Always empty before etcd 3.4. */
   readonly errors: readonly string[];
-  /** Always false before etcd 3.4, which introduced learners. */
+  /** Whether the member is a learner. Always false before etcd 3.4, which introduced learners. */
   readonly isLearner: boolean;
 }
 
@@ -116,8 +117,8 @@ export interface Alarm {
 }
 
 /**
- * The hash of a member's keys. Two hashes are comparable only if both revisions match and the members run the same
- * minor version.
+ * The hash of a member's keys. Two hashes are comparable only if they have the same `revision` and `compactRevision`
+ * and the members run the same minor version.
  */
 export interface KeyHash {
   readonly hash: number;

@@ -16,9 +16,9 @@ export interface AuthSettings {
 }
 
 /**
- * Connects like `connectEtcd`. Failed calls throw EtcdError.
- * @param oldest the lowest etcd version in the cluster. Even read-only auth requests go through the raft log, and a
- * member that does not support a request panics on it at every start.
+ * Creates an authentication client with the same connection behavior as `connectEtcd`. Failed calls throw EtcdError.
+ * @param oldest the lowest etcd version in the cluster, which limits the requests that the client may send. Even
+ * read-only auth requests go through the raft log, and a member that finds an unsupported one panics at every start.
  */
 export async function connectAuthClient(
   connection: EtcdConnection,
@@ -38,7 +38,8 @@ export class EtcdAuthClient {
     return this.call(async () => {
       const { auth } = this.client;
       if (featuresOf(this.oldest).tellsAccess) return (await auth.authStatus()).enabled;
-      // A failed login never reaches the log, and its error shows whether authentication is enabled.
+      // Older versions have no auth status call, so attempt a login with a random password. The error shows whether
+      // authentication is enabled, and a failed login is never written to the raft log.
       return auth.authenticate({ name: 'root', password: randomBytes(20).toString('hex') }).then(
         () => true,
         (error: Error) => {
@@ -59,7 +60,7 @@ export class EtcdAuthClient {
     });
   }
 
-  /** etcd 3.3 and older require a password for every user, even one who authenticates by certificate. */
+  /** Whether every user needs a password, even with certificate authentication. True for etcd 3.3 and older. */
   needsPasswords(): boolean {
     return !featuresOf(this.oldest).passwordless;
   }
@@ -95,7 +96,7 @@ export class EtcdAuthClient {
     return this.call(async () => void (await this.client.auth.authDisable()));
   }
 
-  /** Safe to call more than once. */
+  /** Closes the connection. Safe to call more than once. */
   close(): void {
     this.client.close();
   }

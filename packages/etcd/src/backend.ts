@@ -10,7 +10,7 @@ import { crc32c } from './crc32c.js';
 import { memberId, memberIdFromUint64 } from './ids.js';
 import { FieldReader, Malformed } from './wal-record.js';
 
-/** All numbers are uint64 values as decimal strings. */
+/** Summary of an etcd database file. All numbers are uint64 values stored as decimal strings. */
 export interface Backend {
   /** The revision of the newest key or of the last compaction, whichever is higher. */
   readonly revision: string;
@@ -22,7 +22,7 @@ export interface Backend {
   /** Term of the entry at `consistentIndex`; "0" before etcd 3.5. */
   readonly term: string;
   readonly members: readonly BackendMember[];
-  /** For example "3.4.0"; undefined if the cluster had not yet agreed on a version. */
+  /** The cluster version, such as "3.4.0". Undefined if the members had not yet agreed on one. */
   readonly clusterVersion: string | undefined;
   readonly alarms: readonly Alarm[];
 }
@@ -33,11 +33,14 @@ export interface Backend {
  */
 type BackendMember = Pick<Member, 'id' | 'name' | 'peerURLs' | 'role'>;
 
-/** Well above any real cluster size; a damaged file could list millions of members. */
+/** Maximum number of members to read. The limit guards against a damaged file that lists millions. */
 const membersMax = 100;
 const alarmsMax = 100;
 
-/** Reads only a few pages. Throws {@link BoltError} if they are damaged or the file is not an etcd database. */
+/**
+ * Reads the summary of a database, which takes only a few page reads. Throws {@link BoltError} if those pages are
+ * damaged or the file is not an etcd database.
+ */
 export async function readBackend(readAt: ReadAt): Promise<Backend> {
   try {
     const before = await lastTransaction(readAt);
@@ -46,7 +49,7 @@ export async function readBackend(readAt: ReadAt): Promise<Backend> {
       throw new BoltError('the file changed while it was being read');
     return backend;
   } catch (error) {
-    // An invalid member ID or a malformed protobuf message.
+    // Report an invalid member ID or a malformed protobuf message as database damage.
     if (error instanceof RangeError || error instanceof Malformed) throw new BoltError(error.message);
     throw error;
   }
@@ -82,7 +85,10 @@ export interface BackendChecksum {
   readonly revision: string;
 }
 
-/** Reads the whole file, which takes a few seconds per gigabyte. Throws {@link BoltError} if it is damaged. */
+/**
+ * Computes the database checksum by reading the whole file, which takes a few seconds per gigabyte. Throws {@link
+ * BoltError} if the file is damaged.
+ */
 export async function checksumBackend(readAt: ReadAt): Promise<BackendChecksum> {
   const file = await BoltFile.open(readAt);
   let hash = 0;
@@ -106,7 +112,7 @@ async function membersIn(file: BoltFile): Promise<BackendMember[]> {
   for await (const { key, value } of entriesOf(file, 'members', membersMax)) {
     const row = parseJson(value) as Partial<Record<string, unknown>>;
     members.push({
-      // Use the key, because JSON.parse would round the numeric ID in the value.
+      // Take the member ID from the key, because JSON.parse would round the 64-bit ID in the value.
       id: memberId(Buffer.from(key).toString('latin1')),
       name: typeof row.name === 'string' ? row.name : '',
       peerURLs: textsOf(row.peerURLs),
@@ -161,7 +167,7 @@ function parseJson(bytes: Uint8Array): object {
     const value: unknown = JSON.parse(Buffer.from(bytes).toString());
     if (typeof value === 'object' && value !== null) return value;
   } catch {
-    // Reported below.
+    // Fall through to the BoltError below.
   }
   throw new BoltError('a member record in the database is not valid JSON');
 }

@@ -18,7 +18,7 @@ export class BoltError extends Error {
 /** An entry in a bucket. The key and value are views into the page and must not be modified. */
 export interface BoltEntry {
   readonly key: Uint8Array;
-  /** For a nested bucket, the bucket header. */
+  /** The entry's value, or the bucket header if the entry is a nested bucket. */
   readonly value: Uint8Array;
   readonly isBucket: boolean;
 }
@@ -44,9 +44,12 @@ const metaBytes = 64;
 const magic = 0xed0cdaed;
 const formatVersion = 2;
 const flags = { branch: 1, leaf: 2, meta: 4 } as const;
-/** Enough for a tree of 2^64 keys with only two keys per page. */
+/** Maximum tree depth. This is enough for 2^64 keys even with only two keys per page. */
 const depthMax = 64;
-/** Size limit for a page with its overflow. Such a page holds one value, and etcd requests are a few MiB at most. */
+/**
+ * Maximum size of a page including its overflow pages. This is generous, because a large page holds a single value and
+ * etcd requests are a few MiB at most.
+ */
 const pageBytesMax = 256 * 1024 * 1024;
 
 export class BoltFile {
@@ -55,7 +58,7 @@ export class BoltFile {
     private readonly meta: Meta,
   ) {}
 
-  /** Throws {@link BoltError} if neither meta page is valid. */
+  /** Opens a bbolt file. Throws {@link BoltError} if neither meta page is valid. */
   static async open(readAt: ReadAt): Promise<BoltFile> {
     return new BoltFile(readAt, await readMeta(readAt));
   }
@@ -163,7 +166,7 @@ export class BoltFile {
   }
 }
 
-/** Returns the last transaction ID in decimal. If the ID is unchanged, so is the file. */
+/** Returns the ID of the last committed transaction, in decimal. Compare two results to detect a write to the file. */
 export async function lastTransaction(readAt: ReadAt): Promise<string> {
   return String((await readMeta(readAt)).transaction);
 }
@@ -175,7 +178,10 @@ export function decodeBucket({ value }: BoltEntry): BoltBucket {
   return root === 0 ? { kind: 'inline', page: value.subarray(bucketHeadBytes) } : { kind: 'pages', root };
 }
 
-/** Returns the root page IDs of the buckets in a leaf. Inline buckets are validated here instead. */
+/**
+ * Returns the root page IDs of the buckets in a leaf page. Inline buckets have no root page, so they are validated
+ * immediately.
+ */
 function rootsIn(page: Page): number[] {
   const roots: number[] = [];
   for (let at = 0; at < page.count; at++) {
@@ -271,7 +277,10 @@ class Page {
   }
 }
 
-/** The page size, and thus the offset of the second meta page, depends on the machine that created the file. */
+/**
+ * Reads the newest valid meta page. The offset of the second one depends on the page size of the machine that created
+ * the file, so all page sizes are tried if the first one is invalid.
+ */
 async function readMeta(readAt: ReadAt): Promise<Meta> {
   const first = metaIn(await readAt(0, pageHeadBytes + metaBytes));
   const sizes = first === undefined ? pageSizes : [first.pageBytes];
@@ -285,13 +294,13 @@ async function readMeta(readAt: ReadAt): Promise<Meta> {
   return newest;
 }
 
-/** The size that etcd compares with its quota. The file itself is larger, because bbolt grows it in advance. */
+/** Returns the database size that counts toward etcd's quota. The file is larger, because bbolt preallocates space. */
 export async function allocatedBytes(readAt: ReadAt): Promise<number> {
   const { end, pageBytes } = await readMeta(readAt);
   return end * pageBytes;
 }
 
-/** 1 KiB to 64 KiB covers the page size of every platform. */
+/** Possible page sizes. Every platform uses a size between 1 KiB and 64 KiB. */
 const pageSizes = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 
 function metaIn(bytes: Uint8Array): Meta | undefined {
@@ -308,7 +317,7 @@ function metaIn(bytes: Uint8Array): Meta | undefined {
   return { pageBytes, root: number(view, 16), end: number(view, 40), transaction: uint64(view, 48) };
 }
 
-/** Meta pages use 64-bit FNV-1a as their checksum. */
+/** Computes the 64-bit FNV-1a hash, which bbolt uses as the checksum of a meta page. */
 function fnv1a(bytes: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of bytes) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
@@ -329,7 +338,7 @@ function uint64(view: DataView, at: number): bigint {
   return view.getBigUint64(at, true);
 }
 
-/** Reads a page ID. No real file has one above the safe integer range. */
+/** Reads a 64-bit page ID as a number. Throws if it exceeds the safe integer range, which indicates damage. */
 function number(view: DataView, at: number): number {
   const value = uint64(view, at);
   if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new BoltError(`invalid page ID ${value}`);

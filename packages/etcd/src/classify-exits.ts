@@ -14,7 +14,7 @@ export type ProcessExit =
   | { readonly kind: 'running'; readonly text: string }
   /** etcd exited with an unrecognized message, or with none, as after SIGKILL or a power failure. */
   | { readonly kind: 'unknown'; readonly text: string }
-  /** `text` is etcd's message without timestamp and source location. */
+  /** etcd exited for a recognized reason. `text` is its log message without the timestamp and source location. */
   | { readonly kind: 'known'; readonly code: ExitCause; readonly text: string };
 
 /** Classifies every run in the log, oldest first. The first run may be incomplete. An empty log yields no runs. */
@@ -50,7 +50,10 @@ function splitRuns(logTail: string): Run[] {
   return runs;
 }
 
-/** Startup stages only advance, so an earlier stage, or any stage after a fatal message, marks a new run. */
+/**
+ * Whether a log line belongs to a new etcd run. Startup stages are logged in order, so etcd must have restarted if an
+ * earlier stage reappears or any stage follows a fatal message.
+ */
 function beginsAnother(run: Run, stage: number): boolean {
   if (stage === 0) return false;
   if (run.lastWords.length > 0 || run.ended || stage < run.stage) return true;

@@ -10,7 +10,7 @@ export type ParsedEtcdConf =
   | { readonly kind: 'ok'; readonly settings: EtcdConfSettings; readonly others: ReadonlyMap<string, string> }
   | { readonly kind: 'problems'; readonly problems: readonly string[] };
 
-/** Reports all problems at once: lines that systemd would skip, and missing or invalid variables. */
+/** Parses etcd.conf and reports all problems at once: lines that systemd would skip, and missing or invalid variables. */
 export function parseEtcdConf(text: string): ParsedEtcdConf {
   const file = parseEnvFile(text);
   const problems = file.problems.map(({ line, message }) => `line ${line}: ${message}`);
@@ -65,7 +65,7 @@ class Variables {
     private readonly problems: string[],
   ) {}
 
-  /** An empty value counts as missing, as it does in etcd. */
+  /** Reads a required variable. An empty value counts as missing, as it does in etcd. */
   required(name: string): string {
     const value = this.take(name);
     if (value === undefined) this.problems.push(`${name} is missing`);
@@ -113,7 +113,10 @@ class Variables {
     return {};
   }
 
-  /** The settings type implies client certificate authentication, so a file that does not enable it is rejected. */
+  /**
+   * Reads a listener's TLS file paths. Reports a problem if client certificate authentication is not enabled, because
+   * the settings type assumes that it always is.
+   */
   tls(prefix: 'ETCD_' | 'ETCD_PEER_'): TlsFiles {
     const auth = this.take(`${prefix}CLIENT_CERT_AUTH`);
     if (!/^(1|t|true)$/i.test(auth ?? '')) this.problems.push(`${prefix}CLIENT_CERT_AUTH is not true`);

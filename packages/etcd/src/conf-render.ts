@@ -1,7 +1,7 @@
 /**
- * Renders /etc/etcd/etcd.conf in the runbook's format and sections, with only the variables that each etcd minor
- * version needs. It deliberately omits auto-TLS, plaintext ports, the v2 API, and the strict reconfiguration check,
- * which stays enabled by default.
+ * Renders /etc/etcd/etcd.conf as a systemd environment file, grouped into sections, with only the variables that each
+ * etcd minor version needs. Auto-TLS, plaintext ports and the v2 API are deliberately not configured, and the strict
+ * reconfiguration check is left at its default (enabled).
  */
 import type { EtcdConfSettings, InitialMember } from './conf-settings.js';
 import { checkSettings, EtcdConfError } from './conf-settings.js';
@@ -123,8 +123,8 @@ function loggingVariables(version: EtcdVersion): Variable[] {
   const { logger, logOutputs } = featuresOf(version);
   const variables: Variable[] = [];
   if (logger === 'capnslogByDefault') variables.push(['ETCD_LOGGER', 'zap']);
-  // By default etcd picks the journal or stderr based on its parent process. Under systemd, stderr goes to the journal
-  // anyway.
+  // Always log to stderr, which systemd forwards to the journal. Otherwise etcd would choose the destination based on
+  // its parent process.
   if (logOutputs) variables.push(['ETCD_LOG_OUTPUTS', 'stderr']);
   return variables;
 }

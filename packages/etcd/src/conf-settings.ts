@@ -1,19 +1,19 @@
 /**
- * The settings of an etcd member, and validation for the rules that etcd enforces only by exiting. conf-render.ts turns
- * the settings into /etc/etcd/etcd.conf. Topology and host concerns do not belong here.
+ * Defines the settings of an etcd member and validates them in advance, because etcd simply exits if they are invalid.
+ * conf-render.ts turns the settings into /etc/etcd/etcd.conf. Topology and host concerns do not belong here.
  */
 import { optionPattern, whyReserved } from './options.js';
 
 /** All settings that etcd-agent manages for a member. Field names follow etcd's option names. */
 export interface EtcdConfSettings {
   readonly name: string;
-  /** Absolute path. */
+  /** Absolute path of the data directory. */
   readonly dataDir: string;
-  /** Absolute path. Defaults to a subdirectory of the data directory. */
+  /** Absolute path of the WAL directory. Defaults to a subdirectory of the data directory. */
   readonly walDir?: string;
-  /** https URLs with an IP address or localhost, e.g. "https://10.0.0.1:2380". */
+  /** URLs of the peer listener. Each must use https and an IP address or localhost, e.g. "https://10.0.0.1:2380". */
   readonly listenPeerURLs: readonly string[];
-  /** Must be https: etcd-agent never opens a plaintext client port. */
+  /** URLs of the client listener. They must use https, because etcd-agent never opens a plaintext client port. */
   readonly listenClientURLs: readonly string[];
   readonly initialAdvertisePeerURLs: readonly string[];
   readonly advertiseClientURLs: readonly string[];
@@ -23,13 +23,16 @@ export interface EtcdConfSettings {
   readonly initialClusterState: InitialClusterState;
   /** Milliseconds between the leader's heartbeats. */
   readonly heartbeatInterval: number;
-  /** Milliseconds without a heartbeat before a follower campaigns; at least five heartbeats, at most 50 s. */
+  /**
+   * Milliseconds without a heartbeat before a follower starts an election. Must be at least five heartbeat intervals
+   * and at most 50 s.
+   */
   readonly electionTimeout: number;
-  /** In bytes. etcd's default is 2 GiB. */
+  /** Maximum database size in bytes. etcd's default is 2 GiB. */
   readonly quotaBackendBytes?: number;
-  /** Must be set together with `autoCompactionRetention`. Auto-compaction is off by default. */
+  /** Enables auto-compaction, which is off by default. Must be set together with `autoCompactionRetention`. */
   readonly autoCompactionMode?: 'periodic' | 'revision';
-  /** A duration ("1h") in periodic mode, or a revision count ("1000") in revision mode. */
+  /** How much history to keep: a duration ("1h") in periodic mode, or a revision count ("1000") in revision mode. */
   readonly autoCompactionRetention?: string;
   readonly snapshotCount?: number;
   readonly maxRequestBytes?: number;
@@ -59,7 +62,7 @@ export interface TlsFiles {
   readonly crlFile?: string | undefined;
 }
 
-/** An etcd.conf cannot be rendered or parsed. Lists every problem found. */
+/** Thrown if etcd.conf cannot be rendered or parsed. Lists every problem found. */
 export class EtcdConfError extends Error {
   override readonly name = 'EtcdConfError';
 
@@ -71,7 +74,7 @@ export class EtcdConfError extends Error {
 /** Longest election timeout that etcd accepts, in milliseconds. */
 export const electionTimeoutMsMax = 50_000;
 
-/** etcd exits when the election timeout is shorter than this many heartbeats. */
+/** Minimum election timeout, in heartbeat intervals. etcd refuses to start with a shorter timeout. */
 export const heartbeatsPerElectionMin = 5;
 
 /** Returns every reason why etcd or etcd-agent would reject these settings; empty if they are valid. */
@@ -94,7 +97,10 @@ export function checkSettings(settings: EtcdConfSettings): string[] {
   ];
 }
 
-/** Names appear in `name=url,name=url` lists and the token appears in scripts, so neither may contain a separator. */
+/**
+ * Validates a member name or cluster token. Neither may contain a separator, because names are used in
+ * `name=url,name=url` lists and the token is used in scripts.
+ */
 function checkName(field: string, value: string): string[] {
   return /^[^\s,=]+$/.test(value)
     ? []
@@ -179,7 +185,7 @@ function checkNumbers(settings: EtcdConfSettings): string[] {
 }
 
 function countsOf({ quotaBackendBytes, snapshotCount, maxRequestBytes }: EtcdConfSettings) {
-  // 0 selects etcd's default quota.
+  // Treat a quota of 0 as unset, because it selects etcd's default.
   return {
     quotaBackendBytes: quotaBackendBytes === 0 ? undefined : quotaBackendBytes,
     snapshotCount,

@@ -4,7 +4,7 @@
  * start.
  */
 
-/** `seed` is the checksum of the preceding bytes, or 0 for the first chunk. */
+/** Computes the CRC-32C of `bytes`. `seed` is the checksum of the preceding bytes, or 0 for the first chunk. */
 export function crc32c(bytes: Uint8Array, seed: number): number {
   let crc = ~seed;
   let at = 0;
@@ -24,7 +24,10 @@ export function crc32c(bytes: Uint8Array, seed: number): number {
   return ~crc >>> 0;
 }
 
-/** Eight consecutive 256-entry tables for slicing-by-8. Table n handles a byte followed by n more in the same step. */
+/**
+ * Lookup tables for the slicing-by-8 algorithm: eight tables of 256 entries in one array. Table n holds the CRC of each
+ * byte value followed by n zero bytes.
+ */
 const tables = makeTables();
 
 function makeTables(): Int32Array {

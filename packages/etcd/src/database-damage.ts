@@ -1,7 +1,7 @@
 /**
  * Checks a stopped member's database for damage after etcd exits with an unrecognized error. Only internal
- * inconsistencies count. Invalid meta pages do not: etcd reports those itself, and they are indistinguishable from a
- * different file format.
+ * inconsistencies are reported. Invalid meta pages are ignored, because etcd reports them itself and they could simply
+ * indicate a different file format.
  */
 import { BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 
@@ -10,8 +10,9 @@ const blockBytes = 256 * 1024;
 const blocksMax = 64;
 
 /**
- * Describes the damage, or returns undefined if none was found before the scan finished or `isLate` stopped it. Reads
- * every page in use, which takes a few seconds per gigabyte. Errors from `readAt` propagate.
+ * Scans the database and returns a description of the damage, or undefined if it finds none. The scan reads every page
+ * in use, which takes a few seconds per gigabyte, and stops early if `isLate` returns true. Errors from `readAt`
+ * propagate.
  */
 export async function databaseDamage(readAt: ReadAt, isLate: () => boolean): Promise<string | undefined> {
   const before = await transactionOf(readAt);
@@ -22,7 +23,7 @@ export async function databaseDamage(readAt: ReadAt, isLate: () => boolean): Pro
     return undefined;
   } catch (error) {
     if (!(error instanceof BoltError)) throw error;
-    // etcd may have started and written to the file during the scan.
+    // Report the damage only if the file is unchanged, because etcd may have started writing to it during the scan.
     return before === (await transactionOf(readAt)) ? error.message : undefined;
   }
 }

@@ -10,8 +10,8 @@ export interface DowngradeClient {
   /** Returns this member's storage version and the cluster's downgrade target, as minor versions such as `3.6`. */
   state(): Promise<{ readonly writtenAs: string; readonly target: string | undefined }>;
   /**
-   * Fails with `notReady` unless the cluster version is one minor above `minor`. The cluster version catches up with
-   * the members' version within seconds.
+   * Starts a downgrade to `minor`. Fails with `notReady` unless the cluster version is exactly one minor version
+   * higher. After an upgrade, the cluster version takes a few seconds to catch up with the members.
    */
   enable(minor: string): Promise<void>;
   /** Cancels the downgrade; the cluster keeps or returns to its original version. */
@@ -22,7 +22,7 @@ export interface DowngradeClient {
 /** Values of `DowngradeRequest.action`. */
 const actions = { validate: 0, enable: 1, cancel: 2 } as const;
 
-/** Connects immediately. Throws the same errors as `connectEtcd`. */
+/** Creates a downgrade client and connects immediately. Throws the same errors as `connectEtcd`. */
 export function connectDowngrade(connection: EtcdConnection, open: OpenUnaryChannel): DowngradeClient {
   const { ask, close } = openRawRpcClient(connection, open);
   const send = (action: keyof typeof actions, minor = '') =>
@@ -42,7 +42,7 @@ export function connectDowngrade(connection: EtcdConnection, open: OpenUnaryChan
   };
 }
 
-/** Returns whether a downgrade was enabled. The member must run etcd 3.6 or later. */
+/** Cancels any downgrade in progress and returns whether there was one. The member must run etcd 3.6 or later. */
 export async function cancelDowngrade(connection: EtcdConnection, open: OpenUnaryChannel): Promise<boolean> {
   const member = connectDowngrade(connection, open);
   try {

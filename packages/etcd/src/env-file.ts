@@ -6,7 +6,10 @@
  * the requested values. It does not interpret the variables.
  */
 
-/** `start` and `end` delimit the value's source text, including quotes but excluding trailing whitespace. */
+/**
+ * A variable assignment. `start` and `end` are the offsets of the value in the source text, including quotes but
+ * excluding trailing whitespace.
+ */
 export interface EnvAssignment {
   readonly kind: 'assignment';
   readonly key: string;
@@ -35,7 +38,7 @@ export interface EnvFile {
   readonly problems: readonly EnvProblem[];
 }
 
-/** Never throws; syntax errors are returned in `problems`. */
+/** Parses an environment file. Syntax errors are returned in `problems` rather than thrown. */
 export function parseEnvFile(text: string): EnvFile {
   return new Reader(text).read();
 }
@@ -79,8 +82,8 @@ export function quoteEnvValue(value: string): string {
 }
 
 /**
- * Control, format, surrogate, private-use and unassigned characters, line separators, and characters that need
- * escaping.
+ * Matches characters that are not allowed in a value: control, format, surrogate, private-use and unassigned
+ * characters, line separators, and anything that would need escaping.
  */
 const unwritable = /[\p{C}\p{Zl}\p{Zp}"'\\$`]/u;
 
@@ -173,7 +176,7 @@ class Reader {
     return { value, start, end };
   }
 
-  /** An unquoted part runs to the end of the line. Quotes inside it are literal, and trailing whitespace is dropped. */
+  /** Reads unquoted text up to the end of the line. Quotes in it are literal, and trailing whitespace is dropped. */
   private readBare(): string {
     let value = '';
     let length = 0;

@@ -46,8 +46,8 @@ class Etcd3Admin implements EtcdAdmin {
 
   memberList({ linearizable }: { readonly linearizable: boolean }): Promise<Member[]> {
     return this.call(async () => {
-      // etcd 3.4 and older ignore the flag and respond from local state. A linearizable read first forces the member to
-      // apply everything committed so far, so the list is current on every version.
+      // etcd 3.4 and older ignore the `linearizable` flag on this request. Do a linearizable read first, which forces
+      // the member to apply everything committed so far, so that the list is current on every version.
       if (linearizable) await this.readLinearizably(healthKey);
       const reply = await this.client.cluster.memberList({ linearizable });
       return reply.members.map(memberOf);
@@ -95,7 +95,7 @@ class Etcd3Admin implements EtcdAdmin {
       const reply = await hashKvOf(this.client)({ revision });
       return {
         hash: Number(reply.hash),
-        // The header always carries the member's latest revision, not the requested one.
+        // Use the header's revision only if the latest was requested, because the header always reports the latest.
         revision: revision === '0' ? reply.header.revision : revision,
         compactRevision: reply.compact_revision,
       };
@@ -132,7 +132,7 @@ class Etcd3Admin implements EtcdAdmin {
 
   alarms(): Promise<Alarm[]> {
     return this.call(async () => {
-      // Get and None are the request's zero values.
+      // An empty request lists all alarms, because the action defaults to GET and the alarm type to NONE.
       const reply = await this.client.maintenance.alarm({});
       return reply.alarms.map((each) => ({
         memberId: memberIdFromUint64(each.memberID),
@@ -160,14 +160,14 @@ class Etcd3Admin implements EtcdAdmin {
         .else(this.client.get(key))
         .commit();
       if (taken.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
-      // Attach the key to the new lease so that it does not expire with the old one.
+      // If we already own the lock, move its key to the new lease so that it does not expire with the old one.
       const renewed = await this.client
         .if(key, 'Value', '==', owner)
         .then(this.client.put(key).value(owner).lease(ID))
         .commit();
       if (renewed.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
       await this.revoke(ID);
-      // The comparison and the read share a transaction, so a failed comparison always yields a holder.
+      // The first transaction found that the lock key existed and read it atomically, so its response names the owner.
       return { kind: 'busy', owner: String(taken.responses[0]?.response_range.kvs[0]?.value) };
     });
   }
@@ -177,8 +177,8 @@ class Etcd3Admin implements EtcdAdmin {
   }
 
   /**
-   * Returns false if permission was denied. That still proves quorum, because etcd confirms leadership before it checks
-   * permissions.
+   * Performs a linearizable read and returns whether it was permitted. Even a denied read proves that the cluster has
+   * quorum, because etcd confirms leadership before it checks permissions.
    */
   private async readLinearizably(key: string): Promise<boolean> {
     try {
@@ -199,10 +199,10 @@ class Etcd3Admin implements EtcdAdmin {
     }
   }
 
-  /** Servers older than 3.4 ignore the learner field and add a voter. */
+  /** Throws unless the server supports learners. Servers older than 3.4 would silently add a voter instead. */
   private async assertKnowsLearners(): Promise<void> {
     const { version } = await this.client.maintenance.status().catch((error: unknown) => {
-      // Only versions that support learners can deny a status request; see EtcdAdmin.status.
+      // If the status request is denied, assume learner support, because versions before 3.5 never deny it.
       if (toEtcdError(this.endpoint, error).kind === 'permissionDenied') return { version: '3.5.0' };
       throw error;
     });

@@ -18,16 +18,16 @@ export interface EtcdConnection {
   readonly deadlineMs: number;
 }
 
-/** The reconnect backoff is short because callers poll etcd while it starts. */
+/** gRPC channel options. The reconnect backoff is short because callers poll etcd while it starts. */
 const channelOptions: NonNullable<IOptions['grpcOptions']> = {
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 250,
-  // etcd closes connections that ping more often than every 5 s or with no call in flight.
+  // Send keepalive pings sparingly, because etcd disconnects clients that ping more often than every 5 s or while idle.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.keepalive_permit_without_calls': 0,
   'grpc.enable_retries': 0,
-  // A proxy from the environment must never sit between an agent and its etcd.
+  // Ignore proxy environment variables, because an agent must always connect to etcd directly.
   'grpc.enable_http_proxy': 0,
   'grpc.service_config_disable_resolution': 1,
 };
@@ -55,7 +55,7 @@ export async function openEtcd3(
         privateKey: Buffer.from(connection.key),
       },
       grpcOptions: { ...channelOptions, ...more },
-      // A deadline is an absolute time, so it must be computed for each call.
+      // Compute the deadline for each call, because gRPC expects an absolute time.
       defaultCallOptions: () => ({ deadline: Date.now() + deadlineMs }),
       faultHandling: { global: sendOnce, host: () => sendOnce },
     });

@@ -13,9 +13,12 @@ export function toEtcdError(endpoint: string, cause: unknown): EtcdError {
   return new EtcdError(kindOf(text), endpoint, plainly(text), cause);
 }
 
-/** Strips details that vary between calls, such as timings, because agents log a reason whenever it changes. */
+/**
+ * Simplifies an error message by removing details that vary between calls, such as timings. Agents log an error
+ * whenever its text changes, so the text must be stable.
+ */
 function plainly(text: string): string {
-  // OpenSSL errors include source file names and a trailing newline.
+  // Extract just the reason from an OpenSSL error, which also includes source file names and a trailing newline.
   const refused = /:error:[0-9A-F]+:SSL routines:[^:]*:([^:]+):/.exec(text);
   if (refused !== null) return refused[1]!;
   const lastError = /^14 UNAVAILABLE: No connection established\. Last error: (?:Error: )?(?!null)(.+)$/.exec(
@@ -51,7 +54,7 @@ function kindOf(text: string): EtcdErrorKind {
   if (/etcdserver: /.test(text)) return kindOfServerReply(text);
   switch (code) {
     case grpcCode.deadlineExceeded:
-      // If no connection was established, the request was never sent and cannot have taken effect.
+      // Report a timeout while connecting as `unreachable`, because the request was never sent and had no effect.
       return neverConnected.test(text) ? 'unreachable' : 'deadline';
     case grpcCode.permissionDenied:
     case grpcCode.unauthenticated:
@@ -66,7 +69,7 @@ function kindOf(text: string): EtcdErrorKind {
       // etcd 3.5 and older deny a hash request with an internal auth error and the gRPC code UNKNOWN.
       if (/auth: (user not found|user name is empty|permission denied|invalid auth token)/.test(text))
         return 'permissionDenied';
-      // Without quorum, etcd 3.4 returns its raw context error with the gRPC code UNKNOWN.
+      // Match timeouts by their text, because etcd 3.4 reports them with the gRPC code UNKNOWN when it lacks quorum.
       return /context deadline exceeded/.test(text) ? 'deadline' : 'other';
   }
 }
@@ -98,7 +101,7 @@ const serverReplies: readonly (readonly [RegExp, EtcdErrorKind])[] = [
   [/etcdserver: mvcc: required revision is a future revision/, 'futureRevision'],
   [/etcdserver: mvcc: required revision has been compacted/, 'compacted'],
   [/etcdserver: (mvcc: database space exceeded|corrupt cluster)/, 'alarmed'],
-  // With authentication enabled, the user name is the client certificate's CN.
+  // The "user name" errors refer to the client certificate's common name, which etcd uses as the user name.
   [
     /etcdserver: (permission denied|user name (is empty|not found)|invalid auth token|authentication failed)/,
     'permissionDenied',

@@ -13,7 +13,7 @@ export interface KeyConnection extends EtcdConnection {
   readonly answerBytesMax: number;
 }
 
-/** Connects and throws like `connectEtcd`. */
+/** Creates a {@link KeyClient}. Connection behavior and errors are the same as for `connectEtcd`. */
 export async function connectKeys(connection: KeyConnection): Promise<KeyClient> {
   const client = await openEtcd3(connection, {
     'grpc.max_receive_message_length': connection.answerBytesMax,
@@ -36,8 +36,8 @@ class Etcd3Keys implements KeyClient {
 
   page(range: KeyRange, limit: number, revision: string): Promise<KeyPage> {
     return this.call(async () => {
-      // Results are in key order by default. With an explicit sort order, etcd 3.4 and older read the whole range
-      // before applying the limit.
+      // Do not request a sort order, because etcd 3.4 and older would then read the whole range before applying the
+      // limit. Results are sorted by key anyway.
       const reply = await this.client.kv.range({ ...bounds(range), limit, revision, keys_only: true });
       return {
         keys: reply.kvs.map(factsOf),
@@ -89,7 +89,7 @@ class Etcd3Keys implements KeyClient {
   }
 }
 
-/** etcd interprets a range end of one zero byte as "through the last key". */
+/** Converts a key range to request fields. etcd interprets a range end of one zero byte as "no upper bound". */
 function bounds({ from, end }: KeyRange): { key: Buffer; range_end: Buffer } {
   return { key: Buffer.from(from), range_end: end === 'toLast' ? Buffer.of(0) : Buffer.from(end) };
 }

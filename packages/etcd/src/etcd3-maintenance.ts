@@ -4,7 +4,7 @@ import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';
 import { asEtcdError } from './etcd3-errors.js';
 import type { DatabaseSizes, MaintenanceClient } from './maintenance-client.js';
 
-/** Connects and throws like `connectEtcd`. */
+/** Creates a {@link MaintenanceClient}. Connection behavior and errors are the same as for `connectEtcd`. */
 export async function connectMaintenance(connection: EtcdConnection): Promise<MaintenanceClient> {
   return new Etcd3Maintenance(connection.endpoint, await openEtcd3(connection));
 }
@@ -18,8 +18,8 @@ class Etcd3Maintenance implements MaintenanceClient {
   sizes(): Promise<DatabaseSizes> {
     return this.call(async () => {
       const reply = await this.client.maintenance.status();
-      // This field is in the library's .proto but missing from its types. A live database is never empty, so zero means
-      // "not reported".
+      // The cast is needed because the library's types omit `dbSizeInUse`. Zero means that etcd did not report it,
+      // since a live database is never empty.
       const used = Number((reply as { dbSizeInUse?: string }).dbSizeInUse ?? 0);
       return { fileBytes: Number(reply.dbSize), usedBytes: used === 0 ? undefined : used };
     });

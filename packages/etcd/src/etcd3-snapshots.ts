@@ -8,7 +8,10 @@ import { asEtcdError, toEtcdError } from './etcd3-errors.js';
 import type { OpenStream, SnapshotChunk, SnapshotClient } from './snapshot-client.js';
 import { FieldReader } from './wal-record.js';
 
-/** Connects and throws like `connectEtcd`. The connection's deadline does not apply to the snapshot stream. */
+/**
+ * Creates a {@link SnapshotClient}. Connection behavior and errors are the same as for `connectEtcd`, except that the
+ * deadline does not apply to the snapshot stream.
+ */
 export async function connectSnapshots(
   connection: EtcdConnection,
   openStream: OpenStream,
@@ -69,7 +72,7 @@ async function* snapshotOf(
 
 const noFields = new Uint8Array(0);
 
-/** SnapshotResponse: remaining_bytes is field 2, blob field 3. */
+/** Decodes a SnapshotResponse, in which field 2 is `remaining_bytes` and field 3 is `blob`. */
 function replyIn(message: Uint8Array): { bytes: Uint8Array; remainingBytes: number } {
   let bytes: Uint8Array = noFields;
   let remainingBytes = 0;

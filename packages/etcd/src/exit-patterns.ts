@@ -20,7 +20,7 @@ export type CorruptionCode =
   | 'bolt'
   /** Reading the database caused a memory fault: the file is truncated or the disk is unreadable. */
   | 'boltFault'
-  /** The log lacks entries that this member is known to have had. */
+  /** The raft log is missing entries that this member had previously stored. */
   | 'tocommit';
 
 /** Exit causes that do not indicate corruption. Discarding the data would not fix any of them. */
@@ -52,7 +52,7 @@ export type ExitCause = CorruptionCode | OtherExitCause;
 interface ExitPattern {
   readonly code: ExitCause;
   readonly pattern: RegExp;
-  /** `last` matches only fatal lines; `any` matches every line of the run. */
+  /** Which log lines to search: `last` for fatal lines only, or `any` for every line of the run. */
   readonly where: 'last' | 'any';
   /** The minor versions on which the message was observed; empty if it comes from the etcd source. */
   readonly seen: readonly EtcdMinor[];
@@ -62,12 +62,12 @@ const all = ['3.3', '3.4', '3.5'] as const;
 const untilNow = [...all, '3.6', '3.7'] as const;
 
 export const exitPatterns: readonly ExitPattern[] = [
-  // Disk and host problems. Even an earlier EIO warning counts, because nothing after it can be trusted.
+  // Disk and host problems. An I/O error is matched even in a warning, because it may have caused any later error.
   { code: 'ioError', pattern: /input\/output error/, where: 'any', seen: [] },
   { code: 'noSpace', pattern: /no space left on device|disk quota exceeded/, where: 'last', seen: all },
   { code: 'readOnly', pattern: /read-only file system/, where: 'last', seen: all },
   { code: 'permission', pattern: /permission denied|operation not permitted/, where: 'last', seen: all },
-  // etcd 3.3 does not log why it cannot list the directory.
+  // Assume that a failure to list the data directory is a permission problem, because etcd 3.3 does not log the cause.
   { code: 'permission', pattern: /error listing data dir: \S+$/, where: 'last', seen: ['3.3', '3.4'] },
   { code: 'dataDirInUse', pattern: /file already locked/, where: 'last', seen: [] },
   { code: 'portInUse', pattern: /bind: address already in use/, where: 'last', seen: all },
@@ -95,7 +95,8 @@ export const exitPatterns: readonly ExitPattern[] = [
   },
   { code: 'alreadyBootstrapped', pattern: /has already been bootstrapped/, where: 'last', seen: all },
   { code: 'peersUnreachable', pattern: /cannot fetch cluster info from peer urls/, where: 'last', seen: all },
-  // These two can affect any or all members. A rejoin does not help, because it copies the same rows from the leader.
+  // The next two errors can affect every member. A rejoin does not fix them, because the member would receive the same
+  // data from the leader.
   { code: 'tooManyLearners', pattern: /too many learner members in cluster/, where: 'last', seen: [] },
   {
     code: 'otherVersion',
@@ -104,7 +105,7 @@ export const exitPatterns: readonly ExitPattern[] = [
     where: 'last',
     seen: [],
   },
-  // This message shows that members differ, but not which one is correct.
+  // This message shows that the members' data differs, but not which member has the correct data.
   { code: 'inconsistent', pattern: /found data inconsistency with peers/, where: 'last', seen: [] },
 
   // Corruption. A decoding error is attributed to the database if etcd names the object type, and otherwise to the WAL.

@@ -13,7 +13,7 @@ interface Settings {
   readonly options?: Readonly<Record<string, string>> | undefined;
 }
 
-/** One sentence per harmful value. Malformed values are left for etcd to reject. */
+/** Returns a message for each harmful setting. Malformed values are ignored here, because etcd rejects them. */
 export function harmfulSettings({ maxRequestBytes = requestBytesMin, options = {} }: Settings): string[] {
   const problems = Object.entries(options).flatMap(([variable, value]) => {
     const rule = rules[variable.replace(/^ETCD_(EXPERIMENTAL_)?/, '')];
@@ -79,7 +79,10 @@ export function isOptionEnabled(options: Settings['options'], name: string): boo
   return isTrue(options?.[`ETCD_${name}`]) || isTrue(options?.[`ETCD_EXPERIMENTAL_${name}`]);
 }
 
-/** A gate's last assignment wins, and AllAlpha applies only to gates without one. */
+/**
+ * Whether a feature gate list enables an alpha gate. The gate's last assignment wins; if there is none, AllAlpha
+ * applies.
+ */
 function enablesAlphaGate(list: string, gate: string): boolean {
   const pairs = list.split(',').map((pair) => pair.split('=').map((part) => part.trim()));
   const gates = new Map(pairs.map(([name, value]) => [name, value]));
@@ -91,12 +94,12 @@ function isTrue(value = ''): boolean {
   return /^(1|t|T|true|True|TRUE)$/.test(value);
 }
 
-/** Zero selects etcd's default or disables the feature. */
+/** Whether a value is below the minimum. Zero is exempt, because it selects etcd's default or disables the feature. */
 function isSetBelow(value: number, minimum: number): boolean {
   return value !== 0 && value < minimum;
 }
 
-/** Returns NaN if the value is malformed. */
+/** Parses an integer option. Returns NaN if the value is malformed. */
 function integer(value: string): number {
   return value === '' ? Number.NaN : Number(value.replaceAll('_', ''));
 }

@@ -1,7 +1,7 @@
 /**
- * Hashes a member's keys at a given revision, even the compaction revision, which is also the latest revision on an
- * idle cluster. etcd 3.3, 3.4 before 3.4.27 and 3.5 before 3.5.10 reject an explicit request for that revision. Later
- * releases may return the hash cached during the compaction, which a member loses when it restarts.
+ * Hashes a member's keys at a given revision, including when the latest revision is also the compaction revision, as on
+ * an idle cluster. That case needs a workaround: etcd 3.3, 3.4 before 3.4.27 and 3.5 before 3.5.10 reject an explicit
+ * request for the compaction revision, and later releases may answer it from a cache that is lost on restart.
  */
 import type { EtcdAdmin, KeyHash } from './admin.js';
 
@@ -12,7 +12,7 @@ export async function hashAt(
 ): Promise<KeyHash> {
   if ((await admin.status()).revision === revision) {
     const newest = await admin.hashKV('0');
-    // A write may have happened between the two calls.
+    // Check the revision again, because a write may have happened since the status call.
     if (newest.revision === revision) return newest;
   }
   return admin.hashKV(revision);

@@ -9,10 +9,10 @@ import { createHash } from 'node:crypto';
 declare const memberIdBrand: unique symbol;
 declare const clusterIdBrand: unique symbol;
 
-/** 16 lowercase hex digits. */
+/** An etcd ID, formatted as 16 lowercase hex digits. */
 export type MemberId = string & { readonly [memberIdBrand]: true };
 
-/** 16 lowercase hex digits. */
+/** An etcd ID, formatted as 16 lowercase hex digits. */
 export type ClusterId = string & { readonly [clusterIdBrand]: true };
 
 /** Parses a hex member ID as printed by etcdctl; leading zeros are optional. Throws RangeError if it is invalid. */
@@ -25,12 +25,12 @@ export function clusterId(hex: string): ClusterId {
   return normalHex(hex) as ClusterId;
 }
 
-/** Accepts a bigint or the decimal string used by gRPC and JSON. Throws RangeError if it is not a uint64. */
+/** Converts a bigint or a decimal string (as used by gRPC) to a member ID. Throws RangeError if it is not a uint64. */
 export function memberIdFromUint64(value: bigint | string): MemberId {
   return uint64Hex(value) as MemberId;
 }
 
-/** Accepts a bigint or a decimal string. Throws RangeError if it is not a uint64. */
+/** Converts a bigint or a decimal string to a cluster ID. Throws RangeError if it is not a uint64. */
 export function clusterIdFromUint64(value: bigint | string): ClusterId {
   return uint64Hex(value) as ClusterId;
 }
@@ -56,7 +56,7 @@ export function clusterIdOf(memberIds: readonly MemberId[]): ClusterId {
   if (memberIds.length === 0) throw new RangeError('a cluster must have at least one member');
   if (new Set(memberIds).size !== memberIds.length) throw new RangeError('duplicate member ID');
   const hash = createHash('sha1');
-  // Fixed-width lowercase hex sorts in numeric order.
+  // Sorting the IDs as strings gives numeric order, because they are fixed-width lowercase hex.
   for (const id of [...memberIds].sort(byBytes)) hash.update(id, 'hex');
   return firstUint64(hash.digest()) as ClusterId;
 }

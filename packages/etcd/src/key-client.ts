@@ -5,7 +5,7 @@
 import type { KeyRange } from './key-range.js';
 
 /**
- * Uses a single endpoint, like {@link EtcdAdmin}. Every call has a deadline, is never retried, and throws EtcdError on
+ * A client for the keys on a single etcd endpoint. Every call has a deadline, is never retried, and throws EtcdError on
  * failure.
  */
 export interface KeyClient {
@@ -20,8 +20,8 @@ export interface KeyClient {
    */
   page(range: KeyRange, limit: number, revision: string): Promise<KeyPage>;
   /**
-   * Maps each leased key (see {@link leasedKey}) to its current lease ID, which etcd 3.7 omits from pages. Makes one
-   * call per lease. Returns an empty map on versions whose pages include the lease.
+   * Maps each leased key (see {@link leasedKey}) to its current lease ID, using one request per lease. This is needed
+   * because etcd 3.7 omits lease IDs from `page` results. Returns an empty map on versions that include them.
    */
   leases(): Promise<ReadonlyMap<string, string>>;
   /** Fetches a key and its value with a linearizable read. */
@@ -33,7 +33,7 @@ export interface KeyClient {
 }
 
 export interface KeyPage {
-  /** Sorted by key. */
+  /** The keys on this page, in ascending order. */
   readonly keys: readonly KeyMetadata[];
   /** The number of keys in the whole range. */
   readonly count: number;
@@ -48,7 +48,7 @@ export interface KeyMetadata {
   readonly modRevision: string;
   /** The number of writes since the key was created. */
   readonly version: string;
-  /** The lease ID in hex, or "0" if there is none. Always "0" in pages from etcd 3.7. */
+  /** The lease ID in hex, or "0" if there is none. etcd 3.7 always reports "0" when listing keys without values. */
   readonly lease: string;
 }
 

@@ -3,7 +3,7 @@
  * reserved for etcd-agent.
  */
 
-/** `from` is inclusive and `end` is exclusive; `toLast` means there is no upper bound. */
+/** A range of keys. `from` is inclusive and `end` is exclusive; `toLast` means there is no upper bound. */
 export interface KeyRange {
   readonly from: Uint8Array;
   readonly end: Uint8Array | 'toLast';

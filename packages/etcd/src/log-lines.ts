@@ -15,7 +15,7 @@ export interface LogLine {
   readonly stage: number;
 }
 
-/** Longer messages are truncated, because they are stored and shown to operators. */
+/** Maximum length of a log message. Longer ones are truncated, because messages are stored and shown to operators. */
 const textCharsMax = 500;
 
 export function readLine(line: string): LogLine {
@@ -25,7 +25,7 @@ export function readLine(line: string): LogLine {
   return { text: text.length > textCharsMax ? `${text.slice(0, textCharsMax)}…` : text, last, ended, stage };
 }
 
-/** Why etcd exited, from the log of a single run: its first fatal line, or else its last line. */
+/** Extracts the reason why etcd exited from the log of one run: the first fatal line, or else the last line. */
 export function exitMessage(log: string): string | undefined {
   const lines = log
     .split('\n')
@@ -57,7 +57,7 @@ function readZap(line: string): Words {
   if (entry === undefined) return { text: line, last: false };
   const { level, msg, error } = entry;
   const text = typeof error === 'string' ? `${String(msg)}: ${error}` : String(msg);
-  // etcd logs invalid flags only as a warning, but still exits with status 1.
+  // Treat the warning about invalid flags as fatal too, because etcd exits with status 1 after logging it.
   return { text, last: level === 'fatal' || level === 'panic' || msg === 'failed to verify flags' };
 }
 

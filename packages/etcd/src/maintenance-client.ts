@@ -4,12 +4,12 @@
  */
 
 /**
- * Uses a single endpoint, like {@link EtcdAdmin}. Every call has a deadline, is never retried, and throws EtcdError on
+ * A maintenance client for a single etcd endpoint. Every call has a deadline, is never retried, and throws EtcdError on
  * failure.
  */
 export interface MaintenanceClient {
   readonly endpoint: string;
-  /** Served locally by the member. */
+  /** Returns this member's database sizes. The request is served locally, so it works without quorum. */
   sizes(): Promise<DatabaseSizes>;
   /**
    * Discards the key history before `revision` on every member, and returns once this member has done so on disk.
@@ -27,6 +27,6 @@ export interface MaintenanceClient {
 
 export interface DatabaseSizes {
   readonly fileBytes: number;
-  /** Undefined before etcd 3.4, which added this field. */
+  /** Bytes of the database file that are in use. Undefined before etcd 3.4, which added this field. */
   readonly usedBytes: number | undefined;
 }

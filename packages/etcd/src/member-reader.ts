@@ -12,7 +12,10 @@ import { encodeUint64Fields, FieldReader } from './wal-record.js';
 export type EtcdReader = Pick<EtcdAdmin, 'endpoint' | 'status' | 'memberList' | 'linearizableRead' | 'close'>;
 
 interface MemberCalls extends Pick<EtcdAdmin, 'hashKV' | 'moveLeader'> {
-  /** Commits a request through raft that changes no key and no revision. Unlike a put, it cannot raise the NOSPACE alarm. */
+  /**
+   * Tests whether the cluster can commit writes by sending a no-op request through raft. Unlike a put, it does not
+   * change the revision and cannot raise the NOSPACE alarm.
+   */
   probeWrite(): Promise<void>;
 }
 
@@ -52,13 +55,13 @@ export function openRawRpcClient(
 
 export const statusPath = 'Maintenance/Status';
 
-/** Connects immediately. Throws the same errors as `connectEtcd`. */
+/** Creates a lightweight client for one member and connects immediately. Throws the same errors as `connectEtcd`. */
 export function connectReader(connection: EtcdConnection, open: OpenUnaryChannel): EtcdReader & MemberCalls {
   const { ask, close } = openRawRpcClient(connection, open);
   const linearizableRead = async () => {
     const started = performance.now();
     const permitted = await ask('KV/Range', healthKey, () => true).catch((error: EtcdError) => {
-      // Permission denied still proves quorum: etcd confirms leadership before it checks permissions.
+      // A denied read still proves that there is quorum, because etcd confirms leadership before it checks permissions.
       if (/etcdserver: permission denied/.test(error.message)) return false;
       throw error;
     });
@@ -73,7 +76,8 @@ export function connectReader(connection: EtcdConnection, open: OpenUnaryChannel
     hashKV: (revision) =>
       ask('Maintenance/HashKV', encodeUint64Fields([revision]), (reply) => hashIn(reply, revision)),
     async memberList({ linearizable }) {
-      // etcd 3.4 and older ignore the flag; see Etcd3Admin.
+      // Bring the member up to date with a linearizable read first, because etcd 3.4 and older ignore `linearizable` in
+      // a member list request.
       if (linearizable) await linearizableRead();
       return ask('Cluster/MemberList', linearizable ? firstFieldTrue : noFields, membersIn);
     },
@@ -91,11 +95,14 @@ function opened(connection: EtcdConnection, open: OpenUnaryChannel): ReturnType<
 }
 
 const noFields = new Uint8Array(0);
-/** MemberListRequest: `linearizable` is field 1. */
+/** An encoded MemberListRequest with `linearizable` (field 1) set to true. */
 const firstFieldTrue = Uint8Array.of(1 << 3, 1);
 /** A RangeRequest for the key (field 1) that `etcdctl endpoint health` reads. The key need not exist. */
 const healthKey = Uint8Array.of((1 << 3) | 2, 6, ...Buffer.from('health'));
-/** Padded so that the request is about as large as a small transaction, such as taking the lock. */
+/**
+ * The key for write probes. It is padded to make the request about as large as a small transaction, such as the one
+ * that acquires the lock.
+ */
 const probeKey = Buffer.from('/etcd-agent/write-probe'.padEnd(100, '-'));
 /** A DeleteRangeRequest whose key (field 1) equals its exclusive end (field 2), so it deletes nothing. */
 const emptyRange = Uint8Array.from(
@@ -146,7 +153,7 @@ function hashIn(reply: Uint8Array, requested: string): KeyHash {
   return result;
 }
 
-/** All values are decimal strings. */
+/** A decoded etcd response header. All values are decimal strings. */
 interface Header {
   readonly clusterId: string;
   readonly memberId: string;

@@ -14,7 +14,7 @@ export function tolerates(voters: number): number {
   return voters - quorum(voters);
 }
 
-/** Throws RangeError if `healthy` exceeds `voters`. */
+/** Whether the healthy voters form a majority. Throws RangeError if `healthy` exceeds `voters`. */
 export function hasQuorum(voters: number, healthy: number): boolean {
   assertCount('healthy', healthy, 0);
   if (healthy > voters)

@@ -24,18 +24,21 @@ interface ConfChange {
   readonly index: number | bigint;
   readonly kind: 'addVoter' | 'addLearner' | 'promote' | 'remove';
   readonly id: MemberId;
-  /** Set only when a member is added. */
+  /** The new member's peer URLs. Set only if the change adds a member. */
   readonly peerURLs: readonly string[];
 }
 
-/** Database state used to detect changes that etcd rejected at apply time, which the log does not record. */
+/**
+ * The member records in the database. They reveal which membership changes etcd rejected when applying them, since the
+ * raft log does not record that.
+ */
 export interface AppliedRows {
-  /** The rows reflect all entries up to this index. */
+  /** Index of the last raft entry that has been applied to these member records. */
   readonly consistentIndex: string;
   readonly members: readonly { readonly id: MemberId; readonly peerURLs: readonly string[] }[];
 }
 
-/** The initial membership for a log that goes back to the cluster's bootstrap. */
+/** The empty membership, used as the starting point when replaying a log from the cluster's bootstrap. */
 export const noMembers: RaftMembers = { index: '0', roles: new Map() };
 
 /** Reads the membership and the v2 store from a complete `.snap` file. Throws {@link Malformed} if it is damaged. */
@@ -91,7 +94,10 @@ export function membersAfter(
   return { index: commit, roles };
 }
 
-/** etcd rejects a new member whose peer URL is already in use. An accepted member has a row until it is removed. */
+/**
+ * Whether etcd rejected a request to add a member, as it does if the peer URL is already in use. This is inferred from
+ * the database, which has a record for every accepted member until that member is removed.
+ */
 function wasRefused(
   { index, id, peerURLs }: ConfChange,
   roles: ReadonlyMap<MemberId, RaftRole>,
@@ -102,7 +108,7 @@ function wasRefused(
   return members.some((row) => roles.has(row.id) && row.peerURLs.some((url) => peerURLs.includes(url)));
 }
 
-/** Indexed by raft's ConfChangeType. Type 2 only updates addresses. */
+/** Kinds of membership change, indexed by raft's ConfChangeType. Type 2 is ignored because it only updates addresses. */
 const kinds = ['addVoter', 'remove', undefined, 'addLearner'] as const;
 
 function contextOf(context: Uint8Array): { isPromote: boolean; peerURLs: string[] } {

@@ -9,14 +9,17 @@ type Options = Readonly<Record<string, string>>;
 interface Rename {
   /** The first version that no longer accepts the old name. */
   readonly since: `${number}.${number}.${number}`;
-  /** The feature gate that replaces the option. Without one, the option only loses its prefix. */
+  /** The feature gate that replaces the option. If unset, the new name is the old one without `EXPERIMENTAL_`. */
   readonly gate?: string;
 }
 
 const prefix = 'ETCD_EXPERIMENTAL_';
 const featureGates = 'ETCD_FEATURE_GATES';
 
-/** Listed explicitly, because stripping the prefix from arbitrary options would bypass the reserved list. */
+/**
+ * Options that dropped the `EXPERIMENTAL_` prefix. They are listed explicitly, because stripping the prefix from
+ * arbitrary names would let users set reserved options.
+ */
 const graduated =
   `BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES COMPACT_HASH_CHECK_TIME COMPACTION_BATCH_LIMIT COMPACTION_SLEEP_INTERVAL
   CORRUPT_CHECK_TIME DISTRIBUTED_TRACING_ADDRESS DISTRIBUTED_TRACING_INSTANCE_ID DISTRIBUTED_TRACING_SAMPLING_RATE
@@ -25,7 +28,8 @@ const graduated =
 
 const renames = new Map<string, Rename>([
   ['BACKEND_BBOLT_FREELIST_TYPE', { since: '3.5.0' }],
-  // 3.6 still recognizes this name, but rejects it in combination with the feature gate that every etcd.conf sets.
+  // Rename this option as early as 3.6, which rejects the old name if the CompactHashCheck gate is also set, as it
+  // always is in our etcd.conf.
   ['COMPACT_HASH_CHECK_ENABLED', { since: '3.6.0', gate: 'CompactHashCheck' }],
   ['ENABLE_LEASE_CHECKPOINT', { since: '3.7.0', gate: 'LeaseCheckpoint' }],
   ['ENABLE_LEASE_CHECKPOINT_PERSIST', { since: '3.7.0', gate: 'LeaseCheckpointPersist' }],
@@ -34,13 +38,13 @@ const renames = new Map<string, Rename>([
   ...graduated.map((name): [string, Rename] => [name, { since: '3.7.0' }]),
 ]);
 
-/** The options under the names that `version` accepts. If both names of an option are set, the new one wins. */
+/** Translates options to the names that `version` accepts. If both names of an option are set, the new one wins. */
 export function optionsFor(options: Options, version: EtcdVersion): Options {
   const result = { ...options };
   for (const [name, { since, gate }] of renames) {
     const value = options[prefix + name];
     if (value === undefined || !isAtLeast(version, since)) continue;
-    // A non-boolean value could inject other gates. Keep the old name so that etcd rejects it.
+    // Do not convert a non-boolean value, because it could inject other feature gates. etcd will reject the old name.
     if (gate !== undefined && !/^(true|false|[tf01])$/i.test(value)) continue;
     delete result[prefix + name];
     if (gate === undefined) result[`ETCD_${name}`] ??= value;

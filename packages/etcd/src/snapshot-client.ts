@@ -23,7 +23,7 @@ export type OpenStream = (
   signal: AbortSignal,
 ) => AsyncIterable<readonly Uint8Array[]>;
 
-/** Uses a single endpoint, like {@link EtcdAdmin}, and throws only EtcdError. */
+/** A snapshot client for a single etcd endpoint. Failed calls throw EtcdError. */
 export interface SnapshotClient {
   readonly endpoint: string;
   /**

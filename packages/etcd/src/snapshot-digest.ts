@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 const checksumBytes = 32;
 const blockBytes = 512;
 
-/** `none` means that the file size indicates a database without a checksum. */
+/** The result of verifying a snapshot's checksum. `none` means that, judging by its size, the file has no checksum. */
 export type SnapshotChecksum = 'right' | 'wrong' | 'none';
 
 export interface SnapshotSum {
@@ -37,7 +37,7 @@ export class SnapshotDigest {
     this.tail = joined.subarray(surplus);
   }
 
-  /** Call once, after the last update. */
+  /** Returns the size, digest and checksum status of the snapshot. Call it once, after the last update. */
   sum(): SnapshotSum {
     const whole = this.body.copy().update(this.tail);
     return { bytes: this.total, sha256: whole.digest('hex'), seal: this.seal() };

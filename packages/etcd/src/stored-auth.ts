@@ -3,7 +3,7 @@ import type { AuthSettings, EtcdUser } from './auth-client.js';
 import { BoltError, BoltFile, type ReadAt } from './bolt.js';
 import { FieldReader, Malformed } from './wal-record.js';
 
-/** Throws {@link BoltError} if the file is damaged. */
+/** Reads the users and whether authentication is enabled. Throws {@link BoltError} if the file is damaged. */
 export async function readStoredAuth(readAt: ReadAt): Promise<AuthSettings> {
   const file = await BoltFile.open(readAt);
   const [auth, authUsers] = await Promise.all([file.bucket('auth'), file.bucket('authUsers')]);
@@ -15,7 +15,7 @@ export async function readStoredAuth(readAt: ReadAt): Promise<AuthSettings> {
   return { enabled: flag?.[0] === 1, users };
 }
 
-/** The roles are field 3 of `authpb.User`. */
+/** Decodes the roles (field 3) of an `authpb.User` message. */
 function rolesIn(user: Uint8Array): string[] {
   const roles: string[] = [];
   try {

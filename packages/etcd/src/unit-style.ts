@@ -12,9 +12,9 @@ import { commandWords } from './unit-words.js';
 export interface EtcdUnit {
   /** Command lines as written, or as `systemctl show` prints them (`{ path=… ; argv[]=… ; … }`). */
   readonly execStart: readonly string[];
-  /** From `Environment=`. */
+  /** Variables set with `Environment=`. */
   readonly environment: Readonly<Record<string, string>>;
-  /** From `EnvironmentFile=`, in order; `optional` when written with a leading "-". */
+  /** Files listed with `EnvironmentFile=`, in order. A file is `optional` if its path has a leading "-". */
   readonly environmentFiles: readonly { readonly path: string; readonly optional: boolean }[];
 }
 
@@ -29,9 +29,9 @@ export interface UnitStyle {
 }
 
 /**
- * `environmentText` is the unit's environment files concatenated in order, or an empty string if none exist. Pass a
- * proposed etcd.conf to find the conflicts it would cause. If the unit's command does not run etcd, no flags are
- * reported.
+ * Determines how a unit configures etcd. `environmentText` is the unit's environment files concatenated in order, or an
+ * empty string if none exist. Pass a proposed etcd.conf to find the conflicts it would cause. If the unit's command
+ * does not run etcd, no flags are reported.
  */
 export function classifyUnit(unit: EtcdUnit, environmentText: string): UnitStyle {
   const environment = new Map([...Object.entries(unit.environment), ...parseEnvFile(environmentText).values]);

@@ -17,7 +17,7 @@ function isShell(word: string | undefined): boolean {
   return word !== undefined && /(^|\/)(ba|da)?sh$/.test(word);
 }
 
-/** A standalone `$NAME` is split into words after expansion; `${NAME}` expands in place without splitting. */
+/** Expands variables as systemd does. A standalone `$NAME` is split into words, whereas `${NAME}` is not. */
 function expand(word: string, environment: ReadonlyMap<string, string>): string[] {
   const whole = /^\$([A-Za-z_][A-Za-z0-9_]*)$/.exec(word);
   if (whole !== null) return split(environment.get(whole[1]!) ?? '');
@@ -26,7 +26,7 @@ function expand(word: string, environment: ReadonlyMap<string, string>): string[
 
 function split(text: string): string[] {
   const words: string[] = [];
-  // Adjacent pieces form one word: unquoted characters, escapes, $(…) and quoted strings.
+  // Match one word at a time. A word is any sequence of unquoted characters, escapes, $(…) and quoted strings.
   for (const [word] of text.matchAll(/(?:\$\([^)]*\)|"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^\s"'\\])+/gs)) {
     words.push(word.replace(/"((?:\\.|[^"\\])*)"|'([^']*)'|\\(.)/gs, unquote));
   }

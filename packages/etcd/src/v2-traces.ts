@@ -28,7 +28,10 @@ function hasChildren({ Children }: StoreNode): boolean {
 
 const idField = 0x08;
 const methodField = 0x12;
-/** Member attributes and the cluster version. etcd 3.5 and older write these internally, and later versions accept them. */
+/**
+ * Matches the v2 paths for member attributes and the cluster version. These are harmless: etcd 3.5 and older write them
+ * internally, and later versions accept them.
+ */
 const ownPath = /^\/0\/(members\/[0-9a-f]+\/attributes|version)$/;
 
 /** Whether a log entry is a request from a v2 API client. Must be fast: it can run on half a million entries. */

@@ -36,7 +36,7 @@ export interface MinorFeatures {
   readonly listenMetricsURLs: boolean;
   /** `ETCD_STRICT_RECONFIG_CHECK` is on by default. True for all versions so far, so it is never rendered. */
   readonly strictReconfigCheckDefault: boolean;
-  /** If an option is set as both a flag and a variable, either the flag wins with a warning or etcd exits. */
+  /** What happens if an option is set as both a flag and a variable: the flag wins with a warning, or etcd exits. */
   readonly flagAndVariable: 'flagWins' | 'exits';
   /** URL prefixes of the JSON gateway, in order of preference. */
   readonly gatewayPaths: readonly string[];
@@ -59,13 +59,13 @@ export interface MinorFeatures {
 /** The features of a specific release: those of its minor version, plus changes made in patch releases. */
 export interface VersionFeatures extends MinorFeatures {
   /**
-   * Before it accepts a new voter or learner, the serving member must have been connected for five seconds to either
-   * every voter or a quorum of the enlarged cluster.
+   * The connectivity that etcd requires to add a member. The member that handles the request must have been connected
+   * for five seconds, either to every voter or to a quorum of the enlarged cluster.
    */
   readonly addNeeds: 'everyVoter' | 'quorum';
   /** The metrics include the backend quota. */
   readonly tellsQuota: boolean;
-  /** `snapshot restore --bump-revision` can raise the revision above any that the lost cluster issued. */
+  /** Whether `snapshot restore --bump-revision` is supported, which keeps revisions from going backward after a restore. */
   readonly bumpRevision: boolean;
 }
 
@@ -164,7 +164,10 @@ export const upgradeFloors: Readonly<Record<string, `${number}.${number}.${numbe
   '3.6': '3.6.11',
 };
 
-/** Returns "3.4" for 3.4.23. Cluster members must agree on this value, and it is the key of the feature table. */
+/**
+ * Returns the minor version, such as "3.4" for 3.4.23. All members of a cluster must share it, and it is the key of the
+ * feature table.
+ */
 export function minorOf(version: EtcdVersion): string {
   return `${version.major}.${version.minor}`;
 }
@@ -175,8 +178,9 @@ export function isAtLeast(version: EtcdVersion, floor: `${number}.${number}.${nu
 }
 
 /**
- * Versions newer than the table get the newest known features; {@link checkVersionSupport} warns about them. Throws RangeError
- * for versions older than 3.3, which callers should already have rejected.
+ * Looks up the features of an etcd version. A version newer than any in the table is treated as the newest known one
+ * ({@link checkVersionSupport} warns about this). Throws RangeError for versions older than 3.3, which callers should
+ * already have rejected.
  */
 export function featuresOf(version: EtcdVersion): VersionFeatures {
   if (!isAtLeast(version, '3.3.0')) throw new RangeError(`etcd ${version.text} is older than 3.3`);
@@ -190,7 +194,7 @@ export function featuresOf(version: EtcdVersion): VersionFeatures {
   };
 }
 
-/** Added in 3.6 and backported to 3.4 and 3.5. */
+/** Whether this release supports `--bump-revision`, which was added in 3.6 and backported to 3.4 and 3.5. */
 function bumpsRevision(version: EtcdVersion): boolean {
   switch (minorOf(version)) {
     case '3.4':
@@ -202,13 +206,16 @@ function bumpsRevision(version: EtcdVersion): boolean {
   }
 }
 
-/** The relaxed rule was added in 3.7 and backported to 3.5 and 3.6. */
+/** Whether this release can add a member with only a quorum connected. Added in 3.7 and backported to 3.5 and 3.6. */
 function addsWithQuorum(version: EtcdVersion): boolean {
   if (minorOf(version) === '3.5') return isAtLeast(version, '3.5.30');
   return isAtLeast(version, '3.6.11');
 }
 
-/** These releases lose their permission cache when they receive a raft snapshot, and then reject writes that other members apply. */
+/**
+ * Whether this release has a bug that makes members diverge when authentication is enabled. An affected member loses
+ * its permission cache when it receives a raft snapshot, and then rejects writes that the others apply.
+ */
 export function divergesWithAuth({ major, minor, patch }: EtcdVersion): boolean {
   return ['3.4.20', '3.4.21', '3.5.5'].includes(`${major}.${minor}.${patch}`);
 }
@@ -221,7 +228,10 @@ const authFloors: typeof upgradeFloors = {
   '3.7': '3.7.1',
 };
 
-/** The release that fixes the published vulnerabilities in this version's role checks; undefined if it has the fixes. */
+/**
+ * Returns the release that fixes this version's known authorization vulnerabilities, or undefined if it is not
+ * affected.
+ */
 export function authFixedIn(version: EtcdVersion): string | undefined {
   const floor = authFloors[minorOf(version)];
   return floor === undefined || isAtLeast(version, floor) ? undefined : floor;

@@ -13,7 +13,7 @@ export const recordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5
 /** Size of the length field that precedes each record. */
 export const frameHeadBytes = 8;
 
-/** The data is not in etcd's format. The message describes the problem. */
+/** Thrown if data is not in etcd's format. The message describes the problem. */
 export class Malformed extends Error {}
 
 /** Decodes the length field at `at` into the record length and padding in bytes. Returns `unwritten` if it is zero. */
@@ -160,6 +160,6 @@ export class FieldReader {
   }
 }
 
-/** A 7-byte varint has 49 bits and fits in a double exactly. A uint64 needs up to 10 bytes. */
+/** The longest varint that fits exactly in a JavaScript number (7 bytes, or 49 bits). A uint64 needs up to 10 bytes. */
 const exactVarintBytes = 7;
 const varintBytesMax = 10;

@@ -37,11 +37,11 @@ export interface WalPosition {
 }
 
 export type WalTail =
-  /** If `torn` is set, the last write is incomplete and the position excludes it. */
+  /** The WAL is readable. If `torn` is set, its last write is incomplete and is not included in the position. */
   | ({ readonly kind: 'position'; readonly torn: boolean } & WalPosition)
   /** Nothing was written: the file is empty or contains only preallocated zeros. */
   | { readonly kind: 'empty' }
-  /** `before` is the last valid position before the damage. */
+  /** The WAL is damaged. `before` is the last valid position before the damage. */
   | { readonly kind: 'corrupt'; readonly why: string; readonly before?: WalPosition };
 
 /** Maximum record length to buffer. A longer record would not fit in a segment. */
@@ -67,7 +67,8 @@ export class WalTailReader {
   /** Consumes the next chunk of the segment. The caller may reuse the buffer once this returns. */
   feed(chunk: Uint8Array): void {
     if (this.stopped === 'unwritten' && !isZero(chunk)) {
-      // Writes reached the disk out of order. etcd treats the zeros as the end of the log and clears the rest.
+      // Data after a zero-filled gap means that writes reached the disk out of order. This counts as a torn write,
+      // because etcd treats the gap as the end of the log and clears the rest.
       this.stopped = { torn: true, why: 'the WAL has a zero-filled gap followed by more records' };
     }
     if (this.stopped !== 'no') return;
@@ -88,7 +89,7 @@ export class WalTailReader {
   /** Marks the end of the current segment when another one follows. */
   nextSegment(): void {
     const broken = this.brokenEnd();
-    // etcd writes only to the newest segment, so an older one cannot have a torn write.
+    // Treat a damaged ending as corruption here, because only the newest segment can have a torn write.
     if (broken !== undefined)
       this.stopped = {
         torn: false,
@@ -153,8 +154,8 @@ export class WalTailReader {
       }
       const { length, padding } = head;
       if (length > walRecordBytesMax) {
-        // etcd 3.5 and later truncate the log here, as for any record that runs past the end. Older versions refuse to
-        // start.
+        // Treat an oversized record as a torn write, because etcd 3.5 and later truncate the log at that point. Older
+        // versions refuse to start.
         this.stopped = {
           torn: true,
           why: `the record at byte ${this.offset + at} has an invalid length of ${length} bytes`,
@@ -242,7 +243,7 @@ class LogEnd {
       const [index, term] = firstThree(data);
       this.snapshot = { term, index };
     } else if (type === recordType.metadata) {
-      // Every segment repeats the metadata.
+      // Every segment repeats the metadata, so check that it matches the first copy.
       this.metadata ??= Buffer.from(data);
       if (!this.metadata.equals(data)) throw new Malformed('the metadata differs between WAL segments');
     } else {
@@ -294,7 +295,7 @@ function malformation(read: () => void): string | undefined {
   }
 }
 
-/** Disks write whole sectors of at least this many bytes. */
+/** The smallest disk sector size. Disks always write whole sectors. */
 const sectorBytes = 512;
 
 /** Whether any sector of the record at file offset `offset` is all zeros, which means it was never written. */
@@ -311,8 +312,8 @@ function hasUnwrittenSector(record: Uint8Array, offset: number): boolean {
 const zeros = Buffer.alloc(64 * 1024);
 
 /**
- * A segment usually contains tens of megabytes of zeros, so they are compared in native code. A JavaScript loop takes a
- * second or more per segment when V8 optimization is disabled, as it is in the agent.
+ * Whether all bytes are zero. Uses native buffer comparison, because a segment usually has tens of megabytes of zeros
+ * and a JavaScript loop would take a second or more in the agent, which disables V8 optimization.
  */
 function isZero(bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length; at += zeros.length) {
@@ -329,8 +330,8 @@ export function comparePositions(a: RaftPosition, b: RaftPosition): number {
 }
 
 /**
- * Whether the WAL is behind a term or applied index previously observed on its member. Neither can decrease unless the
- * disk was rolled back. Term and index are compared independently.
+ * Whether the WAL is behind a position that the member previously reported, in either term or index. That can happen
+ * only if the disk was rolled back.
  */
 export function isBehind(wal: WalPosition, seen: RaftPosition): boolean {
   return BigInt(wal.term) < BigInt(seen.term) || BigInt(wal.lastIndex) < BigInt(seen.index);

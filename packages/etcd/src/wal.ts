@@ -24,7 +24,7 @@ export type WalMetadata =
   | { readonly kind: 'empty' }
   | { readonly kind: 'corrupt'; readonly why: string };
 
-/** The number of bytes to read from the start of a segment. The metadata is within the first 100. */
+/** The number of bytes to read from the start of a segment. The metadata is within the first 100 bytes. */
 export const walHeadBytes = 4 * 1024;
 
 /** Whether a file in `member/wal` is a segment, as opposed to a lock, temporary or `.broken` file. */

@@ -41,8 +41,8 @@ export function assertIssued(pem: string, asked: IssuedExpectation): string {
     ['email addresses', sameList(emails, asked.altNames.emails)],
     ['IP addresses', sameList(ips, asked.altNames.ips)],
     ['URIs', sameList(uris, asked.altNames.uris)],
-    // Check the names as a TLS peer would, with node:crypto instead of our parser. checkHost does not accept a wildcard
-    // as input.
+    // Verify the names as a TLS peer would, using node:crypto instead of our parser. Wildcard names are skipped because
+    // checkHost does not accept them.
     [
       'host name verification',
       dns.every((name) => name.startsWith('*') || x509.checkHost(name) !== undefined),

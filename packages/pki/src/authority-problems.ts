@@ -17,7 +17,7 @@ export interface AuthorityProblem {
   /** Identifies the certificate and the offending property. */
   readonly problem: string;
   readonly remedy: string;
-  /** False if only some clients, names or operations are affected. */
+  /** Whether the problem makes the CA unusable. False if it affects only some clients, names or operations. */
   readonly fatal: boolean;
 }
 
@@ -42,14 +42,14 @@ export function authorityProblems(chainPem: string, now: Date): AuthorityProblem
   }
 }
 
-/** Why Go or OpenSSL would reject the signature algorithm of a leaf; undefined if both accept it. */
+/** Returns the reason why Go or OpenSSL would reject a leaf's signature algorithm, or undefined if both accept it. */
 export function signatureProblem(pem: string): string | undefined {
   const rejected = rejectedSignature(parseCertificate(pem).extensions.signatureAlgorithm);
   return rejected && `it is signed with ${rejected}`;
 }
 
 interface Link extends ParsedCertificate {
-  /** Undefined for the root. */
+  /** The certificate that signed this one. Undefined for the root. */
   readonly issuer: ParsedCertificate | undefined;
   /** The number of CAs below this one. */
   readonly below: number;
@@ -58,7 +58,7 @@ interface Link extends ParsedCertificate {
 
 type Problems = Iterable<AuthorityProblem>;
 
-/** Leaves time for three daily renewal attempts. */
+/** Minimum remaining validity of a CA certificate, which leaves time for three daily renewal attempts. */
 const remainingMsMin = 3 * 24 * 3_600_000;
 /** Context tags of fields in authorityKeyIdentifier and policyConstraints. */
 const fieldTags = { issuerSerial: 0x82, requireExplicitPolicy: 0x80 } as const;
@@ -103,7 +103,7 @@ function* algorithms({ x509: { publicKey }, extensions, issuer }: Link): Problem
       'has a key encoding that etcd cannot read, such as explicit curve parameters or a compressed point',
       reissue('with a named curve and an uncompressed point'),
     );
-  // Verifiers ignore the signature of a root.
+  // Skip the signature check for a root certificate, because verifiers ignore its signature.
   const rejected = issuer && rejectedSignature(extensions.signatureAlgorithm);
   if (rejected !== undefined)
     yield fatal(

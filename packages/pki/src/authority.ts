@@ -108,7 +108,7 @@ export async function crossCertify(authority: Authority, other: string, now: Dat
     {
       ...{ serial, validity, publicKey, usages, altNames: noAltNames },
       issuerName: issuer.extensions.subjectName,
-      // Copy the raw DER, because Go compares names byte for byte.
+      // Copy the subject as raw DER, because Go compares names byte for byte.
       subject: subject.extensions.subjectName,
       subjectKeyId: subject.extensions.subjectKeyId,
       basicConstraints: { isCA: true, pathLength: pathLength && Math.min(pathLength, pathLengthMax) },

@@ -18,7 +18,7 @@ export interface CertificateExtensions {
   readonly issuerName: Buffer;
   readonly publicKeyInfo: Buffer;
   readonly signatureAlgorithm: Tlv;
-  /** Every extension, undecoded, by OID. */
+  /** All extensions in undecoded form, keyed by OID. */
   readonly all: ReadonlyMap<string, Extension>;
   /** Unrecognized critical extensions. A certificate that has any must not be trusted (RFC 5280, 4.2). */
   readonly unknownCritical: readonly string[];
@@ -28,7 +28,7 @@ export interface CertificateExtensions {
 export function readExtensions(der: Buffer): CertificateExtensions {
   const certificate = children(readSingleTlv(der, tags.sequence));
   const fields = children(expectTag(certificate[0], tags.sequence));
-  // Version 1 certificates omit the version field and have no extensions.
+  // Version 1 certificates omit the version field, so their other fields come one position earlier.
   const shift = fields[0]?.tag === tags.explicit0 ? 0 : -1;
   const list = fields.find((field) => field.tag === tags.explicit3);
   const extensions = list === undefined ? [] : readList(list);
@@ -87,7 +87,10 @@ function readAltNames(value: Buffer | undefined): SubjectAltNames {
   };
 }
 
-/** NUL bytes and line breaks in names are a known spoofing technique, so reject the whole certificate. */
+/**
+ * Decodes a name as printable ASCII. Throws on any other byte, because NUL bytes and line breaks can be used to spoof
+ * names.
+ */
 function asciiText(bytes: Buffer): string {
   if (bytes.some((byte) => byte < 0x20 || byte > 0x7e)) {
     throw new DerError('a subject alternative name contains a byte that is not printable ASCII');

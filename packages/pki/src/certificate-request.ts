@@ -15,7 +15,7 @@ import { signRequest } from './to-be-signed.js';
 
 /** The parts of a request that a CA may use. */
 export interface RequestedKey {
-  /** SPKI PEM ("PUBLIC KEY"). */
+  /** The requester's public key as SPKI PEM ("PUBLIC KEY"). */
   readonly publicKey: string;
   /** Lower-case hex SHA-256 of the DER SubjectPublicKeyInfo. */
   readonly publicKeySha256: string;
@@ -76,7 +76,10 @@ interface RequestParts {
   readonly signature: Buffer;
 }
 
-/** RFC 2986: { { version, subject, subjectPKInfo, [0] attributes }, signatureAlgorithm, signature }. */
+/**
+ * Splits a certificate request into its parts. RFC 2986 defines the structure as
+ * { { version, subject, subjectPKInfo, [0] attributes }, signatureAlgorithm, signature }.
+ */
 function takeApart(der: Buffer): RequestParts {
   try {
     const request = children(readSingleTlv(der, tags.sequence));

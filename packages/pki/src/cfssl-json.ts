@@ -22,14 +22,14 @@ export interface CsrJson extends Subject {
   readonly hosts: readonly string[];
   readonly key: KeyRequest;
   readonly ca: {
-    /** A Go duration; undefined if not set, in which case cfssl defaults to five years. */
+    /** The CA's lifetime as a Go duration. Undefined if not set, in which case cfssl defaults to five years. */
     readonly expiry: string | undefined;
-    /** Derived from `pathlen` and `pathlenzero`; undefined means unlimited. */
+    /** Maximum depth of intermediate CAs, derived from `pathlen` and `pathlenzero`. Undefined means unlimited. */
     readonly pathLength: number | undefined;
   };
 }
 
-/** As in cfssl, the `default` profile may have no `usages`, but it then cannot issue certificates. */
+/** A cfssl signing profile. The `default` profile may omit `usages`, but it then cannot issue certificates. */
 export interface SigningProfile {
   readonly usages: readonly Usage[];
   readonly expiry: string;
@@ -169,7 +169,7 @@ function unknownKeyMessage(key: string): string {
   if (cfsslOnlyKeys.split(' ').includes(key)) {
     return 'etcd-agent does not support this cfssl key; remove it if you do not need it';
   }
-  // Go matches JSON keys case-insensitively, but we require the spelling that cfssl documents.
+  // Suggest the documented spelling if the key differs only in case. cfssl ignores case in JSON keys, but we do not.
   const meant = knownKeys
     .split(' ')
     .find((known) => known !== key && known.toLowerCase() === key.toLowerCase());

@@ -18,11 +18,11 @@ export interface DerWriter {
   nothing(): Asn1;
   oid(dotted: string): Asn1;
   octetString(bytes: Uint8Array): Asn1;
-  /** A bit string; `unusedBits` (0 to 7) are at the end of the last byte. */
+  /** Creates a bit string. `unusedBits` (0 to 7) is the number of padding bits at the end of the last byte. */
   bitString(bytes: Uint8Array, unusedBits?: number): Asn1;
-  /** Uses PrintableString if the characters allow it and UTF8String otherwise, matching Go and cfssl. */
+  /** Encodes text as a PrintableString if its characters allow it and as a UTF8String otherwise, like Go and cfssl. */
   directoryString(text: string): Asn1;
-  /** UTCTime through 2049, GeneralizedTime from 2050 (RFC 5280, 4.1.2.5). */
+  /** Encodes a date as UTCTime through 2049, and as GeneralizedTime from 2050 (RFC 5280, 4.1.2.5). */
   time(date: Date): Asn1;
   /** Wraps `parts` in an explicit `[tag]`. */
   explicit(tag: number, ...parts: Asn1[]): Asn1;

@@ -6,12 +6,12 @@
 const dayMs = 24 * 3_600_000;
 
 export interface CertificateLifetime {
-  /** If unknown, the certificate is treated as long-lived. */
+  /** Start of the validity period. If it is unknown, the certificate is treated as long-lived. */
   readonly notBefore?: Date | undefined;
   readonly notAfter: Date;
 }
 
-/** `soon` means that renewal is due; `urgent` means that it is overdue. */
+/** How close a certificate is to expiry. `soon` means that renewal is due, and `urgent` that it is overdue. */
 export type ExpiryStatus = 'good' | 'soon' | 'urgent' | 'expired';
 
 export function classifyExpiry(life: CertificateLifetime, now: Date): ExpiryStatus {
@@ -22,7 +22,7 @@ export function classifyExpiry(life: CertificateLifetime, now: Date): ExpiryStat
   return leftMs < Math.min(90 * dayMs, lifeMs / 4) ? 'soon' : 'good';
 }
 
-/** Automatic renewal is due after two thirds of the lifetime, well before any expiry warning. */
+/** Whether automatic renewal is due. It is due after two thirds of the lifetime, well before any expiry warning. */
 export function isDueForRenewal(life: CertificateLifetime, now: Date): boolean {
   const leftMs = life.notAfter.getTime() - now.getTime();
   return leftMs < (life.notBefore === undefined ? 90 * dayMs : lifeMsOf(life) / 3);

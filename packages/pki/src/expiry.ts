@@ -3,10 +3,10 @@ import { PkiError } from './pki-error.js';
 
 const unitMs = { h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
-/** The same limit as cfssl: a Go duration is 63 bits of nanoseconds, or about 292 years. */
+/** Maximum certificate lifetime. As in cfssl, this is the longest Go duration: 2^63 nanoseconds, or about 292 years. */
 export const expiryMsMax = Math.floor(2 ** 63 / 1e6);
 
-/** NotBefore is backdated so that a host with a slightly slow clock accepts a new certificate immediately. */
+/** How far NotBefore is backdated by default, so that hosts with a slightly slow clock accept a new certificate. */
 const backdateMsDefault = 5 * unitMs.m;
 
 /**

@@ -15,7 +15,7 @@ export function decodeCertificateFile(bytes: Uint8Array, what: string): string[]
   const wanted = blocks.filter(({ label }) => /CERTIFICATE$|^PKCS7$|^CMS$/.test(label));
   try {
     const found = wanted.flatMap(({ label, der }) =>
-      // OpenSSL appends its trust settings to a TRUSTED CERTIFICATE.
+      // Keep only the first element of a TRUSTED CERTIFICATE block, because the rest is OpenSSL's trust settings.
       readAll(der)
         .slice(0, label === 'TRUSTED CERTIFICATE' ? 1 : undefined)
         .flatMap((value) => certificatesIn(value, what)),
@@ -28,7 +28,10 @@ export function decodeCertificateFile(bytes: Uint8Array, what: string): string[]
   throw new PkiError('badCertificate', `${what} ${lacks('certificate', blocks)}`);
 }
 
-/** The private key in a PEM, DER or base64 file, as PKCS#8 PEM. Throws PkiError `badKey`, which never quotes the file. */
+/**
+ * Extracts the private key from a PEM, DER or base64 file and returns it as PKCS#8 PEM. Throws PkiError `badKey`, whose
+ * message never includes the file's contents.
+ */
 export function decodeKeyFile(bytes: Uint8Array, what: string): string {
   const bad = (why: string) => new PkiError('badKey', `${what} ${why}`);
   const blocks = readBlocks(bytes, what, 'badKey');
@@ -55,7 +58,7 @@ const base64Pattern = /^[A-Za-z0-9+/]+={0,2}$/;
 function readBlocks(input: Uint8Array, what: string, code: PkiErrorCode): Block[] {
   const bad = (why: string) => new PkiError(code, `${what} ${why}`);
   const bytes = Buffer.from(input);
-  // PEM is ASCII. Dropping the other bytes handles byte order marks, UTF-16 and comments in any encoding.
+  // Drop NUL and non-ASCII bytes, which PEM never uses. This handles byte order marks, UTF-16 and non-ASCII comments.
   const text = Buffer.from(bytes.filter((byte) => byte > 0 && byte < 0x80)).toString('ascii');
   if (text.trim() === '') throw bad('is empty');
   const blocks = pemBlocks(text).map((block): Block => {
@@ -72,13 +75,13 @@ function readBlocks(input: Uint8Array, what: string, code: PkiErrorCode): Block[
   return label === undefined ? [] : [{ label, der }];
 }
 
-/** Line breaks may be escaped, as in the JSON that cfssl and Vault print. */
+/** Decodes base64, or returns undefined if it is invalid. Tolerates escaped line breaks, as in cfssl or Vault JSON. */
 function fromBase64(text: string): Buffer | undefined {
   const compact = text.replaceAll(/\s|\\[rn]/g, '');
   return base64Pattern.test(compact) ? Buffer.from(compact, 'base64') : undefined;
 }
 
-/** Recognizes a format by its first tags, which also works for truncated files and BER. */
+/** Identifies a binary file's format from its first few bytes, which also works for truncated files and BER. */
 function binaryLabel(der: Buffer): string | undefined {
   const sequence = '30(?:[0-7].|80|81..|82....|83......)';
   const signatures = [
@@ -106,7 +109,10 @@ function lacks(wanted: 'certificate' | 'private key', blocks: readonly Block[]):
     : `contains no ${wanted}, only: ${labels.join(', ')}`;
 }
 
-/** Detects the format from the content, because Active Directory Certificate Services labels PKCS#7 as CERTIFICATE. */
+/**
+ * Extracts the certificates from a single certificate or a PKCS#7 bundle. The format is detected from the content,
+ * because Active Directory Certificate Services gives PKCS#7 the PEM label CERTIFICATE.
+ */
 function certificatesIn(value: Tlv, what: string): string[] {
   const [type, content] = children(value);
   const all = (type?.tag === tags.oid ? pkcs7Certificates(content) : [value]).map(

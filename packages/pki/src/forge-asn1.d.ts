@@ -1,4 +1,5 @@
-// Only node-forge's ASN.1 module is loaded. The full library costs 10 MB and 40 ms, about ten times as much.
+// Types for node-forge's ASN.1 module. It is imported on its own because loading the full library takes about ten times
+// as much memory and time (10 MB and 40 ms).
 declare module 'node-forge/lib/asn1.js' {
   import type { asn1 } from 'node-forge';
 

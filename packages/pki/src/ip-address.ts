@@ -3,7 +3,7 @@
  * ports.
  */
 
-/** Returns undefined for an invalid address. An IPv4-mapped IPv6 address is reduced to 4 bytes, as in Go. */
+/** Parses an IP address, or returns undefined if it is invalid. As in Go, an IPv4-mapped IPv6 address yields 4 bytes. */
 export function parseIp(text: string): Uint8Array | undefined {
   if (!text.includes(':')) return parseIpv4(text);
   const bytes = parseIpv6(text);
@@ -48,7 +48,7 @@ function parseIpv6(text: string): Uint8Array | undefined {
   return Uint8Array.from(Buffer.from(head.padEnd(32 - tail.length, '0') + tail, 'hex'));
 }
 
-/** The URL parser validates an IPv6 address and normalizes it according to RFC 5952. */
+/** Normalizes an IPv6 address to its RFC 5952 form using the URL parser. Returns undefined if it is invalid. */
 function canonicalIpv6(text: string): string | undefined {
   return /^[0-9a-f:.]+$/i.test(text) ? URL.parse(`http://[${text}]`)?.hostname.slice(1, -1) : undefined;
 }

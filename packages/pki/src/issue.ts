@@ -15,23 +15,22 @@ import { type Usage, x509Usages } from './usages.js';
 
 export interface IssueInput {
   readonly authority: Authority;
-  /** SPKI PEM, as returned by `readRequest`. */
+  /** The public key to certify, in the SPKI PEM format that `readRequest` returns. */
   readonly publicKey: string;
   readonly subject: Subject;
   /** DNS names, IP addresses and email addresses, as in cfssl's `hosts`. */
   readonly hosts: readonly string[];
   readonly uris: readonly string[];
   readonly usages: readonly Usage[];
-  /** A Go duration counted from NotBefore, which is five minutes before `now`. */
+  /** The certificate's lifetime as a Go duration, counted from NotBefore (five minutes before `now`). */
   readonly expiry: string;
   readonly now: Date;
 }
 
 /**
- * Issues a PEM leaf certificate and verifies it before returning. The expiry is capped at the CA's NotAfter. A longer
- * `expiry` is not an error, because a CA and its leaves commonly share one expiry setting, and every leaf issued after
- * the CA would then be rejected.
- * Throws PkiError with a `bad...` code for invalid input, `keyMismatch`, `authorityUnusable` or `selfCheckFailed`.
+ * Issues a PEM leaf certificate and verifies it before returning. An `expiry` that extends past the CA's NotAfter is
+ * shortened rather than rejected, because a CA and its leaf certificates are often configured with the same lifetime.
+ * Throws PkiError `keyMismatch`, `authorityUnusable` or `selfCheckFailed`, or a `bad...` code for invalid input.
  */
 export async function issue(input: IssueInput): Promise<string> {
   return issueLeaf(input, { mayOutliveAuthority: false });
@@ -43,7 +42,7 @@ export async function issueLeaf(
   options: { mayOutliveAuthority: boolean; backdateMs?: number | undefined },
 ): Promise<string> {
   const { subject, now, expiry } = input;
-  // etcd treats the common name as a user name, so some client certificates must omit it.
+  // Allow an empty common name. Some client certificates must omit it, because etcd would treat it as a user name.
   checkSubject(subject, 'the certificate', false);
   const altNames = toSubjectAltNames(input.hosts, input.uris);
   const usages = x509Usages(input.usages);

@@ -3,7 +3,10 @@ import { children, DerError, readSingleTlv, type Tlv, tags } from './der-read.js
 import { formatIp } from './ip-address.js';
 import { generalNameTags } from './oids.js';
 
-/** `isKnownToGo` is true if only DNS names, IP addresses, email addresses and URIs are constrained. Throws DerError. */
+/**
+ * Formats name constraints for display. `isKnownToGo` is true if they use only the name types that Go supports: DNS
+ * names, IP addresses, email addresses and URIs. Throws DerError.
+ */
 export function describeNameConstraints(value: Buffer): { text: string; isKnownToGo: boolean } {
   const groups = children(readSingleTlv(value, tags.sequence)).map((group) => ({
     kind: group.tag === tags.explicit0 ? 'permitted' : 'excluded',

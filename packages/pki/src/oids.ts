@@ -19,7 +19,7 @@ export const extensionOids = {
   crlNumber: '2.5.29.20',
 } as const;
 
-/** Constraints that a corporate CA may carry. TLS libraries enforce them, so this package does not have to. */
+/** OIDs of the constraint extensions that a corporate CA may have. Enforcing them is left to the TLS libraries. */
 export const constraintOids = {
   nameConstraints: '2.5.29.30',
   certificatePolicies: '2.5.29.32',
@@ -30,5 +30,5 @@ export const constraintOids = {
 /** PKCS#9 extensionRequest, the attribute that carries extensions in a certificate request. */
 export const extensionRequestOid = '1.2.840.113549.1.9.14';
 
-/** GeneralName choices (RFC 5280, 4.2.1.6), by their context tag. */
+/** Context tags of the GeneralName types (RFC 5280, 4.2.1.6). */
 export const generalNameTags = { email: 1, dns: 2, uri: 6, ip: 7 } as const;

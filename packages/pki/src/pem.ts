@@ -1,9 +1,9 @@
 /** Encodes and decodes a single PEM block with an expected label, without interpreting its contents. */
 import { PkiError, type PkiErrorCode } from './pki-error.js';
 
-/** Size limit, checked before parsing. An RSA 4096 CSR with a dozen names is under 3 KiB. */
+/** Maximum size of a CSR, checked before parsing. An RSA 4096 CSR with a dozen names is under 3 KiB. */
 export const requestBytesMax = 16 * 1024;
-/** For comparison, an RSA 4096 certificate with a hundred names is under 8 KiB. */
+/** Maximum size of PEM certificate input. Even an RSA 4096 certificate with a hundred names is under 8 KiB. */
 export const certificateBytesMax = 64 * 1024;
 
 export function encodePem(label: string, der: Uint8Array): string {

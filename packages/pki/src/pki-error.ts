@@ -35,9 +35,9 @@ export type PkiErrorCode =
 
 export class PkiError extends Error {
   readonly code: PkiErrorCode;
-  /** All problems found if an input was validated as a whole; otherwise empty. */
+  /** The individual problems if the error comes from validating several fields at once; otherwise empty. */
   readonly problems: readonly Problem[];
-  /** The same input always fails the same way. */
+  /** PKI errors are never retryable, because the same input always fails the same way. */
   readonly retryable = false;
 
   constructor(

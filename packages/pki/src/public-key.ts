@@ -39,7 +39,7 @@ export function readPublicKey(
   return { publicKey, key };
 }
 
-/** Whether `spki` is unchanged by a round trip through JWK. */
+/** Whether `spki` uses the standard encoding, which is tested by checking that a round trip through JWK reproduces it. */
 export function hasPlainEncoding(publicKey: crypto.KeyObject, spki: Buffer): boolean {
   try {
     const plain = crypto.createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' });

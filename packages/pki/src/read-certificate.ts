@@ -15,7 +15,7 @@ import { cfsslUsageNames } from './usages.js';
 export interface Certificate {
   readonly subject: Subject;
   readonly issuerCN: string;
-  /** Lower-case hex, even length. */
+  /** The serial number, as an even number of lowercase hex digits. */
   readonly serial: string;
   readonly notBefore: Date;
   readonly notAfter: Date;
@@ -135,7 +135,10 @@ function fingerprint(x509: crypto.X509Certificate): string {
   return x509.fingerprint256.replaceAll(':', '').toLowerCase();
 }
 
-/** node:crypto returns a repeated attribute as an array. Each of its values goes into a separate `names` entry. */
+/**
+ * Converts a node:crypto distinguished name to a subject. Each value of a repeated attribute gets its own `names`
+ * entry.
+ */
 function readName(name: unknown): Subject {
   const parts = (name ?? {}) as Readonly<Record<string, string | readonly string[] | undefined>>;
   const valuesOf = (field: string) => [parts[field] ?? []].flat();

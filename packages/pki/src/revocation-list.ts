@@ -6,7 +6,7 @@ import { parseCertificates } from './read-certificate.js';
 import { signatureAlgorithmFor } from './signature-algorithm.js';
 import { type Revoked, signRevocationList } from './to-be-signed.js';
 
-/** Returns a DER CRL that is valid until the CA expires; etcd ignores nextUpdate. */
+/** Creates a DER-encoded CRL. It is valid until the CA expires, although etcd does not check a CRL's expiry. */
 export async function createRevocationList(
   authority: Authority,
   revoked: readonly Revoked[],
@@ -31,7 +31,7 @@ export function isRevocationListOf(authorities: string, der: Uint8Array): boolea
 export function revokedSerials(der: Uint8Array): string[] | undefined {
   try {
     const [body] = children(readSingleTlv(Buffer.from(der), tags.sequence));
-    // The entries follow the version, algorithm, issuer and two dates.
+    // The revoked entries are the sixth field, after the version, algorithm, issuer and two dates.
     const entries = children(expectTag(body, tags.sequence))[5];
     if (entries?.tag !== tags.sequence) return [];
     return children(entries).map((entry) =>
@@ -57,7 +57,7 @@ function magnitude(hex: string): string {
 
 function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   const algorithm = signatureAlgorithmFor(publicKey);
-  // A corporate root may use a key type that this package cannot sign with.
+  // Skip a CA with an unsupported key type, such as some corporate roots, because we cannot have signed a CRL with it.
   if (algorithm === undefined) return false;
   try {
     const [body, , signature] = children(readSingleTlv(Buffer.from(der), tags.sequence));

@@ -1,7 +1,7 @@
 /** Generates certificate serial numbers. */
 import crypto from 'node:crypto';
 
-/** The maximum allowed by RFC 5280 (4.1.2.2), and the size that cfssl uses. */
+/** Length of a serial number. This is the maximum allowed by RFC 5280 (4.1.2.2), and the size that cfssl uses. */
 const serialBytes = 20;
 
 /** Returns a random 20-byte serial number. The top bit is cleared to keep it positive, and the first byte is never 0. */

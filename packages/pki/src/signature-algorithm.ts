@@ -6,12 +6,12 @@ type SignatureHash = 'sha256' | 'sha384' | 'sha512';
 
 export interface SignatureAlgorithm {
   readonly algo: 'rsa' | 'ecdsa' | 'ed25519';
-  /** Null for Ed25519, which hashes internally. */
+  /** The hash function to sign with. Null for Ed25519, which hashes internally. */
   readonly hash: SignatureHash | null;
   readonly oid: string;
 }
 
-/** SHA-1 and MD5 are deliberately missing, so requests signed with them are rejected. */
+/** The supported signature algorithms. SHA-1 and MD5 are omitted so that requests signed with them are rejected. */
 const signatureAlgorithms: readonly SignatureAlgorithm[] = [
   { algo: 'rsa', hash: 'sha256', oid: '1.2.840.113549.1.1.11' },
   { algo: 'rsa', hash: 'sha384', oid: '1.2.840.113549.1.1.12' },
@@ -22,7 +22,10 @@ const signatureAlgorithms: readonly SignatureAlgorithm[] = [
   { algo: 'ed25519', hash: null, oid: '1.3.101.112' },
 ];
 
-/** OpenSSL's security level 2 sets the lower RSA limit, Go's TLS the upper one. */
+/**
+ * The supported signing key types, for use in messages. The minimum RSA size comes from OpenSSL's security level 2, and
+ * the maximum from Go's TLS library.
+ */
 export const signingKinds = 'RSA 2048 to 8192, ECDSA P-256, P-384 or P-521, or Ed25519';
 
 const curveHashes: Readonly<Record<string, SignatureHash>> = {
@@ -31,7 +34,7 @@ const curveHashes: Readonly<Record<string, SignatureHash>> = {
   secp521r1: 'sha512',
 };
 
-/** The algorithm that a key signs with. Undefined unless it is one of {@link signingKinds}. */
+/** Returns the signature algorithm for a key, or undefined if the key type is not listed in {@link signingKinds}. */
 export function signatureAlgorithmFor(key: KeyObject): SignatureAlgorithm | undefined {
   const { modulusLength: bits = 0, namedCurve = '' } = key.asymmetricKeyDetails ?? {};
   const find = (algo: SignatureAlgorithm['algo'], hash: SignatureHash | null | undefined) =>
@@ -57,21 +60,21 @@ const rejectedNames: Readonly<Record<string, string>> = {
   '1.3.101.113': 'Ed448',
 };
 const pssOid = '1.2.840.113549.1.1.10';
-/** SHA-256, SHA-384 and SHA-512. */
+/** Digest lengths of SHA-256, SHA-384 and SHA-512 in bytes, keyed by OID. */
 const digestBytes: Readonly<Record<string, number>> = {
   '2.16.840.1.101.3.4.2.1': 32,
   '2.16.840.1.101.3.4.2.2': 48,
   '2.16.840.1.101.3.4.2.3': 64,
 };
 
-/** Names a certificate's signature algorithm if Go or OpenSSL rejects it. Throws DerError. */
+/** Returns the name of a signature algorithm if Go or OpenSSL rejects it, and otherwise undefined. Throws DerError. */
 export function rejectedSignature(identifier: Tlv): string | undefined {
   const [id, parameters] = children(identifier);
   const oid = oidText(id);
   if (signatureAlgorithmByOid(oid) !== undefined) return undefined;
   if (oid !== pssOid || parameters === undefined)
     return rejectedNames[oid] ?? `the unsupported algorithm ${oid}`;
-  // Per RFC 4055, 3.1, omitted fields default to SHA-1 and a 20-byte salt.
+  // Require all three RSA-PSS parameters, because omitted ones default to SHA-1 and a 20-byte salt (RFC 4055, 3.1).
   const [hash, mask, salt] = children(parameters).flatMap(children);
   const digest = (algorithm: Tlv | undefined) => algorithm && digestBytes[oidText(children(algorithm)[0])];
   const saltBytes = salt?.content.length === 1 ? salt.content[0] : undefined;

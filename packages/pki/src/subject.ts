@@ -25,7 +25,7 @@ export const subjectNameFields = [
   'OU',
 ] as const satisfies readonly (keyof SubjectName)[];
 
-/** Upper bounds in characters, from RFC 5280, appendix A.1. `C` is exactly two letters. */
+/** Maximum length of each subject field in characters (RFC 5280, appendix A.1). `C` must be exactly two letters. */
 const charactersMax = { C: 2, ST: 128, L: 128, O: 64, OU: 64, CN: 64 } as const;
 
 /** Throws PkiError `badSubject` listing every invalid field. `what` identifies the certificate in the message. */

@@ -21,7 +21,7 @@ export interface CertificateContent {
   /** DER of the issuer's name, or undefined for a self-signed certificate. */
   readonly issuerName: Uint8Array | undefined;
   readonly validity: Validity;
-  /** Pass raw DER to preserve a name byte for byte. */
+  /** The certificate's subject. Pass raw DER to preserve an existing name byte for byte. */
   readonly subject: Subject | Uint8Array;
   readonly publicKey: crypto.KeyObject;
   readonly usages: X509Usages;
@@ -29,9 +29,12 @@ export interface CertificateContent {
   /** The issuer's key identifier; undefined if it has none or the certificate is self-signed. */
   readonly authorityKeyId: Uint8Array | undefined;
   readonly altNames: SubjectAltNames;
-  /** Defaults to a hash of the key. Set it to preserve a CA's identifier, which its issued certificates refer to. */
+  /**
+   * The subject key identifier; defaults to a hash of the public key. Set it to keep an existing CA's identifier,
+   * because the certificates that it issued refer to that value.
+   */
   readonly subjectKeyId?: Uint8Array | undefined;
-  /** Copied verbatim from another certificate. */
+  /** A name constraints extension to copy verbatim from another certificate. */
   readonly nameConstraints?: Extension | undefined;
 }
 
@@ -104,7 +107,7 @@ export async function signRevocationList(
     w.embed(subjectName),
     w.time(validity.notBefore),
     w.time(validity.notAfter),
-    // An empty list must be omitted.
+    // RFC 5280 requires the list of revoked certificates to be omitted if it is empty.
     ...(entries.length === 0 ? [] : [w.sequence(...entries)]),
     w.explicit(0, w.sequence(...extensions)),
   );
@@ -129,7 +132,7 @@ async function sign(
   return w.encode(w.sequence(body, algorithmNode(w, algorithm), w.bitString(signature)));
 }
 
-/** Uses cfssl's order: C, ST, L, O, OU, CN. All values of the same attribute share one RDN. */
+/** Encodes a subject in cfssl's attribute order: C, ST, L, O, OU, CN. All values of an attribute share one RDN. */
 function nameNode(w: DerWriter, subject: Subject): Asn1 {
   const part = (field: keyof typeof nameOids, values: string[]) =>
     values.length === 0
@@ -182,7 +185,7 @@ function altNameExtension(w: DerWriter, names: SubjectAltNames): Asn1[] {
   return list.length === 0 ? [] : [extension(w, extensionOids.subjectAltName, false, w.sequence(...list))];
 }
 
-/** `critical` is omitted when false, because DER does not encode default values. */
+/** Encodes an X.509 extension. `critical` is omitted when false, because DER does not encode default values. */
 function extension(w: DerWriter, oid: string, critical: boolean, value: Asn1): Asn1 {
   return w.sequence(w.oid(oid), ...(critical ? [w.boolean(true)] : []), w.octetString(w.encode(value)));
 }
@@ -196,11 +199,11 @@ function namedBits(w: DerWriter, bits: readonly number[]): Asn1 {
 }
 
 function algorithmOf(signer: crypto.KeyObject): SignatureAlgorithm {
-  // The key comes from readPrivateKey, which accepts only supported types.
+  // The lookup cannot fail, because the key comes from readPrivateKey, which accepts only supported types.
   return signatureAlgorithmFor(signer)!;
 }
 
-/** RSA identifiers have a NULL parameter; the others have no parameters (RFC 4055, RFC 5758, RFC 8410). */
+/** Encodes a signature algorithm identifier. Only RSA takes a parameter, which is NULL (RFC 4055, 5758 and 8410). */
 function algorithmNode(w: DerWriter, algorithm: SignatureAlgorithm): Asn1 {
   return w.sequence(w.oid(algorithm.oid), ...(algorithm.algo === 'rsa' ? [w.nothing()] : []));
 }

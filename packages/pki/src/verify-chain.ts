@@ -13,9 +13,10 @@ import {
 import { extendedUsageOid, keyUsageBits } from './usages.js';
 
 /**
+ * The reason why a certificate chain failed verification:
  * - `malformed`: a certificate cannot be parsed or has an unrecognized critical extension;
- * - `foreign`: not issued by the trusted CAs, or those are not self-signed CAs;
- * - `notYetValid`, `expired`: relative to `now`; the message identifies the certificate and gives both times;
+ * - `foreign`: the chain does not lead to a trusted, self-signed CA;
+ * - `notYetValid`, `expired`: `now` is outside a certificate's validity period (details are in the message);
  * - `usage`: the leaf is a CA certificate or lacks the required usage.
  */
 export type ChainFault = 'malformed' | 'foreign' | 'notYetValid' | 'expired' | 'usage';
@@ -25,8 +26,8 @@ export type ChainVerdict =
   | { readonly ok: false; readonly kind: ChainFault; readonly message: string };
 
 /**
- * Verifies a leaf, optionally followed by intermediates, against the trusted CAs (both PEM). Invalid input is reported
- * in the verdict and never throws.
+ * Verifies a leaf certificate, optionally followed by intermediates, against the trusted CAs (both PEM). Invalid input
+ * is reported in the result rather than thrown.
  */
 export function verifyChain(input: {
   leaf: string;
@@ -172,7 +173,7 @@ function pathFault({ of, between, trusted, now, below }: Path): Fault | undefine
     if (fault === undefined) return undefined;
     faults.push(fault);
   }
-  // A fault in the actual issuer, such as expiry, is more useful than a mismatch with an unrelated CA.
+  // Prefer a problem with the actual issuer, such as expiry, because it is more useful than a mismatch with another CA.
   return faults.find((fault) => fault!.kind !== 'foreign') ?? faults.at(-1);
 }
 

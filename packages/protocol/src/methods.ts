@@ -36,12 +36,12 @@ import {
   storedSnapshotsMax,
 } from './schemas/stored-snapshots.js';
 
-/** Long enough to defragment an 8 GB database on a slow disk. */
+/** Maximum duration of an announced defragmentation. This is enough for an 8 GB database on a slow disk. */
 const announceMsMax = 2 * 60 * 60 * 1_000;
 
 /** Selects an etcd binary: the SHA-256 of an installed file, or `package` for the distribution's etcd. */
 const etcdChoiceSchema = z.union([sha256Schema, z.literal('package')]);
-/** Stages the file alongside the running etcd, for a later `etcd.restart` to activate. */
+/** If set, the uploaded etcd is installed alongside the running one and is activated only by a later `etcd.restart`. */
 const forLaterSchema = z.literal(true).optional();
 
 const namePart = z.string().max(128).optional();
@@ -77,8 +77,8 @@ export const logBytesMax = 512 * 1024;
 
 export const agentMethods = defineMethods({
   /**
-   * Returns the agent's identity, version and generation. The coordinator calls it first on every link. Invalidates the
-   * join token.
+   * Returns the agent's identity, version and spec generation. This is the coordinator's first call on every
+   * connection. It also invalidates the join token, which is no longer needed.
    */
   'agent.hello': {
     roles: ['coordinator'],
@@ -89,11 +89,11 @@ export const agentMethods = defineMethods({
       version: z.string(),
       /** The agent's wall-clock time when it responded. */
       now: instantSchema,
-      /** The highest generation seen, or 0 if no spec has been applied. */
+      /** The highest spec generation that the agent has received, or 0 if no spec has been applied. */
       generation: z.int().min(0),
     }),
   },
-  /** The level increases with every release that adds a capability that the coordinator's plans depend on. */
+  /** Returns the agent's feature level, which increases whenever a release adds a capability that the coordinator needs. */
   'agent.level': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -106,7 +106,7 @@ export const agentMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ node: nameSchema, sourceAddress: z.string() }),
   },
-  /** Observes the host. `etcd: 'leave'` is faster: it reports on files and the service without querying etcd. */
+  /** Returns the host's current state. With `etcd: 'leave'`, the call is faster because it does not query etcd. */
   'node.observe': {
     roles: ['coordinator'],
     params: z.strictObject({ etcd: z.enum(['ask', 'leave']).optional() }),
@@ -123,13 +123,16 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ results: z.array(probeResultSchema).max(64) }),
   },
   'preflight.end': { roles: ['coordinator'], params: z.strictObject({}), result: z.strictObject({}) },
-  /** Checks the settings against this host. Listens on the new addresses until `preflight.end`, so that peers can probe them. */
+  /**
+   * Checks whether proposed etcd settings would work on this host. Also listens on any new addresses until
+   * `preflight.end` is called, so that peers can test whether they are reachable.
+   */
   'rehearsal.checkHost': {
     roles: ['coordinator'],
     params: z.strictObject({ settings: rehearsedSettingsSchema, nonce: probeNonce }),
     result: hostCheckSchema,
   },
-  /** Tries the settings on a throwaway etcd. `program` defaults to the installed etcd. */
+  /** Tests the settings by starting a temporary etcd with them. `program` defaults to the installed etcd. */
   'rehearsal.run': {
     roles: ['coordinator'],
     params: z.strictObject({ settings: rehearsedSettingsSchema, program: etcdChoiceSchema.optional() }),
@@ -192,15 +195,15 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ sha256: sha256Schema, trial: z.boolean() }),
     result: storedSnapshotSchema,
   },
-  /** Test-restores a snapshot like `snapshot.verify`, with an etcd that is on the host but not in use. */
+  /** Runs a test restore like `snapshot.verify`, but with another etcd binary that is installed on the host. */
   'snapshot.verifyWith': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, program: etcdChoiceSchema }),
     result: storedSnapshotSchema,
   },
   /**
-   * Stores a copy of the database file of this node's unresponsive etcd. Fails with `busy` while etcd is still writing
-   * to the file.
+   * Copies this node's database file and stores it as a snapshot, for use when etcd is not responding. Fails with
+   * `busy` while etcd is still writing to the file.
    */
   'snapshot.ofDatabase': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
   /**
@@ -218,7 +221,10 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ sha256: sha256Schema, offset: z.int().min(0) }),
     result: z.strictObject({ bytes: z.int().min(1), piece: pieceSchema }),
   },
-  /** Removes a snapshot uploaded by a coordinator. Only the agent prunes its scheduled snapshots. */
+  /**
+   * Removes a snapshot that a coordinator uploaded. Scheduled snapshots cannot be removed; the agent prunes them
+   * itself.
+   */
   'snapshot.forget': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema }),
@@ -258,7 +264,10 @@ export const agentMethods = defineMethods({
     params: nodeCertificatesSchema,
     result: z.strictObject({ etcdSha256: sha256Schema, peerSha256: sha256Schema }),
   },
-  /** Like `pki.install`, and then connects to the running member. `problem` is set if that worked before and fails now. */
+  /**
+   * Installs certificates like `pki.install`, then tests a connection to the running member. `problem` is set if the
+   * connection worked with the old certificates but fails with the new ones.
+   */
   'pki.replace': {
     roles: ['coordinator'],
     params: z.strictObject({ certificates: nodeCertificatesSchema, rollBack: z.boolean() }),
@@ -277,7 +286,10 @@ export const agentMethods = defineMethods({
     }),
     result: rehearsalResultSchema,
   },
-  /** Why the running member rejects its own peer certificate; null if it accepts it or is down. */
+  /**
+   * Returns the reason why the running member rejects its own peer certificate, or null if the certificate is accepted
+   * or the member is down.
+   */
   'pki.peerError': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -289,15 +301,18 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ certificates: nodeCertificatesSchema.nullable() }),
   },
   /**
-   * Installs a new certificate for the agent's link key, along with its CA, which the previous CA must vouch for.
-   * Refused if they do not match.
+   * Installs a renewed agent certificate and its CA, which must be verifiable with the previous CA. Refused if the
+   * certificate does not match the agent's key or that CA.
    */
   'link.renew': {
     roles: ['coordinator'],
     params: z.strictObject({ certificate: pemSchema, agentCa: pemSchema }),
     result: z.strictObject({}),
   },
-  /** The predecessor of `pki.revoke`: two CRLs in DER, signed by the node's CAs. Agents of version 0.1.0 replace their lists with them. */
+  /**
+   * Legacy version of `pki.revoke` that takes two DER-encoded CRLs signed by the node's CAs. Version 0.1.0 agents
+   * replace their revocation lists with these CRLs.
+   */
   'pki.revoked': {
     roles: ['coordinator'],
     params: z.strictObject({ etcd: pieceSchema.shape.data, peer: pieceSchema.shape.data }),
@@ -305,7 +320,7 @@ export const agentMethods = defineMethods({
   },
   /** Adds serial numbers to the node's revocation lists, and creates the lists if there are none. No method removes an entry. */
   'pki.revoke': { roles: ['coordinator'], params: revocationsSchema, result: z.strictObject({}) },
-  /** Null if the node has no revocation lists. */
+  /** Returns the node's revocation lists, or null if it has none. */
   'pki.revocations': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -341,7 +356,7 @@ export const agentMethods = defineMethods({
     params: z.strictObject({
       generation: z.int().min(1),
       by: z.string().min(1).max(200),
-      /** Set if the operator accepts downtime. A cluster with fewer than three members loses quorum during a restart. */
+      /** Set if the operator accepts downtime, which a restart causes in a cluster with fewer than three members. */
       stopsService: z.literal(true).optional(),
       /**
        * Switches to another etcd binary: a file installed with `forLater`, or the distribution's package. In this case
@@ -358,7 +373,10 @@ export const agentMethods = defineMethods({
     }),
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), restarted: z.boolean() }),
   },
-  /** Whether the newest settings and binary have served a write, are still on trial, or were rolled back. */
+  /**
+   * Reports whether the latest change to etcd's settings or binary has been confirmed by a successful write (`none`),
+   * is still being verified, or was rolled back.
+   */
   'etcd.trial': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -372,7 +390,7 @@ export const agentMethods = defineMethods({
     result: z.strictObject({
       /** Free space on the data directory's file system. */
       freeBytes: z.number().min(0),
-      /** Reported by the earliest agents that support this method. */
+      /** The number of membership changes in the WAL. Only older agents report it; current agents send null. */
       memberChangesInLog: z.int().min(0).nullable(),
       /**
        * The number of v2 API keys in the latest raft snapshot, and of v2 requests in the WAL since then. Null if
@@ -405,8 +423,9 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ problems: z.array(z.string().max(500)).max(50) }),
   },
   /**
-   * Announces a defragmentation, so that the agent tolerates an unresponsive etcd for `forMs`. Pass 0 when it finishes.
-   * The announcement does not survive an agent restart. Returns the free space on the data directory's disk.
+   * Tells the agent that a defragmentation is starting, so that it tolerates an unresponsive etcd for `forMs`. Call
+   * again with 0 when it finishes. The grace period is lost if the agent restarts. Returns the free space on the data
+   * directory's disk.
    */
   'defrag.announce': {
     roles: ['coordinator'],
@@ -449,13 +468,13 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ operation: z.uuid() }),
     result: z.strictObject({ putBack: z.boolean() }),
   },
-  /** Selects the etcd that the remaining steps and every later start use. */
+  /** Selects the etcd binary to use for the rest of the operation and for all later starts. */
   'operation.useEtcd': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid(), program: etcdChoiceSchema }),
     result: z.strictObject({ version: z.string() }),
   },
-  /** Starts etcd, but only on the data that the operation installed. */
+  /** Starts etcd, provided that the data directory contains the data that this operation restored. */
   'operation.start': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
@@ -485,8 +504,8 @@ export const agentMethods = defineMethods({
     }),
   },
   /**
-   * Removes the member of a permanently lost host, subject to the repair guards. Call it on the agent of a healthy
-   * voter. `dryRun` only reports the guard results.
+   * Removes the member of a permanently lost host if the repair safety checks pass. Call it on the agent of a healthy
+   * voter. With `dryRun`, it only reports the results of the checks.
    */
   'member.remove': {
     roles: ['coordinator'],
@@ -494,8 +513,8 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), removed: z.boolean() }),
   },
   /**
-   * Asks the node to repair its own member, healthy or not, subject to all guards. Returns once the request is
-   * accepted.
+   * Asks the agent to replace its own member, even if that member is healthy. All repair safety checks apply. Returns
+   * once the request is accepted, without waiting for the replacement.
    */
   'member.replace': {
     roles: ['coordinator'],
@@ -530,7 +549,7 @@ export const agentMethods = defineMethods({
 
 /** The only methods available before an agent is enrolled. Each can be called once per connection. */
 export const enrolmentMethods = defineMethods({
-  /** The coordinator sends its proof first. The agent responds with its CSR and its own proof. */
+  /** Exchanges proofs that both sides know the join token's secret. The agent's response also contains its CSR. */
   'enrolment.prove': {
     roles: ['coordinator'],
     params: z.strictObject({

@@ -5,7 +5,7 @@
 
 export type Decoded =
   | { readonly kind: 'text'; readonly text: string }
-  /** `line` locates the first invalid byte. It is undefined if the problem affects the whole file. */
+  /** Decoding failed. `line` is the line with the first invalid byte, or undefined if the whole file is affected. */
   | { readonly kind: 'problem'; readonly line: number | undefined; readonly message: string };
 
 export function decodeText(bytes: Uint8Array): Decoded {
@@ -21,7 +21,7 @@ function decodedAs(encoding: string, bytes: Uint8Array): Decoded {
   try {
     return { kind: 'text', text: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
   } catch {
-    // Non-fatal decoding replaces invalid bytes with U+FFFD, which reveals their position.
+    // Find the first invalid byte by decoding again in non-fatal mode, which replaces it with U+FFFD.
     const before = new TextDecoder(encoding).decode(bytes).split('\ufffd', 1)[0]!;
     const name = encoding === 'utf-8' ? 'UTF-8' : 'UTF-16';
     return {

@@ -27,9 +27,9 @@ export type Reading<T> =
 /** Maximum file size. For comparison, a nine-node topology is under 8 KiB. */
 export const fileBytesMax = 256 * 1024;
 
-/** Parses and validates `written`. `label` is the file name to show in messages. */
+/** Parses YAML text and validates it against `schema`. `label` is the file name to show in messages. */
 export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: string): Reading<T> {
-  // A lone CR is a valid YAML line break, but the parser does not recognize it.
+  // Convert each lone CR to LF. It is a valid YAML line break, but the parser does not recognize it.
   const text = written.replace(/\r(?!\n)/g, '\n');
   if (Buffer.byteLength(text) > fileBytesMax) {
     return {
@@ -109,7 +109,7 @@ function problemsOf(
   });
 }
 
-/** Includes the offending value so that the message makes sense without opening the file. */
+/** Formats a schema issue. The message includes the offending value so that it makes sense without opening the file. */
 function messageOf(issue: z.core.$ZodIssue, value: unknown): string {
   const shown = quoted(value);
   switch (issue.code) {

@@ -21,7 +21,7 @@ export function unquoted(body: unknown, issues: readonly z.core.$ZodIssue[]): un
       if (['number', 'int', 'boolean'].includes(issue.expected))
         change(holder, key, (value) => typeof value === type);
     }
-    // A union error does not identify the numeric fields, so try all of them.
+    // A union error does not say which field has the wrong type, so try converting all of them.
     if (issue.code === 'invalid_union') {
       const parts = partOf(holder, key);
       if (isContainer(parts)) for (const part of Object.keys(parts)) change(parts, part, () => true);

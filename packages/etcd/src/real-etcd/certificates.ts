@@ -43,7 +43,7 @@ export function makeCertificates(dir: string): TestCertificates {
   };
 }
 
-/** The only SAN is an IP address, which exposes clients that verify the server name incorrectly. */
+/** Certificate extensions. The only SAN is an IP address, to catch clients that verify the server name incorrectly. */
 const extensions = 'subjectAltName=IP:127.0.0.1\nextendedKeyUsage=serverAuth,clientAuth\n';
 
 function newKey(path: string): void {

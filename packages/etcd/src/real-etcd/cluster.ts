@@ -10,7 +10,7 @@ import type { TestCertificates } from './certificates.js';
 import { EtcdProcess, etcdBinary, freePorts } from './processes.js';
 
 export const startTimeoutMs = 40_000;
-/** Long enough for a call to outlast an election on a busy machine. */
+/** Deadline for etcd calls, long enough to outlast a leader election on a busy machine. */
 export const callDeadlineMs = 4_000;
 
 /** A member's settings, process and dedicated client. */
@@ -97,7 +97,7 @@ export function newMembers(
   }));
 }
 
-/** Test clusters can share a token because each uses its own ports. */
+/** The cluster token for all test clusters. They can share it because each uses its own ports. */
 export const clusterToken = 'real-etcd-test';
 
 /** The environment that systemd would pass to etcd for the rendered etcd.conf. */

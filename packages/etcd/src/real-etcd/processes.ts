@@ -26,7 +26,7 @@ export function presentVersions(...versions: readonly string[]): readonly string
   return listed.size > 0 ? versions.filter((version) => listed.has(version)) : versions;
 }
 
-/** Throws if the test setup has not fetched this exact version, so that a test cannot pass without it. */
+/** Finds the binaries of an etcd version. Throws if they are not installed, so that a test cannot pass without them. */
 export function etcdBinary(version: string): EtcdBinary {
   const found = readIndex().find((each) => each.version === version);
   if (found === undefined) {
@@ -39,7 +39,7 @@ function readIndex(): EtcdBinary[] {
   try {
     return JSON.parse(readFileSync(indexFile, 'utf8')) as EtcdBinary[];
   } catch {
-    // Treat a missing index as empty; the error message above covers both cases.
+    // Treat a missing index file as empty. `etcdBinary` then reports that the version is not installed.
     return [];
   }
 }
@@ -89,7 +89,7 @@ export class EtcdProcess {
   }
 }
 
-/** Each test worker gets its own port range, so test files can run concurrently. */
+/** Number of ports per test worker. Each worker has its own range so that test files can run concurrently. */
 const portsOfWorker = 2_700;
 const lowest = 21_000 + portsOfWorker * ((Number(process.env.VITEST_POOL_ID ?? 1) - 1) % 4);
 

@@ -16,7 +16,10 @@ export interface WriterOptions {
   readonly inlineMax: number;
 }
 
-/** Keys are latin1 strings. The second meta page is the newer one; the first points to a different tree. */
+/**
+ * Builds a bbolt file, encoding keys as latin1. Only the second, newer meta page points to `content`; the first points
+ * to a different tree.
+ */
 export function boltFile(content: Content, { pageBytes, perPage, inlineMax }: WriterOptions): Buffer {
   const pages: Buffer[] = [];
   let next = 4;

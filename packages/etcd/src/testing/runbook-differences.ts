@@ -1,6 +1,6 @@
 /**
- * Lists each variable in which our etcd.conf differs from the runbook's, with the reason. A test renders the runbook's
- * first member and fails if a difference is unlisted or an entry is obsolete.
+ * Lists each variable in which our etcd.conf differs from the one in the manual setup runbook, with the reason. A test
+ * renders the configuration of the runbook's first member and fails if this list is incomplete or out of date.
  */
 
 /** A variable that appears in only one of the two files, or in both with different values. */
@@ -55,7 +55,7 @@ const compactHashCheck: RunbookDifference = {
   why: 'members compare their data as they compact it, and raise an alarm where it differs',
 };
 
-/** Returns all differences from the runbook for a minor version such as "3.4", keyed by variable. */
+/** Returns how our etcd.conf differs from the manual setup runbook for a minor version such as "3.4", keyed by variable. */
 export function differences(minor: string): Readonly<Record<string, RunbookDifference>> {
   const from34 = minor === '3.3' ? {} : { ETCD_LOG_OUTPUTS: logOutputs };
   const from36 = ['3.3', '3.4', '3.5'].includes(minor) ? {} : { ETCD_FEATURE_GATES: compactHashCheck };

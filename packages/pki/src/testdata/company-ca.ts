@@ -5,7 +5,7 @@ import { file, openssl } from './tools.js';
 export interface CaOptions {
   /** Arguments for `openssl genpkey -algorithm`. */
   readonly key?: string;
-  /** Overrides the extensions of a well-formed CA. An empty value omits the extension. */
+  /** Overrides for the default CA extensions. An empty value omits the extension. */
   readonly extensions?: Readonly<Record<string, string>>;
   /** Extra arguments for `openssl x509`. */
   readonly flags?: string;
@@ -13,7 +13,7 @@ export interface CaOptions {
 
 export const curve = (name: string) => `EC -pkeyopt ec_paramgen_curve:${name}`;
 
-/** An intermediate named "Issuing" under a root named "Root". */
+/** Creates a chain with an intermediate CA named "Issuing" under a root CA named "Root". */
 export function companyChain(options: { root?: CaOptions; issuing?: CaOptions } = {}) {
   const root = companyCa('Root', options.root);
   const issuing = companyCa('Issuing', options.issuing, root);

@@ -11,7 +11,10 @@ const cfsslPath = resolve(repositoryRoot, process.env.ETCD_AGENT_TEST_CFSSL ?? '
 
 const dir = join(tmpdir(), `pki-interop-${process.pid}`);
 
-/** Every test file that uses the directory must call this, because files in the same process share this module. */
+/**
+ * Registers hooks that create and remove the scratch directory. Every test file that uses the directory must call this,
+ * because the module is loaded only once per process.
+ */
 export function useScratchDirectory(): void {
   beforeAll(() => void mkdirSync(dir, { recursive: true }));
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
@@ -45,7 +48,7 @@ export function cfsslText(...args: string[]): string {
   return execFileSync(cfsslPath, args, { cwd: dir, encoding: 'utf8', stdio: 'pipe' });
 }
 
-/** Creates a CA and a leaf as the runbook does: `gencert -initca`, then `gencert` with a configuration. */
+/** Creates a CA with `cfssl gencert -initca`, then a leaf certificate with `cfssl gencert` and a signing configuration. */
 export function gencert(files: { caCsr: string; config: string; csr: string; profile?: string }) {
   const ca = cfssl('gencert', '-initca=true', file('ca.json', files.caCsr)) as { cert: string; key: string };
   const leaf = cfssl(

@@ -8,7 +8,10 @@ import { join } from 'node:path';
 import { asFileError } from './file-error.js';
 import type { Owner } from './files.js';
 
-/** Syncs files before their parent directories. Without `owner`, ownership is unchanged. Rejects symlinks (ELOOP). */
+/**
+ * Sets the owner of every entry in a tree and syncs it, files before their parent directories. If `owner` is omitted,
+ * ownership is unchanged. Fails with ELOOP on a symlink.
+ */
 export function chownAndSyncTree(path: string, owner?: Owner): Promise<void> {
   return asFileError('chown and sync', path, () => settle(path, owner));
 }

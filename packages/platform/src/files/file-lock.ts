@@ -21,7 +21,7 @@ export interface FileLock {
   release(): Promise<void>;
 }
 
-/** A running process, possibly this one, holds the lock. */
+/** Thrown if the lock is already held by a running process, which may be the current one. */
 export class LockedError extends Error {
   override readonly name = 'LockedError';
 
@@ -49,7 +49,7 @@ interface LockRecord {
   readonly released: boolean;
 }
 
-/** Retry limit under contention. Every round has a winner, so the limit is not reached in practice. */
+/** Maximum number of attempts on a contended lock. It is not reached in practice, because one process always succeeds. */
 const roundsMax = 100;
 
 /**
@@ -155,7 +155,8 @@ function lockOn(path: string, number: number, holding: LockRecord): FileLock {
         return;
       }
       released = true;
-      // Keep the file. Removing it would restart the sequence at 1 and race with a slow contender.
+      // Mark the lock file as released instead of deleting it. Deleting it would restart the numbering at 1, which
+      // could race with another process that is acquiring the lock.
       await asFileError('release', path, async () => {
         const marker = await writeTemporary(path, { ...holding, released: true });
         await rename(marker, numberedPath(path, number));
@@ -219,7 +220,7 @@ function parse(path: string, text: string): LockRecord {
       return value;
     }
   } catch {
-    // All invalid content produces the same error below.
+    // Fall through to the "not a valid lock file" error below.
   }
   throw new FileError('lock', path, 'EBADMSG', 'not a valid lock file; inspect it, then remove it');
 }

@@ -9,7 +9,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin, readMounts } from '../host/mounts.js';
 import { errnoOf, FileError, missingAsUndefined } from './file-error.js';
 
-/** lstat reports 512-byte blocks regardless of the file system's block size. */
+/** Size of the blocks that lstat counts, which is 512 bytes on every file system. */
 const blockBytes = 512;
 const openDirectory = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 
@@ -28,7 +28,7 @@ export async function usedBytes(path: string): Promise<number> {
   return total;
 }
 
-/** See `Files.removeTree`. */
+/** Recursively removes a directory or file. See `Files.removeTree` for the guarantees. */
 export async function removeTree(path: string): Promise<void> {
   const place = await placeOf(path);
   if (place === undefined) {

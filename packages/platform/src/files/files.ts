@@ -50,11 +50,11 @@ export interface FsyncLatency {
   readonly rounds: number;
 }
 
-/** Methods reject only with a FileError. Paths must be absolute. */
+/** File system operations. Paths must be absolute, and every failure is reported as a FileError. */
 export interface Files {
   /**
-   * Reads a whole file as UTF-8. Fails with `EFBIG` above `bytesMax` (default 16 MiB), and with `missing` set if the
-   * file does not exist.
+   * Reads a whole file as UTF-8. Fails with `EFBIG` if it is larger than `bytesMax` (default 16 MiB). If the file does
+   * not exist, the error's `missing` property is true.
    */
   readText(path: string, bytesMax?: number): Promise<string>;
   /** Reads up to `bytes` bytes from the start of the file. */
@@ -106,8 +106,8 @@ export interface Files {
   /** Disk usage of a file or directory tree in bytes, without following symlinks. Returns 0 if the path does not exist. */
   usedBytes(path: string): Promise<number>;
   /**
-   * Measures small synced writes in the directory, or in its nearest existing parent: at most 15 rounds and about
-   * 300 ms. Leaves nothing behind.
+   * Measures the latency of small synced writes in the directory, or in its nearest existing parent. Stops after 15
+   * writes or about 300 ms, and removes its test file.
    */
   measureFsync(directory: string): Promise<FsyncLatency>;
 }

@@ -8,12 +8,15 @@ import type { FsyncLatency } from './files.js';
 import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
 const roundsMax = 15;
-/** Enough for 15 rounds on a fast disk. Fewer rounds suffice to detect a slow disk. */
+/** Time limit for the measurement. A fast disk completes all rounds within it, and a few rounds reveal a slow disk. */
 const budgetMs = 300;
-/** Approximate WAL size of a small etcd proposal, rounded up to one block. */
+/** Size of each test write: about what a small etcd request adds to the WAL, rounded up to one block. */
 const blockBytes = 4096;
 
-/** `directory` must exist. System errors propagate unwrapped. The test file is always removed. */
+/**
+ * Times small synced writes to a temporary file in `directory`, which must exist. The file is always removed
+ * afterwards. System errors are not wrapped in a FileError.
+ */
 export async function measureFsync(directory: string): Promise<FsyncLatency> {
   const target = join(directory, 'fsync-latency');
   await removeStaleTemporaries(target);

@@ -58,14 +58,15 @@ export function readChunks(path: string, take: (chunk: Uint8Array) => void): Pro
  */
 export function switchLink(path: string, target: string): Promise<void> {
   return asFileError('link', path, async () => {
-    // The rename below would overwrite a regular file. readlink detects that case by failing with EINVAL.
+    // Make sure that `path` is not a regular file, which the rename below would overwrite. readlink fails with EINVAL
+    // if the path is not a symlink.
     const before = await readlink(path).catch((error: unknown) => {
       if (errnoOf(error) !== 'EINVAL') return missingAsUndefined(error);
       throw Object.assign(new Error('the path exists and is not a symbolic link'), { code: 'EEXIST' });
     });
     if (before === target) return;
     const temporary = join(dirname(path), `.${basename(path)}.new`);
-    // Clean up after an interrupted run. This is safe because there is only one writer.
+    // Remove any temporary symlink left by an interrupted run. This is safe because there is only one writer.
     await unlink(temporary).catch(missingAsUndefined);
     await symlink(target, temporary);
     try {

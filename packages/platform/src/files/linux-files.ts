@@ -25,7 +25,7 @@ import { nearestExisting } from './nearest-existing.js';
 import { syncDirectory } from './sync-directory.js';
 import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
-/** The text files that we read are configuration or PEM, so a larger file cannot be ours. */
+/** Default size limit for `readText`. The configuration and PEM files that we read are far smaller. */
 const readBytesMaxDefault = 16 * 1024 * 1024;
 const permissionBits = 0o7777;
 
@@ -201,7 +201,7 @@ async function move(from: string, to: string): Promise<void> {
       throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'the destination already exists');
     }
     if (source.isDirectory()) {
-      // Node does not expose RENAME_NOREPLACE, but a plain rename still refuses to replace a non-empty directory.
+      // Use a plain rename, because Node lacks RENAME_NOREPLACE. It still refuses to replace a non-empty directory.
       await rename(from, to);
     } else {
       if (!alreadyLinked) {

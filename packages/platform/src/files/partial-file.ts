@@ -10,10 +10,10 @@ import { syncDirectory } from './sync-directory.js';
 
 /** Size of each write. Two blocks are kept in memory. */
 const blockBytes = 1024 * 1024;
-/** Sync in the background during the transfer to keep the final sync short. */
+/** A background sync starts each time this many bytes have been written, which keeps the final sync short. */
 const syncEveryBytes = 32 * 1024 * 1024;
 
-/** Methods reject with a FileError. Not safe for concurrent use. */
+/** A file that is being written under a temporary name. Methods reject with a FileError and must not run concurrently. */
 export class PartialFile {
   private block = Buffer.allocUnsafe(blockBytes);
   private spare = Buffer.allocUnsafe(blockBytes);
@@ -43,7 +43,7 @@ export class PartialFile {
     });
   }
 
-  /** Copies `bytes` before returning. Applies backpressure if the disk falls behind. */
+  /** Appends a copy of `bytes`, so the caller can reuse the buffer afterwards. Waits if the disk falls behind. */
   append(bytes: Uint8Array): Promise<void> {
     return asFileError('write', this.part, async () => {
       for (let from = 0; from < bytes.length; ) {
@@ -56,7 +56,7 @@ export class PartialFile {
     });
   }
 
-  /** On return, all data is durable and readable at `part`. */
+  /** Flushes all buffered data to the temporary file and syncs it to disk. */
   sync(): Promise<void> {
     return asFileError('write', this.part, async () => {
       await this.flush();
@@ -66,17 +66,17 @@ export class PartialFile {
     });
   }
 
-  /** Call after `sync`. Leaves the file at `part` for the caller to move. */
+  /** Closes the file and leaves it at its temporary path for the caller to move. Call `sync` first. */
   async close(): Promise<void> {
     await this.handle.close();
   }
 
-  /** Call after `sync`. Moves the file to `path`. Fails with `EEXIST` instead of overwriting an existing file. */
+  /** Moves the finished file to `path`, or fails with `EEXIST` if that path already exists. Call `sync` first. */
   publish(path: string): Promise<void> {
     return asFileError('create', path, async () => {
       if (!(await this.isOurs()))
         throw new FileError('create', path, 'EBUSY', `another process is writing to ${this.part}`);
-      // Unlike rename, link fails if the destination exists.
+      // Use link instead of rename, because link never overwrites an existing destination.
       await link(this.part, path);
       await unlink(this.part);
       await syncDirectory(dirname(path));
@@ -91,7 +91,7 @@ export class PartialFile {
     await this.handle.close().catch(() => {});
   }
 
-  /** Another writer may have recreated the file since we opened it. */
+  /** Whether the temporary path still refers to the file that we opened. Another writer may have replaced it. */
   private async isOurs(): Promise<boolean> {
     const [own, there] = await Promise.all([this.handle.stat(), lstat(this.part)]);
     return own.ino === there.ino && own.dev === there.dev;
@@ -104,16 +104,17 @@ export class PartialFile {
     [this.block, this.spare] = [this.spare, this.block];
     this.filled = 0;
     this.writing = this.write(bytes, this.written);
-    // Runs concurrently with the write.
+    // Let the callback process the block while it is being written.
     this.onBlock(bytes);
-    // The next await of this promise reports the error.
+    // Avoid an unhandled rejection. A write error is thrown the next time this promise is awaited.
     this.writing.catch(() => {});
     this.written += bytes.length;
-    // Do not wait for a background sync here. The final `sync` waits for it.
+    // Start a background sync only if one is due and none is running. Only the final `sync` call waits for it.
     if (this.isSyncing || this.written - this.syncedTo < syncEveryBytes) return;
     this.syncedTo = this.written;
     this.isSyncing = true;
-    // Linux reports a write error only once, so a failed sync must stay in `syncing`.
+    // If the sync fails, leave `isSyncing` set so that the rejected promise is never replaced. Linux reports a write
+    // error only once, so a later sync would hide it.
     this.syncing = this.handle.datasync().then(() => {
       this.isSyncing = false;
     });

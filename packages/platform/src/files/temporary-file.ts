@@ -8,7 +8,10 @@ import { basename, dirname, join } from 'node:path';
 
 const suffix = '.etcd-agent-tmp';
 
-/** Newer files are kept even if their writer appears dead, because it may be running in another PID namespace. */
+/**
+ * Minimum age of a temporary file before it is cleaned up. Newer files are kept even if the writer's PID is not found,
+ * because the writer may be running in another PID namespace.
+ */
 const staleAgeMs = 60_000;
 
 /** Returns a unique temporary path in the same directory as `path`. */

@@ -15,7 +15,7 @@ import {
 } from './grpc-wire.js';
 
 export interface GrpcServer {
-  /** `https://host:port`. */
+  /** The server's URL, in the form `https://host:port`. */
   readonly endpoint: string;
   /** The trusted CA, client certificate and client key, in PEM format. */
   readonly ca: string;
@@ -29,17 +29,20 @@ export interface GrpcCalls {
    * standard gRPC prefix such as `14 UNAVAILABLE: `.
    */
   call(path: string, request: Uint8Array, deadlineMs: number): Promise<Uint8Array>;
-  /** Fails any calls in flight. Idempotent. */
+  /** Closes the connection and fails any calls in flight. Safe to call more than once. */
   close(): void;
 }
 
-/** A member list or status response is only a few kilobytes. */
+/** Maximum response size. A member list or status response is only a few kilobytes. */
 const answerBytesMax = 4 * 1024 * 1024;
 
-/** Parsing the credentials costs more than a handshake, and a command uses the same ones for every connection. */
+/**
+ * The most recent TLS context. It is cached because parsing the credentials takes longer than a handshake, and a
+ * command uses the same credentials for every connection.
+ */
 let cached: { readonly pem: string; readonly secureContext: SecureContext } | undefined;
 
-/** Connects immediately. Throws if the PEM data is invalid. */
+/** Opens a gRPC connection immediately. Throws if the PEM data is invalid. */
 export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
   const pem = [ca, cert, key].join('\0');
   if (cached?.pem !== pem) cached = { pem, secureContext: createSecureContext({ ca, cert, key }) };
@@ -49,7 +52,7 @@ export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
   return {
     async call(path, request, deadlineMs) {
       if (session.destroyed) {
-        // If the server rejects our certificate, Node destroys the session without emitting an event.
+        // Wait only briefly for a connection error, because Node emits none if the server rejects our certificate.
         await Promise.race([lost, nextTurn()]);
         throw last;
       }
@@ -93,7 +96,7 @@ async function answerOn(stream: ClientHttp2Stream): Promise<Uint8Array> {
   return bytes.subarray(messagePrefixBytes);
 }
 
-/** gRPC uses different messages for a connection timeout and a response timeout. */
+/** Builds a deadline error in gRPC's wording, which distinguishes a connection timeout from a response timeout. */
 function tooLate(deadlineMs: number, isConnecting: boolean): Error {
   const why = isConnecting
     ? `Deadline exceeded after ${deadlineMs} ms: no connection`

@@ -13,13 +13,13 @@ import {
 } from './grpc-wire.js';
 
 export interface GrpcCall {
-  /** `https://host:port`. */
+  /** The server's URL, in the form `https://host:port`. */
   readonly endpoint: string;
   /** The trusted CA, client certificate and client key, in PEM format. */
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
-  /** For example, `/etcdserverpb.Maintenance/Snapshot`. */
+  /** The gRPC method path, such as `/etcdserverpb.Maintenance/Snapshot`. */
   readonly path: string;
   /** The encoded request message. */
   readonly request: Uint8Array;
@@ -27,7 +27,7 @@ export interface GrpcCall {
 
 /** HTTP/2 flow-control window. With the default of 64 KiB, the server stalls about 20,000 times per gigabyte. */
 const windowBytes = 4 * 1024 * 1024;
-/** Larger than any single message in a chunked stream. */
+/** Maximum size of one message. Streamed data arrives in much smaller chunks. */
 const messageBytesMax = 16 * 1024 * 1024;
 const lotBytes = 1024 * 1024;
 const pauseMs = 50;
@@ -111,7 +111,10 @@ class Arrivals {
     });
   }
 
-  /** Returns an empty array at the end of the stream. Only the trailers show whether the call succeeded. */
+  /**
+   * Returns the next batch of data, or an empty array at the end of the stream. The caller must then check the trailers
+   * to see whether the call succeeded.
+   */
   async next(): Promise<Buffer[]> {
     const isReady = () => this.bytes >= lotBytes || this.ended || this.failure !== undefined;
     if (!isReady()) {
@@ -132,7 +135,7 @@ class Arrivals {
   }
 }
 
-/** Normally long enough for a full batch to arrive, but well below any caller's timeout. */
+/** Waits briefly for more data. The delay is usually enough for a full batch and is well below any caller's timeout. */
 function pause(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, pauseMs));
 }

@@ -27,7 +27,7 @@ export function sendGrpcRequest(
   return stream;
 }
 
-/** Rejects when the connection fails or closes. Never causes an unhandled rejection. */
+/** Returns a promise that rejects when the connection fails or closes. It never causes an unhandled rejection. */
 export function watchSessionFailure(session: ClientHttp2Session): Promise<never> {
   const lost = new Promise<never>((_, reject) => {
     session.once('error', ({ message }) =>
@@ -60,7 +60,7 @@ function framed(request: Uint8Array): Buffer {
   return Buffer.concat([head, request]);
 }
 
-/** Indexed by gRPC status code. */
+/** gRPC status names, indexed by status code. */
 const statusNames = [
   'OK',
   'CANCELLED',

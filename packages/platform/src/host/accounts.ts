@@ -12,7 +12,7 @@ export type AccountLookup =
 export type GroupLookup = { readonly kind: 'group'; readonly gid: number } | { readonly kind: 'missing' };
 
 export interface Accounts {
-  /** `gid` is the user's primary group. */
+  /** Looks up a user by name. The returned `gid` is the user's primary group. */
   lookupAccount(name: string): Promise<AccountLookup>;
   lookupGroup(name: string): Promise<GroupLookup>;
 }

@@ -8,7 +8,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 const timerMsMax = 2_147_483_647;
 
 export interface Clock {
-  /** Wall-clock time. It may jump; never subtract two of these to measure a duration. */
+  /** Returns the wall-clock time. It can jump, so do not use it to measure durations. */
   now(): Date;
   /** Milliseconds since an arbitrary start; never goes backwards. For durations and deadlines. */
   monotonicMs(): number;
@@ -24,7 +24,7 @@ export const systemClock: Clock = {
     try {
       await delay(clippedMs, undefined, signal === undefined ? {} : { signal });
     } catch (error) {
-      // Node rejects with a generic AbortError; callers want the reason they gave.
+      // Throw the signal's abort reason instead of Node's generic AbortError.
       throw signal?.aborted ? signal.reason : error;
     }
   },

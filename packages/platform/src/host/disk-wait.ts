@@ -6,15 +6,15 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Returns the name of a blocked thread (`node`, `libuv-worker`, `etcd`), if any. `proc` is the procfs mount point.
- * Never throws.
+ * Returns the name of a thread that is blocked on disk I/O (such as `libuv-worker` or `etcd`), if there is one. `proc`
+ * is the procfs mount point. Never throws.
  */
 export function waitingForDisk(pid: number = process.pid, proc = '/proc'): string | undefined {
   for (const thread of entries(join(proc, String(pid), 'task'))) {
     const task = join(proc, String(pid), 'task', thread);
     const name = uninterruptible(text(join(task, 'stat')));
     if (name !== undefined) return name;
-    // This file is missing on kernels without CONFIG_PROC_CHILDREN.
+    // Check child processes too. They are skipped on kernels without CONFIG_PROC_CHILDREN, which lack this file.
     for (const child of text(join(task, 'children')).split(' ').filter(Boolean)) {
       const found = waitingForDisk(Number(child), proc);
       if (found !== undefined) return found;

@@ -15,9 +15,12 @@ export interface TestedAccount {
 }
 
 const tryMsMax = 15_000;
-/** Exit code for the first directory. Lower codes come from systemd-run. */
+/**
+ * The check script exits with this code plus the index of the inaccessible directory. Lower exit codes come from
+ * systemd-run.
+ */
 const firstCode = 100;
-/** Keeps the exit code within the maximum of 255. */
+/** Maximum number of directories to check, so that the script's exit code stays below 256. */
 const directoriesMax = 100;
 const script = `n=${firstCode}; for each; do cd -- "$each" || exit $n; n=$((n + 1)); done`;
 

@@ -1,7 +1,7 @@
 /**
- * Host information. Facts that rarely change are cached; cheap ones are read on every call. The systeminformation
- * package is used only for memory, which it reads from a file. Its osInfo blocks on `hostname -f`, which takes many
- * seconds if DNS is down, for example after a power outage.
+ * Collects information about the host. Values that rarely change are cached, and cheap ones are read on every call. The
+ * systeminformation package is used only for memory statistics, because its osInfo function runs `hostname -f`, which
+ * blocks for many seconds if DNS is down, for example after a power outage.
  */
 import { readFile } from 'node:fs/promises';
 import { availableParallelism, hostname, networkInterfaces, release, totalmem } from 'node:os';
@@ -12,19 +12,19 @@ export interface HostFacts {
   readonly hostname: string;
   readonly os: {
     readonly platform: string;
-    /** E.g. `Debian GNU/Linux`. */
+    /** The distribution name, such as `Debian GNU/Linux`. */
     readonly distro: string;
-    /** E.g. `12`. */
+    /** The distribution version, such as `12`. */
     readonly release: string;
     readonly kernel: string;
     /** Node's architecture name, such as `x64` or `arm64`. */
     readonly arch: string;
   };
   readonly memoryBytes: number;
-  /** CPUs that this process may use. */
+  /** The number of CPUs that this process may use. */
   readonly cpus: number;
   readonly bootId: string;
-  /** Based on the CPU's hypervisor flag; `unknown` on architectures that lack the flag. */
+  /** Whether the host is a virtual machine, based on the CPU's hypervisor flag. `unknown` on architectures without it. */
   readonly virtual: 'yes' | 'no' | 'unknown';
 }
 
@@ -36,7 +36,7 @@ export interface MemoryFacts {
 }
 
 export interface LocalAddress {
-  /** Excludes the scope ID and prefix length. */
+  /** The IP address, without a scope ID or prefix length. */
   readonly address: string;
   readonly family: 'IPv4' | 'IPv6';
   readonly interface: string;
@@ -51,7 +51,7 @@ export type IoPressure =
 
 let remembered: Promise<HostFacts> | undefined;
 
-/** Cached for the life of the process. A failed read is retried on the next call. */
+/** Returns information about the host, cached for the life of the process. A failed read is retried on the next call. */
 export function hostFacts(): Promise<HostFacts> {
   remembered ??= readFacts().catch((error: unknown) => {
     remembered = undefined;
@@ -72,12 +72,15 @@ export function localAddresses(): readonly LocalAddress[] {
   );
 }
 
-/** Returns `unknown` if the kernel is older than 4.20 or has PSI disabled. Never rejects. */
+/**
+ * Reads the current I/O pressure. Returns `unknown` if the kernel is older than 4.20 or has PSI disabled. Never
+ * rejects.
+ */
 export async function ioPressure(): Promise<IoPressure> {
   return parseIoPressure(await readFile('/proc/pressure/io', 'utf8').catch(() => ''));
 }
 
-/** Reads the line `some avg10=1.53 avg60=… total=…`. */
+/** Extracts the 10-second average from a /proc/pressure/io line such as `some avg10=1.53 avg60=… total=…`. */
 export function parseIoPressure(text: string): IoPressure {
   const someAvg10 = /^some avg10=(\d+(?:\.\d+)?) /m.exec(text)?.[1];
   return someAvg10 === undefined ? { kind: 'unknown' } : { kind: 'known', someAvg10: Number(someAvg10) };

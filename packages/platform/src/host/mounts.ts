@@ -11,14 +11,14 @@ export interface Mount {
   /** Device number, such as `254:0`. It is synthetic if the file system has no block device or spans several. */
   readonly device: string;
   readonly fileSystemType: string;
-  /** `/dev/vda1`, `server:/export`, `tmpfs` … */
+  /** The mount source, such as `/dev/vda1`, `server:/export` or `tmpfs`. */
   readonly source: string;
 }
 
 export interface FileSystemView {
   /**
-   * Combines the mount point, the type and the block device UUID (or the mount source if there is no UUID). Stable
-   * across reboots. Changes if the file system is replaced or unmounted.
+   * Identifies the file system by its mount point, type and block device UUID (or mount source if there is no UUID).
+   * The ID is stable across reboots, but changes if the file system is replaced or unmounted.
    */
   readonly id: string;
   readonly mountPoint: string;
@@ -70,7 +70,7 @@ export function mountAt(mounts: readonly Mount[], path: string): Mount | undefin
     );
 }
 
-/** True for `/a` and `/a/b` within `/a`, false for `/ab`. */
+/** Whether `path` is `directory` or lies below it. For example, `/a/b` is within `/a`, but `/ab` is not. */
 export function isWithin(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
@@ -91,7 +91,7 @@ async function devicePath({ source, device }: Mount): Promise<string | undefined
   if (!source.startsWith('/')) {
     return undefined;
   }
-  // A root file system mounted by the kernel is listed as /dev/root, which does not exist in /dev.
+  // Fall back to the device number, because the root file system may be listed as /dev/root, which does not exist.
   return realpath(source).catch(() =>
     realpath(`/sys/dev/block/${device}`).then(
       (directory) => `/dev/${basename(directory)}`,

@@ -8,7 +8,10 @@ export interface PollSchedule {
   readonly untilMs: number;
 }
 
-/** Returns the first observation that satisfies `suffices`, or the last one on timeout. Always observes at least once. */
+/**
+ * Polls `observe` until a result satisfies `suffices` or the deadline passes, and returns the last result. Always polls
+ * at least once.
+ */
 export async function observeUntil<T>(
   observe: () => Promise<T>,
   suffices: (observed: T) => boolean,

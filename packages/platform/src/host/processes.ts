@@ -41,9 +41,8 @@ export async function isSameProcess(identity: ProcessIdentity): Promise<boolean>
 }
 
 /**
- * Sends a signal to the process, or returns `gone` if it has exited, even if its PID has been reused. Other
- * `process.kill` errors, such as EPERM, propagate. The window between the check and the signal is too short for PID
- * reuse.
+ * Sends a signal to the process, or returns `gone` if it has exited. The identity is checked immediately beforehand, so
+ * an unrelated process that has reused the PID is not signaled. Other errors, such as EPERM, propagate.
  */
 export async function signalProcess(
   identity: ProcessIdentity,

@@ -8,7 +8,7 @@ import type { Owner } from '../files/files.js';
 export interface RunOptions {
   /** After this many milliseconds the program and its children are killed. */
   readonly timeoutMs: number;
-  /** Applies to stdout and stderr separately. The program is killed if it exceeds the limit. Defaults to 1 MiB. */
+  /** Output limit for each of stdout and stderr. The program is killed if it writes more. Defaults to 1 MiB. */
   readonly maxBytes?: number;
   /** The complete environment. Defaults to a system PATH and LC_ALL=C, for consistent output on every host. */
   readonly env?: Readonly<Record<string, string>>;
@@ -17,7 +17,7 @@ export interface RunOptions {
   readonly owner?: Owner;
   /** Text to write to stdin before closing it. Defaults to empty. */
   readonly input?: string;
-  /** Aborting kills the program and its children, and the result is `signalled`. */
+  /** Aborting this signal kills the program and its children, which produces a `signalled` result. */
   readonly signal?: AbortSignal;
 }
 
@@ -58,7 +58,7 @@ export function runProgram(
       detached: true,
       ...owner,
     });
-    // The program may exit without reading its input.
+    // Ignore write errors on stdin, because the program may exit without reading its input.
     child.stdin.on('error', () => {});
     child.stdin.end(input ?? '');
     const abort = () => killGroup(child.pid);
@@ -72,7 +72,7 @@ export function runProgram(
     const end = (why: NonNullable<typeof verdict>) => {
       verdict ??= why;
       killGroup(child.pid);
-      // A grandchild that left the process group could keep the pipes open indefinitely.
+      // Close the pipes, because a grandchild that left the process group could keep them open indefinitely.
       child.stdout.destroy();
       child.stderr.destroy();
     };

@@ -12,7 +12,7 @@ export interface SandboxRestriction {
   readonly mountPoint: string;
 }
 
-/** Returns undefined unless the systemd sandbox restricts the path. */
+/** Returns the systemd sandbox setting that restricts access to the path, or undefined if there is none. */
 export async function sandboxRestrictionOn(path: string): Promise<SandboxRestriction | undefined> {
   const place = await realpath(await nearestExisting(path));
   return findSandboxRestriction(await readFile('/proc/self/mountinfo', 'utf8'), place);

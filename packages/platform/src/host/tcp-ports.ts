@@ -14,7 +14,7 @@ export type ListenProbe =
   | { readonly kind: 'denied' }
   | { readonly kind: 'other'; readonly code: string; readonly message: string };
 
-/** Briefly listens on `host`:`port`. `host` is an IP address without brackets. Never rejects. */
+/** Checks whether a port is free by briefly listening on it. `host` is an IP address without brackets. Never rejects. */
 export function probeListen(host: string, port: number): Promise<ListenProbe> {
   return new Promise((resolve) => {
     const server = createServer();

@@ -39,10 +39,10 @@ export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: Link
   const closeListeners: ((code: number, reason: string) => void)[] = [];
 
   ws.on('message', (data, isBinary) => {
-    // The protocol has no binary frames. Pass on an empty string, which the decoder rejects.
+    // The protocol does not use binary frames, so replace any with an empty string, which the decoder rejects.
     frame(isBinary ? '' : data.toString());
   });
-  // An error is always followed by 'close', which carries the code.
+  // Save the error message for the 'close' event, which always follows an error.
   let lastError = '';
   ws.on('error', (error) => {
     lastError = error.message;

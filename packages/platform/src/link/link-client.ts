@@ -39,11 +39,11 @@ export class DialError extends Error {
   constructor(
     readonly stage: DialStage,
     message: string,
-    /** HTTP status, for `refused`. */
+    /** The HTTP status. Set only if the stage is `refused`. */
     readonly status?: number,
     /** The system error code, such as ECONNREFUSED. */
     readonly code?: string,
-    /** Clock offset, set for `refused`. See DialledChannel. */
+    /** The server's clock minus the local clock. Set only if the stage is `refused`. */
     readonly offsetMs?: number,
   ) {
     super(message);
@@ -67,21 +67,22 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
       perMessageDeflate: false,
       maxPayload: limits.frameBytesMax,
       followRedirects: false,
-      // Masking stops browser scripts from sending data that a proxy mistakes for HTTP. This TLS link involves neither,
-      // and masking costs 0.2 s of CPU per MiB (Node 20, --no-opt). An all-zero mask disables it.
+      // Disable WebSocket masking by using an all-zero mask, which saves 0.2 s of CPU per MiB (Node 20, --no-opt).
+      // Masking only protects proxies from browser scripts, and this TLS connection involves neither.
       generateMask: (mask) => mask.fill(0),
       minVersion: 'TLSv1.3',
       cert: options.certificate,
       key: options.key,
       ...(trust.kind === 'ca' ? { ca: trust.ca } : {}),
       rejectUnauthorized: trust.kind === 'ca' && trust.mayBeExpired !== true,
-      // The identity is a URI in the certificate rather than a host name, and `accept` checks it below. Node treats
-      // undefined as success, although the ws types require a boolean.
+      // Skip host name verification, because the server is identified by a URI in its certificate, which `accept`
+      // checks below. The cast is needed because the ws types require a boolean, whereas Node expects undefined.
       checkServerIdentity: (() => undefined) as never,
     });
     let socket: TLSSocket | undefined;
     let offsetMs: number | undefined;
-    // A request timeout would restart once TCP connects, doubling the wait if the server process is frozen.
+    // Use one timer for the whole handshake. The built-in request timeout restarts once TCP connects, which would
+    // double the wait if the server process is frozen.
     const timer = setTimeout(() => {
       fail(new DialError('timeout', `the handshake timed out after ${limits.handshakeMsMax} ms`));
     }, limits.handshakeMsMax);

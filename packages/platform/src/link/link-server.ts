@@ -29,7 +29,7 @@ export interface UpgradeRequest {
 
 export type Admission =
   | { readonly kind: 'admit'; readonly subprotocol: string; readonly serve: (channel: LinkChannel) => void }
-  /** `reason` is sent to the client and must not contain secrets. */
+  /** Rejects the connection. `reason` is sent to the client and must not contain secrets. */
   | { readonly kind: 'refuse'; readonly status: 401 | 403 | 404 | 429; readonly reason: string };
 
 export interface LinkServer {
@@ -40,7 +40,7 @@ export interface LinkServer {
 }
 
 export interface ListenOptions {
-  /** Use `::` for all IPv6 and IPv4 addresses. It falls back to IPv4 on hosts without IPv6. */
+  /** The address to listen on. `::` means all IPv6 and IPv4 addresses, or only IPv4 on a host without IPv6. */
   readonly host: string;
   readonly port: number;
   readonly identity: ServerIdentity;
@@ -55,8 +55,8 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
     ...contextOf(options.identity),
     minVersion: 'TLSv1.3',
     requestCert: true,
-    // Certificates are checked during the upgrade instead, so that a rejection can include the reason. A rejected
-    // client receives nothing else.
+    // Reject invalid client certificates during the WebSocket upgrade rather than the TLS handshake, so that the client
+    // receives the reason (and nothing else).
     rejectUnauthorized: false,
     handshakeTimeout: limits.handshakeMsMax,
     headersTimeout: limits.handshakeMsMax,
@@ -104,7 +104,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
 
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    // Without a host, Node binds to `::` (dual-stack), or to 0.0.0.0 if IPv6 is unavailable.
+    // Omit the host for `::`, so that Node falls back to 0.0.0.0 if IPv6 is unavailable.
     const host = options.host === '::' ? undefined : options.host;
     server.listen({ host, port: options.port }, () => {
       server.off('error', reject);
@@ -128,8 +128,8 @@ function contextOf(identity: ServerIdentity) {
   return {
     cert: identity.certificate,
     key: identity.key,
-    // An empty list would enable the public root CAs. Without a CA, trust only our own certificate, which verifies no
-    // client.
+    // If no CA is configured, trust only our own certificate so that no client passes verification. An empty list would
+    // make Node trust the public root CAs.
     ca: identity.trustedCa ?? identity.certificate,
     minVersion: 'TLSv1.3' as const,
   };
@@ -152,7 +152,7 @@ function offers(request: IncomingMessage, subprotocol: string): boolean {
   return header.split(',').some((name) => name.trim() === subprotocol);
 }
 
-/** Lets the client detect clock skew, a common cause of rejected certificates. */
+/** Builds the HTTP Date header, which lets the client detect clock skew, a common cause of rejected certificates. */
 function dateHeader(): string {
   return `Date: ${new Date().toUTCString()}`;
 }

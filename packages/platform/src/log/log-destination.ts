@@ -5,7 +5,7 @@
 import { mkdirSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** Retry count and delay for a slow reader. Both are bounded so that logging cannot hang the program. */
+/** Maximum number of retries when the log pipe is full, so that a slow reader cannot hang the program. */
 const busyTriesMax = 10;
 const busyMs = 10;
 
@@ -14,7 +14,10 @@ export interface LogDestination {
   write(line: string): void;
 }
 
-/** `target` is a file descriptor or a path to append to. The file and its directory are created if necessary. */
+/**
+ * Creates a log destination that drops lines that it cannot write. `target` is a file descriptor or a path to append
+ * to. The file and its directory are created if necessary.
+ */
 export function lossyDestination(target: number | string): LogDestination {
   let lost = 0;
   let cutOff = false;
@@ -45,7 +48,7 @@ function lostLine(count: number): string {
   return `${JSON.stringify({ level: 'warn', time: new Date().toISOString(), msg })}\n`;
 }
 
-/** Throws if the write fails. Calls `begun` after a partial write. */
+/** Writes all of `text`, or throws. Calls `begun` whenever only part of the text has been written. */
 function writeWhole(fd: number, text: string, begun: () => void): void {
   let rest = Buffer.from(text);
   for (let busy = 0; rest.length > 0; ) {

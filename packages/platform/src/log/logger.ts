@@ -9,7 +9,7 @@ import { redactObject, redactText } from './redaction.js';
 type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal' | 'silent';
 
 interface LogMethod {
-  /** Takes the fields first and the message second. Pass an Error in the `err` field. */
+  /** Logs a message with structured fields. To log an Error, pass it in the `err` field. */
   (fields: object, message?: string): void;
   (message: string): void;
 }
@@ -30,13 +30,13 @@ export interface LoggerOptions {
   /** The program name, such as `etcd-agent`. */
   readonly name: string;
   readonly node?: string;
-  /** Defaults to `info`. */
+  /** The lowest level to log. Defaults to `info`. */
   readonly level?: LogLevel;
-  /** Defaults to stderr. A path is opened for appending, and the file and its directory are created if necessary. */
+  /** Where to write the log; defaults to stderr. A file is appended to, and is created with its directory if necessary. */
   readonly destination?: string | Writable;
 }
 
-/** Asynchronous only because pino is loaded lazily, so that other users of this package do not pay for it. */
+/** Creates a logger. This is asynchronous because pino is imported lazily, so programs that do not log never load it. */
 export async function createLogger(options: LoggerOptions): Promise<Logger> {
   const { name, node, level = 'info', destination } = options;
   // In a bundle, a dynamically imported CommonJS module has only a default export.
@@ -51,7 +51,7 @@ export async function createLogger(options: LoggerOptions): Promise<Logger> {
       level,
       base: node === undefined ? { name } : { name, node },
       timestamp: pino.stdTimeFunctions.isoTime,
-      // The formatter below has already converted errors to plain objects at every depth.
+      // Disable pino's error serializer, because the formatter below has already converted all errors to plain objects.
       serializers: { err: (error: unknown) => error },
       formatters: {
         level: (label) => ({ level: label }),
@@ -61,7 +61,8 @@ export async function createLogger(options: LoggerOptions): Promise<Logger> {
     },
     stream,
   );
-  // pino does not run a child logger's fields through the formatters. Child loggers inherit this override.
+  // Override `child` to redact its fields, which pino does not pass through the formatters. Nested child loggers
+  // inherit the override.
   const plainChild = logger.child;
   logger.child = function child(this: typeof logger, fields: object) {
     return plainChild.call(this, redactObject(fields, plainErrors));

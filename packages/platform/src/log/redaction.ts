@@ -8,7 +8,10 @@ const redacted = '[redacted]';
 const depthMax = 8;
 const entriesMax = 200;
 
-/** Exact field names, lowercased and without `_` or `-`. A field named `key` holds either a private key or an etcd key. */
+/**
+ * Names of the fields to redact, lowercased and without `_` or `-`. `key` is included because it holds either a private
+ * key or an etcd key.
+ */
 const secretNames = new Set([
   'key',
   'secret',
@@ -21,7 +24,7 @@ const secretNames = new Set([
 ]);
 const secretEndings = /(secret|token|password|passphrase|privatekey|keypem|privatepem)$/;
 
-/** Also matches truncated blocks and JSON-escaped newlines (`\n`). */
+/** Matches a PEM private key, even if it is truncated or its newlines are JSON-escaped (`\n`). */
 const privateKeyBlock =
   /-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----(?:\\+[nr]|[\sA-Za-z0-9+/=:,]|-(?!-))*(?:-----END [A-Z0-9 ]*PRIVATE KEY-----)?/g;
 

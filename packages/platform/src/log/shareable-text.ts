@@ -4,10 +4,16 @@
  */
 import { redactText } from './redaction.js';
 
-/** Matches to the end of the line, because a key or password may contain any character, including quotes. */
+/**
+ * Matches the request contents in an etcd log line. The match extends to the end of the line, because a key or password
+ * may contain any character, including quotes.
+ */
 const request = /\b(?:key|range_end|value|(?:hashed_)?password):\s*\\*["'].*$/gm;
 
-/** The pattern also covers etcd 3.3, which logs a slow read as `read-only range request "key:..."`. */
+/**
+ * Removes private keys and request contents from log text. This includes the slow reads that etcd 3.3 logs as
+ * `read-only range request "key:..."`.
+ */
 export function shareableText(text: string): string {
   return redactText(text).replace(request, '[request removed]');
 }

@@ -1,8 +1,9 @@
 /** Environment variables that are never passed to etcd, regardless of where they are set. */
 
 /**
- * Go applies these to peer connections, so members would be isolated behind a proxy that cannot reach them. Hosts often
- * set them for package managers and containers, for example in systemd's `DefaultEnvironment=`.
+ * Proxy variables to remove from etcd's environment. etcd would use the proxy for peer connections, which isolates the
+ * members if the proxy cannot reach them. Hosts often set these variables globally for package managers and containers,
+ * for example in systemd's `DefaultEnvironment=`.
  */
 export const proxyVariables: readonly string[] = [
   'http_proxy',

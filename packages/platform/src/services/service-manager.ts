@@ -11,27 +11,30 @@
 export interface EtcdUnit {
   /** The etcd binary. It runs without arguments; all configuration comes from the environment file. */
   readonly binary: string;
-  /** `KEY="value"` lines (etcd.conf). */
+  /** Path of etcd.conf, which consists of `KEY="value"` lines. */
   readonly environmentFile: string;
   readonly dataDir: string;
-  /** Defaults to `<dataDir>/member/wal`. */
+  /** The WAL directory. Defaults to `<dataDir>/member/wal`. */
   readonly walDir?: string;
   /** While this file exists, etcd may start on an empty data directory. */
   readonly firstStartPermitFile: string;
   /**
-   * etcd cannot start while this file is missing. The agent writes it (see `diskVerifiedText`) after checking the disk
-   * against the raft position that the peers recorded. A reboot or an unsupervised exit invalidates it. If it contains
-   * a WAL mark, etcd starts only if the WAL is intact up to that mark. systemd does not compare the boot ID, so under
-   * systemd the file must be in /run.
+   * A file that must exist before etcd can start. The agent writes it (see `diskVerifiedText`) after checking the data
+   * on disk against the raft position that the peers recorded. It becomes invalid after a reboot, or if etcd exits
+   * while unsupervised. If it records a WAL position, the WAL must also be intact up to that position. Under systemd,
+   * which does not check the boot ID, the file must be in /run.
    */
   readonly diskVerifiedFile?: string;
   /** The file that records the configuration of each start (started-with.ts). If omitted, nothing is recorded. */
   readonly startedWithFile?: string;
   /** The CA files, which etcd reads only at startup. */
   readonly trustFiles?: readonly string[];
-  /** Defaults to the user in the distribution's unit (systemd) or to the current user (process manager). */
+  /**
+   * The user that etcd runs as. Defaults to the user in the distribution's unit under systemd, and to the current user
+   * under the process manager.
+   */
   readonly user?: string;
-  /** Defaults to the primary group of `user`, if that is set. */
+  /** The group that etcd runs as. Defaults to the primary group of `user`, if `user` is set. */
   readonly group?: string;
   /** Receives etcd's stdout and stderr (process manager only). Defaults to `etcd.log` next to the state file. */
   readonly logFile?: string;
@@ -48,8 +51,9 @@ export type ExitCause =
   | { readonly kind: 'unknown' };
 
 /**
- * `exitsInARow` counts consecutive exits, or is 0 if unknown. The process manager resets it after etcd has run for a
- * minute. systemd counts only automatic restarts and resets it on an explicit start.
+ * The state of the etcd service. `exitsInARow` counts consecutive exits, or is 0 if unknown. The process manager resets
+ * the count after etcd has run for a minute. systemd counts only automatic restarts and resets the count on an explicit
+ * start.
  */
 export type ServiceState =
   /** No unit with this name is installed. */
@@ -57,11 +61,11 @@ export type ServiceState =
   /** The unit was masked with `systemctl mask` and cannot start (systemd only). */
   | { readonly kind: 'masked' }
   /**
-   * Under systemd, etcd has joined the cluster and sent READY. Under the process manager, etcd is running, but only a
-   * client request shows whether it has joined.
+   * etcd is running. Under systemd, this means that it has also joined the cluster and reported that it is ready. Under
+   * the process manager, it may not have joined yet.
    */
   | { readonly kind: 'active'; readonly pid: number; readonly startedAt?: Date }
-  /** Started, not ready yet. With systemd this lasts until etcd has joined its cluster. */
+  /** etcd has started but is not ready yet. Under systemd, this state lasts until it has joined the cluster. */
   | { readonly kind: 'activating'; readonly pid?: number; readonly startedAt?: Date }
   | { readonly kind: 'deactivating'; readonly pid?: number }
   /** etcd exited and will be restarted automatically. */
@@ -78,9 +82,9 @@ export type ServiceState =
    */
   | {
       readonly kind: 'inactive';
-      /** For display only. */
+      /** How the service last stopped, for display only. */
       readonly result: string;
-      /** etcd was stopped on request rather than found dead. systemd also reports this for a unit that has not run yet. */
+      /** Whether etcd was stopped on request. Under systemd, this is also true for a unit that has not run yet. */
       readonly stoppedCleanly: boolean;
       readonly enabled: 'yes' | 'no' | 'unknown';
     }
@@ -90,7 +94,7 @@ export type ServiceState =
       readonly result: string;
       readonly lastExit: ExitCause;
       readonly exitsInARow: number;
-      /** Set only under systemd. See `inactive`. */
+      /** Whether the unit starts at boot. Set only under systemd. */
       readonly enabled?: 'yes' | 'no' | 'unknown';
     }
   /** The last start was blocked by a start condition (start-condition.ts) or by another systemd condition. */
@@ -109,7 +113,7 @@ export interface ServiceDescription {
 /** Maximum age of a result from `observeCached`. */
 export const observationAgeMsMax = 5_000;
 
-/** Actions reject with a ServiceError. `observe` and `observeCached` never reject. */
+/** Controls the etcd service. Failed operations reject with a ServiceError; `observe` and `observeCached` never reject. */
 export interface ServiceManager {
   readonly kind: 'systemd' | 'process';
   describe(): ServiceDescription;

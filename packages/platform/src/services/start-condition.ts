@@ -1,7 +1,7 @@
 /**
- * The etcd start conditions, for service managers that evaluate them in process. systemd checks the same conditions in
- * the unit. etcd treats an empty data directory as a new member, so that requires an explicit permit. etcd also cannot
- * detect a rolled-back disk, so the agent must verify the disk first.
+ * Checks whether etcd may start, for service managers other than systemd (whose unit has the same checks). Starting on
+ * an empty data directory requires an explicit permit, because etcd would start as a new member. The agent must also
+ * have verified the disk, because etcd cannot detect that its data was rolled back.
  */
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
@@ -16,7 +16,7 @@ import {
   walMarkLine,
 } from './wal-mark.js';
 
-/** The file has four short lines: the boot ID, the WAL mark, the checksum up to the mark and the PID of the WAL writer. */
+/** Size limit for the disk verification file, which has only four short lines. */
 const diskVerifiedBytesMax = 1_000;
 
 export type StartCondition =
@@ -25,9 +25,9 @@ export type StartCondition =
 
 /** Contents of the disk verification file, which is valid for one boot and one WAL. */
 export interface DiskVerified {
-  /** Empty if an operator created the file manually. */
+  /** The boot ID at the time of verification. Empty if an operator created the file manually. */
   readonly bootId: string;
-  /** Undefined if the WAL has not been read yet or an older agent wrote the file. */
+  /** The last known end of the WAL. Undefined if the WAL has not been read yet or an older agent wrote the file. */
   readonly mark: WalMark | undefined;
 }
 
@@ -36,7 +36,7 @@ export function diskVerifiedText({ bootId, mark }: DiskVerified): string {
   return [bootId, ...lines, ''].join('\n');
 }
 
-/** Returns undefined if the file is missing or unreadable. */
+/** Reads the disk verification file. Returns undefined if it is missing or unreadable. */
 export async function readDiskVerified(files: Files, path: string): Promise<DiskVerified | undefined> {
   const text = await files.readText(path, diskVerifiedBytesMax).catch(() => undefined);
   if (text === undefined) return undefined;
@@ -59,7 +59,7 @@ export async function startCondition(
 ): Promise<StartCondition> {
   const verified =
     unit.diskVerifiedFile === undefined ? undefined : await readDiskVerified(files, unit.diskVerifiedFile);
-  // Compare the boot ID, because without systemd the file may be on a persistent disk.
+  // Check the boot ID too, because on hosts without systemd the verification file may survive a reboot.
   if (unit.diskVerifiedFile !== undefined && verified?.bootId !== (await bootId())) {
     return {
       kind: 'unmet',
@@ -89,7 +89,7 @@ async function isSameLog(files: Files, unit: EtcdUnit, mark: WalMark): Promise<b
   return (await dataDirMatchesMark(files, unit, mark)) && (await walChecksumMatches(files, unit, mark));
 }
 
-/** If the directory is unreadable, returns the error message in parentheses instead of a boolean. */
+/** Whether the directory contains a WAL segment. If it is unreadable, returns the error message in parentheses instead. */
 async function hasWal(files: Files, walDir: string): Promise<boolean | string> {
   try {
     return (await files.list(walDir)).some((name) => name.endsWith('.wal') && !name.startsWith('.'));

@@ -10,7 +10,7 @@ import type { Files } from '../files/files.js';
 import type { EtcdUnit } from './service-manager.js';
 
 export interface StartedWith {
-  /** `<device>:<inode>`. */
+  /** Identifies the etcd binary as `<device>:<inode>`. */
   readonly program: string;
   /** Hex SHA-256 of the concatenated CA files. */
   readonly trust: string;
@@ -34,7 +34,7 @@ export async function wouldStartWith(files: Files, unit: StartFiles): Promise<St
   };
 }
 
-/** Returns undefined if there is no valid record. */
+/** Reads the configuration that etcd was last started with. Returns undefined if there is no valid record. */
 export async function readStartedWith(files: Files, path: string): Promise<StartedWith | undefined> {
   const text = await files.readText(path).catch(() => undefined);
   const match = /^(\d+:\d+)\n([0-9a-f]{64}) .*\n([\s\S]*)$/.exec(text ?? '');
@@ -42,10 +42,10 @@ export async function readStartedWith(files: Files, path: string): Promise<Start
 }
 
 /**
- * Writes the start record, for service managers that spawn etcd directly. On failure, removes the previous record,
- * which would be stale.
- * @param startedAt start time of an already running etcd with unchanged configuration; a binary changed after this time
- * is recorded as different
+ * Records the configuration that etcd starts with, for service managers that spawn it directly. If this fails, the
+ * previous record is removed because it would be stale.
+ * @param startedAt when etcd started, if it is already running with the current settings. If the binary has changed
+ * since then, the record shows that etcd is running a different one.
  */
 export async function recordStart(files: Files, unit: EtcdUnit, startedAt?: Date): Promise<void> {
   const { startedWithFile } = unit;

@@ -1,22 +1,22 @@
-/** A short-lived etcd that runs as the real one would. Each service manager has an implementation. */
+/** A temporary etcd that runs under the same conditions as the real member. Each service manager has an implementation. */
 
 export interface ThrowawayUnit {
-  /** Unique on the host. */
+  /** The name of the temporary unit, which must be unique on the host. */
   readonly name: string;
   readonly binary: string;
-  /** Removed when etcd exits, even if the caller has died. */
+  /** A scratch directory that is removed when etcd exits, even if the calling process has died. */
   readonly directory: string;
   readonly environmentFile: string;
-  /** The variables in that file. */
+  /** The variables defined in `environmentFile`. */
   readonly environment: Readonly<Record<string, string>>;
   /** An existing file that receives stdout and stderr. */
   readonly logFile: string;
 }
 
 export interface Throwaway {
-  /** Resolves with a description of the exit. Never rejects. */
+  /** Resolves with a description of how etcd exited. Never rejects. */
   readonly exited: Promise<string>;
-  /** A process that has etcd's limits and capabilities. */
+  /** Returns the PID of etcd, or of a wrapper process with the same resource limits and capabilities. */
   pid(): Promise<number | undefined>;
   /** Kills etcd and waits for its exit. */
   stop(): Promise<void>;

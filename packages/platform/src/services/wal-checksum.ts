@@ -18,7 +18,7 @@ export class WalChecksum {
       [this.path, this.offset, this.hash] = [path, 0, createHash('sha1')];
     while (this.offset < offset) {
       const bytes = await files.readRange(path, this.offset, Math.min(chunkBytes, offset - this.offset));
-      // The file was truncated, so the checksum will not match.
+      // Stop if the file ends before `offset`. The caller detects the truncation as a checksum mismatch.
       if (bytes.length === 0) break;
       this.hash.update(bytes);
       this.offset += bytes.length;

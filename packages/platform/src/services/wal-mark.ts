@@ -20,7 +20,7 @@ export interface WalMark {
   readonly directory: string;
   readonly segment: string;
   readonly offset: number;
-  /** Hex bytes in `od -An -tx1` format. */
+  /** The bytes at `offset`, in hex as printed by `od -An -tx1`. */
   readonly bytes: string;
   /** SHA-1 of the segment up to the mark (wal-checksum.ts). Older agents omit this field. */
   readonly sum?: string;
@@ -30,16 +30,19 @@ export interface WalMark {
 
 type WalLocation = Pick<EtcdUnit, 'dataDir' | 'walDir'>;
 
-/** One line of `od` output. The mark ends at the segment's last non-zero byte. */
+/** Maximum length of a WAL mark, chosen to fit on one line of `od` output. */
 const markBytesMax = 16;
-/** Read size. An all-zero page is treated as the end of the written data, which at worst yields an earlier mark. */
+/**
+ * Size of each read when searching for the end of the WAL. An all-zero page is treated as the end, which at worst
+ * places the mark earlier than necessary.
+ */
 const pageBytes = 64 * 1024;
 
 export function walMarkLine({ member, directory, segment, offset, bytes }: WalMark): string {
   return `${member} ${directory} ${segment} ${offset} ${bytes}`;
 }
 
-/** Returns undefined if the line is not a valid mark. */
+/** Parses a line written by `walMarkLine`. Returns undefined if it is invalid. */
 export function parseWalMark(line: string): WalMark | undefined {
   const match = /^(\S+) (\d+:\d+) (\S+\.wal) (\d+) ([0-9a-f]{2}(?: [0-9a-f]{2})*)$/.exec(line);
   if (match === null) return undefined;
@@ -69,7 +72,7 @@ export async function readWalMark(
   for (const segment of segments.slice(-2).reverse()) {
     const path = join(walDir, segment);
     const end = await writtenEnd(files, path, known?.segment === segment ? known.offset : 0);
-    // The newest segment may have just been created and still be empty.
+    // Fall back to the previous segment if the newest one was just created and is still empty.
     if (end === 0) continue;
     const offset = Math.max(0, end - markBytesMax);
     const bytes = hex(await files.readRange(path, offset, end - offset));
@@ -90,8 +93,9 @@ export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark
 }
 
 /**
- * True if the marked segment is unchanged up to the mark. etcd 3.6 and earlier can mistake corruption in the newest
- * segment for the end of the log. etcd detects corruption in older segments itself, so they are not checked.
+ * Whether the marked WAL segment is unchanged up to the mark. This check is needed because etcd 3.6 and earlier can
+ * mistake corruption in the newest segment for the end of the log. Older segments are not checked, because etcd detects
+ * corruption in those itself.
  */
 export async function walChecksumMatches(
   files: Files,
@@ -100,7 +104,7 @@ export async function walChecksumMatches(
   sum: WalChecksum = new WalChecksum(),
 ): Promise<boolean> {
   const walDir = walDirectory(place);
-  // A segment that etcd has purged no longer matters.
+  // There is nothing to verify if the mark has no checksum or etcd has already purged its segment.
   if (mark.sum === undefined || !(await walSegments(files, walDir)).includes(mark.segment)) return true;
   return (await sum.upTo(files, join(walDir, mark.segment), mark.offset)) === mark.sum;
 }
@@ -131,8 +135,8 @@ async function writtenEnd(files: Files, path: string, from: number): Promise<num
   };
   let written = Math.floor(from / pageBytes);
   let end = (await endIn(written)) ?? 0;
-  // Exponential search, then binary search. This takes a handful of reads for a whole segment, and two if little was
-  // appended.
+  // Find the last written page with an exponential search followed by a binary search. This takes a handful of reads
+  // for a whole segment, and only two if little was appended.
   let unwritten = pages;
   for (let step = 1; written + step < unwritten; step *= 2) {
     const found = await endIn(written + step);
@@ -150,7 +154,10 @@ async function writtenEnd(files: Files, path: string, from: number): Promise<num
 
 const zeros = Buffer.alloc(pageBytes);
 
-/** Uses binary search, because a native buffer comparison is about 1,000 times faster than looping over the page. */
+/**
+ * Returns the index of the last non-zero byte. Uses a binary search with native buffer comparisons, which are about
+ * 1,000 times faster than a JavaScript loop.
+ */
 function lastWritten(bytes: Uint8Array): number | undefined {
   const isEmpty = (from: number, to: number) => zeros.compare(bytes, from, to, 0, to - from) === 0;
   let [from, to] = [0, bytes.length];

@@ -5,12 +5,12 @@
 
 export type EnvironmentParseResult =
   | { readonly kind: 'values'; readonly values: Readonly<Record<string, string>> }
-  /** An unterminated quote would swallow the following lines. `line` is 1-based. */
+  /** The file has an unterminated quote or a line continuation on `line` (1-based). */
   | { readonly kind: 'unterminated'; readonly line: number };
 
 /**
- * Accepts `KEY=value`, `KEY="value"` and `KEY='value'`. Like systemd, ignores comments (`#` or `;`) and other lines
- * without an assignment. The last assignment to a key wins.
+ * Parses lines of the form `KEY=value`, `KEY="value"` or `KEY='value'`. Like systemd, it ignores comments (`#` or `;`)
+ * and other lines without an assignment. The last assignment to a key wins.
  */
 export function readEnvironment(text: string): EnvironmentParseResult {
   const values: Record<string, string> = {};
@@ -29,7 +29,10 @@ export function readEnvironment(text: string): EnvironmentParseResult {
   return { kind: 'values', values };
 }
 
-/** Returns undefined for an unterminated quote or a line continuation. Our generated files contain neither. */
+/**
+ * Removes the quotes and escapes from a value. Returns undefined for an unterminated quote or a line continuation,
+ * neither of which occurs in the files that we generate.
+ */
 function unquote(text: string): string | undefined {
   const quote = text[0];
   let value = '';

@@ -7,7 +7,7 @@ const delayMsMax = 60_000;
 /** The backoff resets once etcd has run for this long. */
 export const stableAfterMs = 60_000;
 
-/** Keeps members that failed together, for example on a shared switch or disk, from restarting in lockstep. */
+/** Maximum jitter as a fraction of the delay. Jitter keeps members that failed together from restarting in lockstep. */
 const jitterMax = 0.2;
 
 /**

@@ -56,11 +56,11 @@ export interface ProcessServicesOptions {
 }
 
 /**
- * If the previous agent died while spawning etcd, the marker is not visible until the child calls exec. This allows
- * time for that.
+ * How long to wait before searching again for an etcd that the previous agent was spawning when it died. The marker in
+ * etcd's environment is not visible until the child process calls exec.
  */
 const execGraceMs = 250;
-/** Enough of the etcd log to cover three consecutive crashes with 1,000 goroutine stacks each. */
+/** How much of the etcd log to read. This covers three consecutive crashes with 1,000 goroutine stacks each. */
 const searchedBytesMax = 4 * 1024 * 1024;
 
 /** One etcd process, from start to exit. */
@@ -103,7 +103,7 @@ class Supervisor implements ServiceManager {
   private readonly logger: Logger;
   private readonly closing = new AbortController();
   private readonly listeners = new Set<() => void>();
-  /** Change this only through `setPhase`. */
+  /** The current supervision phase. Change it only through `setPhase`, which notifies the listeners. */
   private phase: Phase = { kind: 'stopped', result: 'not running' };
   private failures = 0;
   /** Tail of the promise chain that serializes operations. */
@@ -123,7 +123,7 @@ class Supervisor implements ServiceManager {
     return { manager: 'process', name: stateFile, logCommand: `tail -n 100 ${this.logFile()}` };
   }
 
-  /** The state is in memory, so no cache is needed. */
+  /** Same as `observe`. No cache is needed, because the state is already in memory. */
   observeCached(): Promise<ServiceState> {
     return this.observe();
   }
@@ -187,7 +187,7 @@ class Supervisor implements ServiceManager {
 
   stop(deadlineMs: number): Promise<void> {
     return this.enqueue(async () => {
-      // Persist the stop first, so that an agent killed partway through does not restart etcd.
+      // Record the stop request first, so that etcd is not restarted if the agent is killed while stopping it.
       await this.save({ wanted: false });
       const { phase } = this;
       if (phase.kind === 'running') {
@@ -240,7 +240,7 @@ class Supervisor implements ServiceManager {
     this.closing.abort();
     this.cancelRestart();
     await this.queue.catch(() => undefined);
-    // A queued operation may have scheduled another restart.
+    // Cancel again, because a queued operation may have scheduled another restart.
     this.cancelRestart();
   }
 
@@ -260,7 +260,8 @@ class Supervisor implements ServiceManager {
         'resumed supervising a running etcd process',
       );
     } else {
-      // `wanted` without a child means that a start was refused or that an earlier agent already detected the exit.
+      // Report an unsupervised exit if a process was recorded or etcd should be running. The latter also covers a
+      // refused start and an exit that an earlier agent already detected.
       const ended = this.record.wanted || child.kind !== 'none';
       await this.setStopped(ended ? 'ended while nobody watched' : 'not running');
     }
@@ -284,8 +285,8 @@ class Supervisor implements ServiceManager {
   }
 
   /**
-   * Starts etcd if the start conditions are met. A failure is recorded in the phase and retried later. Pass `marker` if
-   * one has already been saved.
+   * Starts etcd if the start conditions are met. If spawning fails, schedules a retry instead of throwing. Pass
+   * `marker` if it has already been saved to the state file.
    */
   private async launch(marker = randomUUID()): Promise<void> {
     const { unit } = this.record;
@@ -315,7 +316,8 @@ class Supervisor implements ServiceManager {
       });
     } catch (error) {
       if (this.phase.kind === 'running') {
-        // etcd is running and only the record is stale. The next agent can still find etcd by the saved marker.
+        // etcd started and only saving the state failed, so just log the error. The next agent can still find the
+        // process by the marker that was saved earlier.
         this.logger.error({ err: error }, 'failed to update the process supervisor state file');
       } else {
         this.scheduleRestart({
@@ -340,7 +342,7 @@ class Supervisor implements ServiceManager {
       .catch((error: unknown) => this.logger.error({ err: error }, 'etcd supervision failed'));
   }
 
-  /** Handles an unexpected exit. After a requested stop, the phase has already changed. */
+  /** Handles an unexpected exit of etcd. Does nothing if the exit was caused by `stop`. */
   private async onExit(run: Run, cause: ExitCause): Promise<void> {
     if (this.phase !== run || this.closing.signal.aborted) {
       return;

@@ -19,7 +19,10 @@ import { type EtcdUnit, type ExitCause, ServiceError } from '../services/service
 import { recordStart } from '../services/started-with.js';
 import { readEnvironment } from './environment-file.js';
 
-/** Avoids the ETCD_ prefix, because etcd warns about unrecognized variables that use it. */
+/**
+ * The environment variable that identifies a supervised etcd process. It has no ETCD_ prefix, because etcd warns about
+ * unrecognized variables with that prefix.
+ */
 const markerVariable = 'SUPERVISED_ETCD_INSTANCE';
 /** At each start, a log above this size is rotated to `.1`. Only one rotated log is kept. */
 const logBytesMax = 16 * 1024 * 1024;
@@ -85,7 +88,7 @@ export function watchAdopted(
     }
     return { kind: 'unknown' };
   };
-  // After an abort, the result is no longer needed and the promise stays pending.
+  // If watching is aborted, leave the promise pending so that no exit is reported.
   const ended = watch().catch(() => new Promise<ExitCause>(() => undefined));
   return { identity, ended };
 }
@@ -124,7 +127,7 @@ export async function findByMarker(marker: string): Promise<ProcessIdentity | un
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
   for (const pid of pids) {
     const environment = await readFile(`/proc/${pid}/environ`).catch(() => undefined);
-    // Children of etcd would inherit the marker, but only the process that we spawned is a session leader.
+    // Match only the session leader, which is the process that we spawned, because its children inherit the marker.
     if (environment?.includes(wanted) && (await processStat(pid))?.sessionId === pid) {
       const found = await processIdentity(pid);
       if (found.kind === 'running') {
@@ -159,7 +162,10 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
   return reading.values;
 }
 
-/** Only root can switch users. Otherwise etcd runs as the current user. */
+/**
+ * Resolves the user and group to run etcd as. Returns undefined, meaning the current user, if neither is configured or
+ * the agent is not root.
+ */
 async function ownerOf(unit: EtcdUnit): Promise<Owner | undefined> {
   if (process.getuid?.() !== 0 || (unit.user === undefined && unit.group === undefined)) {
     return undefined;
@@ -177,7 +183,10 @@ async function ownerOf(unit: EtcdUnit): Promise<Owner | undefined> {
   return { uid: user.uid, gid: group.gid };
 }
 
-/** Returns undefined if the log cannot be opened, for example on a full disk. etcd should start even without a log. */
+/**
+ * Opens the etcd log for appending, rotating it first if it is too large. Returns undefined on failure, for example on
+ * a full disk, because etcd should start even without a log.
+ */
 async function openLog(path: string): Promise<FileHandle | undefined> {
   try {
     const size = await stat(path).then(

@@ -16,14 +16,14 @@ export type SupervisedChild =
       readonly kind: 'running';
       readonly marker: string;
       readonly identity: ProcessIdentity;
-      /** ISO 8601. */
+      /** The process start time in ISO 8601 format. */
       readonly startedAt: string;
     };
 
 export interface SupervisionRecord {
   readonly schema: 1;
   readonly unit?: EtcdUnit;
-  /** True from a start until the next stop: etcd should be running, including after an agent restart. */
+  /** Whether etcd should be running. Set by `start`, cleared by `stop`, and preserved across agent restarts. */
   readonly wanted: boolean;
   readonly child: SupervisedChild;
 }

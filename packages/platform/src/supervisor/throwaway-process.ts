@@ -1,11 +1,14 @@
-/** A throwaway etcd on a host without systemd. */
+/** Runs a temporary etcd as a child process, for hosts without systemd. */
 import { spawn } from 'node:child_process';
 import { open } from 'node:fs/promises';
 import type { Owner } from '../files/files.js';
 import { plainEnvironment } from '../host/run-program.js';
 import type { Throwaway, ThrowawayUnit } from '../services/throwaway.js';
 
-/** Runs $1 until stdin is closed, then removes $2. The kernel closes stdin when the parent dies, even by SIGKILL. */
+/**
+ * A shell script that runs etcd ($1) until stdin closes, then removes its directory ($2). This cleans up even if the
+ * parent is killed with SIGKILL, because the kernel then closes the pipe.
+ */
 const script = `exec 3<&0
 "$1" 3<&- & etcd=$!
 { read -r line <&3; kill -9 $etcd; } & watcher=$!

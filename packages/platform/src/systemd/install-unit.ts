@@ -16,7 +16,10 @@ export interface UnitInstallTarget {
   readonly systemctl: Systemctl;
 }
 
-/** Throws a ServiceError on failure. If the unit is masked, the error includes the command to unmask it. */
+/**
+ * Writes the unit files and reloads systemd if necessary. Throws a ServiceError on failure. If the unit is masked, the
+ * error includes the command to unmask it.
+ */
 export async function installUnit(
   unit: EtcdUnit,
   { name, unitDirectory, files, systemctl }: UnitInstallTarget,

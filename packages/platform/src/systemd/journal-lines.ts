@@ -14,7 +14,7 @@ export interface JournalEntry {
   readonly way: 'systemd' | 'sent' | 'output';
 }
 
-/** Returns the entries in arrival order. */
+/** Parses `journalctl -o json` output into entries, in the order that journald received them. */
 export function readJournal(journal: string): readonly JournalEntry[] {
   return journal
     .split('\n')
@@ -37,7 +37,7 @@ export function orderByRun(entries: readonly JournalEntry[]): readonly JournalEn
   return [...runs.values()].flatMap((run) => {
     const of = (way: JournalEntry['way']) => run.filter((entry) => entry.way === way);
     const said = of('systemd');
-    // If the beginning of the run is missing from the input, there is no start message to put first.
+    // Put systemd's start message first, unless the input begins partway through the run and does not include it.
     const starts = run[0]?.way === 'systemd' ? said.slice(0, 1) : [];
     return [...starts, ...of('sent'), ...of('output'), ...said.slice(starts.length)];
   });
@@ -62,7 +62,7 @@ function parse(line: string): Readonly<Record<string, unknown>> {
   }
 }
 
-/** journalctl prints a non-UTF-8 message as an array of bytes. */
+/** Decodes a journal message. journalctl prints a message that is not valid UTF-8 as an array of bytes. */
 function textOf(message: unknown): string {
   if (typeof message === 'string') return message;
   return Array.isArray(message) ? Buffer.from(message as number[]).toString('utf8') : '';

@@ -4,9 +4,9 @@
  */
 import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../host/run-program.js';
 
-/** systemd-notify waits up to five seconds for systemd to process the message. */
+/** Timeout for systemd-notify, which itself waits up to five seconds for systemd to process the message. */
 const notifyTimeoutMs = 10_000;
-/** Fits in one or two lines of `systemctl status`. */
+/** Maximum length of a notification value, so that it fits on one or two lines of `systemctl status`. */
 const valueCharactersMax = 300;
 
 export interface NotifySettings {

@@ -45,7 +45,10 @@ export interface SystemdOptions {
 export interface SystemdServiceManager extends ServiceManager {
   readonly kind: 'systemd';
   readUnit(): Promise<UnitReading>;
-  /** Prevents any start, including by a package installation. Fails if a local unit file with this name exists. */
+  /**
+   * Masks the unit so that nothing can start it, not even a package installation. Fails if a local unit file with this
+   * name exists.
+   */
   mask(): Promise<void>;
   unmask(): Promise<void>;
 }
@@ -64,7 +67,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     | { readonly state: ServiceState; readonly atMs: number; readonly process: ProcessIdentity }
     | undefined;
 
-  /** Counts actions, so that an observation that overlaps with one is not cached. */
+  /** The number of actions performed on the unit. If it changes during `observe`, the result is not cached. */
   let acts = 0;
 
   function forgetObservation(): void {
@@ -81,14 +84,17 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     if (typeof shown === 'string') {
       return { kind: 'unknown', why: shown };
     }
-    // hrtime reads CLOCK_MONOTONIC, which systemd uses for its timestamps. The Clock port has a different origin.
+    // Use hrtime rather than `clock`, because it reads CLOCK_MONOTONIC, the clock behind systemd's timestamps.
     const state = stateFromProperties(shown, clock.now(), Number(process.hrtime.bigint() / 1_000_000n));
     const looked = state.kind === 'active' ? await processIdentity(state.pid) : undefined;
     if (looked?.kind === 'running' && acts === before) observed = { state, atMs, process: looked.identity };
     return state;
   }
 
-  /** One systemctl call, including systemd's share, uses as much CPU as an idle agent otherwise uses in a second. */
+  /**
+   * Returns the cached state if it is recent and the same etcd process is still running. Caching matters because one
+   * systemctl call uses as much CPU as an idle agent does in a second.
+   */
   async function observeCached(): Promise<ServiceState> {
     const atMs = clock.monotonicMs();
     if (
@@ -102,8 +108,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function enable(): Promise<void> {
-    // Skip this if possible. Enabling makes systemd reload all units, which takes seconds on a busy host. The decision
-    // being executed would become stale in that time, and so would every retry.
+    // Do nothing if the unit is already enabled. Enabling reloads all units, which on a busy host takes so long that
+    // the agent's decision to start etcd would expire on every attempt.
     const shown = await systemctl.show(['UnitFileState']);
     if (typeof shown !== 'string' && shown.get('UnitFileState') === 'enabled') return;
     await act('enable', ['enable', '--no-ask-password', name], reloadTimeoutMs);
@@ -111,7 +117,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
 
   async function disable(): Promise<void> {
     await act('disable', ['disable', '--no-ask-password', name], reloadTimeoutMs);
-    // systemctl skips masked units, and the leftover symlinks would start the unit once it is unmasked.
+    // `systemctl disable` skips masked units, so remove the symlinks here. Otherwise the unit would still be enabled
+    // once it is unmasked.
     const shown = await systemctl.show(['LoadState']);
     if (typeof shown === 'string') throw new ServiceError('disable', shown, true);
     if (shown.get('LoadState') === 'masked') await removeWants();
@@ -124,7 +131,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function start(): Promise<void> {
-    // This also resets the start limit counter. It fails for a unit that has never run, so the result is ignored.
+    // Clear any failed state and the start limit counter. Ignore the result, because this fails if the unit has never
+    // run.
     await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
     await act('start', ['start', '--no-block', '--no-ask-password', name]);
   }

@@ -1,12 +1,12 @@
 /**
- * The checks in start-condition.ts as shell scripts for systemd. Unit conditions are not enough: they cannot verify a
- * WAL, and systemd 254 and later skip them on automatic restarts. The scripts need a POSIX shell and coreutils.
- * unit-file.ts defines when they run.
+ * Implements the checks in start-condition.ts as shell scripts for systemd. Unit conditions are not enough, because
+ * they cannot verify a WAL and systemd 254 and later skip them on automatic restarts. The scripts need a POSIX shell
+ * and coreutils. unit-file.ts defines when they run.
  *
  * Paths are double-quoted, so the caller must reject characters that are special inside double quotes.
  */
 
-/** The script succeeds if a write-ahead log or a first-start permit exists. */
+/** Builds a script that succeeds if a write-ahead log or the first-start permit file exists. */
 export function walOrPermitScript({
   walDir,
   firstStartPermitFile,
@@ -25,8 +25,8 @@ interface RecordedStart {
 }
 
 /**
- * The script writes the record that started-with.ts reads. On failure, it removes the previous record, which would be
- * stale.
+ * Builds a script that records the configuration that etcd starts with (see started-with.ts). If that fails, the script
+ * removes the previous record, which would be stale.
  */
 export function recordStartScript({
   startedWithFile,
@@ -51,8 +51,8 @@ interface VerifiedDisk {
 }
 
 /**
- * The script succeeds if the disk verification file exists and the data matches its optional WAL mark (line 2; see
- * wal-mark.ts) and checksum (line 3). Hashing a full segment takes about 0.1 s, and etcd is about to read it anyway.
+ * Builds a script that succeeds if the disk verification file exists and the WAL matches any mark and checksum in it
+ * (see wal-mark.ts). The check is cheap: hashing a full segment takes about 0.1 s, and etcd reads it next anyway.
  */
 export function diskVerifiedScript({ diskVerifiedFile, dataDir, walDir }: VerifiedDisk): string {
   return [

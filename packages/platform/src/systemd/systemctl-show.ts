@@ -79,7 +79,7 @@ export function stateFromProperties(
     case 'activating':
       return value('SubState').startsWith('auto-restart')
         ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow: exitsInARow }
-        : // Without a PID, the timestamp refers to the previous process.
+        : // Omit the start time if there is no PID yet, because it would belong to the previous process.
           { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}) };
     case 'deactivating':
       return { kind: 'deactivating', ...withPid };
@@ -92,7 +92,7 @@ export function stateFromProperties(
         enabled: enabled(value('UnitFileState')),
       };
     case 'inactive': {
-      // ConditionResult is also "no" before the first start attempt. The timestamp distinguishes the two cases.
+      // Check the timestamp too, because ConditionResult is also "no" if the conditions have never been evaluated.
       const refused =
         (value('ConditionResult') === 'no' && Number(value('ConditionTimestampMonotonic')) > 0) ||
         value('Result') === 'exec-condition';
@@ -113,7 +113,7 @@ export function stateFromProperties(
   }
 }
 
-/** States such as `static` and `generated` do not indicate whether the unit starts at boot. */
+/** Whether the unit starts at boot. Returns `unknown` for inconclusive states such as `static` and `generated`. */
 function enabled(unitFileState: string): 'yes' | 'no' | 'unknown' {
   switch (unitFileState) {
     case 'enabled':
@@ -132,7 +132,7 @@ function startedAt(microseconds: number, now: Date, monotonicMsAtNow: number): {
     : {};
 }
 
-/** ExecMainCode is waitid's si_code: 1 exited, 2 killed, 3 killed with a core dump. */
+/** Decodes how the main process exited. ExecMainCode is 1 for a normal exit, 2 for a signal and 3 for a core dump. */
 function lastExit(shown: ShownProperties): ExitCause {
   const status = Number(shown.get('ExecMainStatus'));
   switch (shown.get('ExecMainCode')) {

@@ -8,7 +8,7 @@ import { parseShow, type ShownProperties } from './systemctl-show.js';
 import { journalBytesMax } from './unit-journal.js';
 
 export const callTimeoutMs = 10_000;
-/** daemon-reload runs every generator, which can take a long time on slow hosts. */
+/** Timeout for calls that reload systemd. A reload runs every generator, which can take a long time on slow hosts. */
 export const reloadTimeoutMs = 60_000;
 
 export type CallProgram = (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
@@ -19,7 +19,7 @@ export class Systemctl {
     readonly call: CallProgram,
   ) {}
 
-  /** Throws a ServiceError if systemctl fails. `operation` is the verb used in the error message. */
+  /** Runs a systemctl command and throws a ServiceError if it fails. `operation` is the verb for the error message. */
   async act(operation: string, args: readonly string[], timeoutMs = callTimeoutMs): Promise<void> {
     const result = await this.call(args, timeoutMs);
     if (result.kind === 'exited' && result.code === 0) return;

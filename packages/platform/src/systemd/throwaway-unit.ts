@@ -1,6 +1,7 @@
 /**
- * A throwaway etcd with the limits and the sandbox of etcd.service. It gets a unit file under /run rather than a transient unit, because
- * systemd-run rejects settings that an old systemd ignores in a file. Loading a new unit file needs no daemon-reload.
+ * Runs a temporary etcd with the resource limits and sandbox of etcd.service. It uses a unit file under /run rather
+ * than a transient unit, because systemd-run rejects unsupported settings that are merely ignored in a file. A new unit
+ * file can be loaded without a daemon-reload.
  */
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -14,22 +15,25 @@ import { openFilesMax, path, quoted } from './unit-file.js';
 import { readUnit } from './unit-reading.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
-/** systemd stops the unit after this long, in case the agent has died and does not return. */
+/** Maximum lifetime of the temporary unit, so that systemd stops it even if the agent has died. */
 const lifetimeSeconds = 120;
 const stopAgainMs = 200;
 
-/** Identity, limits and sandbox. Commands, dependencies and managed directories are left out, because they act on the real member. */
+/**
+ * Matches the settings to copy from etcd.service: the user, resource limits and sandbox. Commands, dependencies and
+ * managed directories are excluded because they would affect the real member.
+ */
 const inherited =
   /^(User|Group|SupplementaryGroups|Environment|UMask|NoNewPrivileges|LockPersonality|KeyringMode|ProcSubset|TasksMax|CapabilityBoundingSet|AmbientCapabilities|(Limit|Memory|Protect|Private|Restrict|SystemCall)\w+|(ReadOnly|Inaccessible|NoExec|Exec)Paths)\s*=/;
 
 type RealUnit = Pick<EtcdUnit, 'user' | 'dataDir'>;
 
-/** The unit has a private /var/tmp, which systemd removes with it. */
+/** Starts a temporary etcd in its own unit. The unit has a private /var/tmp, which systemd removes when it stops. */
 export async function startThrowawayUnit(unit: ThrowawayUnit, real: RealUnit): Promise<Throwaway> {
   const service = `${unit.name}.service`;
   const text = renderThrowawayUnit(unit, real.user, await realUnitTexts(real), Object.keys(process.env));
   await files.writeAtomic(unitFileOf(unit.name), text, { mode: 0o644, volatile: true });
-  // Starting a oneshot unit blocks until its process exits.
+  // For a oneshot unit, `systemctl start` blocks until the process exits, so this promise tracks etcd's exit.
   const exited = callSystemctl(['start', '--no-ask-password', service], lifetimeSeconds * 1000).then(
     (result) => describeResult('systemctl start', result),
   );
@@ -40,20 +44,23 @@ export async function startThrowawayUnit(unit: ThrowawayUnit, real: RealUnit): P
       return typeof shown === 'string' ? undefined : Number(shown.get('MainPID'));
     },
     async stop() {
-      // The stop request can overtake the start request.
+      // Keep stopping the unit until it exits, because a stop request can reach systemd before the start request does.
       do await removeThrowawayUnit(unit.name);
       while ((await Promise.race([exited, sleep(stopAgainMs)])) === undefined);
     },
   };
 }
 
-/** Idempotent. */
+/** Stops the temporary unit and removes its unit file. Safe to call more than once. */
 export async function removeThrowawayUnit(name: string): Promise<void> {
   await callSystemctl(['stop', '--no-ask-password', `${name}.service`], reloadTimeoutMs);
   await files.remove(unitFileOf(name));
 }
 
-/** @param managerVariables the names of the variables that systemd gives to every service */
+/**
+ * Renders the unit file for a temporary etcd.
+ * @param managerVariables the names of the environment variables that systemd passes to every service
+ */
 export function renderThrowawayUnit(
   unit: ThrowawayUnit,
   user: string | undefined,
@@ -69,7 +76,7 @@ export function renderThrowawayUnit(
     )
     .map((line) => line.trim())
     .filter((line) => inherited.test(line));
-  // etcd settings from outside the environment file may name real paths and addresses.
+  // Unset any inherited ETCD_ variables, because they may refer to the real member's paths and addresses.
   const mentioned = [...settings, ...managerVariables].join(' ').match(/\bETCD_\w+/g) ?? [];
   const foreign = mentioned.filter((name) => unit.environment[name] === undefined);
   return [
@@ -95,7 +102,10 @@ export function renderThrowawayUnit(
   ].join('\n');
 }
 
-/** The files of etcd.service in systemd's order. The sandbox is rendered, because it is not installed before a bootstrap. */
+/**
+ * Returns the contents of etcd.service and its drop-ins, in the order that systemd applies them. The sandbox drop-in is
+ * generated rather than read, because it is not installed until bootstrap.
+ */
 async function realUnitTexts(real: RealUnit): Promise<string[]> {
   const unit = await readUnit(new Systemctl('etcd.service', callSystemctl));
   if (unit.kind === 'unknown') throw new ServiceError('rehearse', unit.why, true);
@@ -103,12 +113,12 @@ async function realUnitTexts(real: RealUnit): Promise<string[]> {
   const fragment = unit.kind === 'loaded' ? [unit.fragmentPath] : [];
   const before = dropIns.filter((file) => basename(file) < sandboxFileName);
   const after = dropIns.filter((file) => basename(file) > sandboxFileName);
-  // systemd lists a deleted drop-in until the next reload.
+  // Treat an unreadable file as empty, because systemd keeps listing a deleted drop-in until the next reload.
   const read = (file: string) => files.readText(file).catch(() => '');
   return Promise.all([...fragment.map(read), ...before.map(read), renderSandbox(real), ...after.map(read)]);
 }
 
-/** systemd does not list the drop-ins of a unit that the bootstrap has yet to create. */
+/** Lists the drop-ins for etcd.service from disk, because systemd does not report them until the unit exists. */
 async function pendingDropIns(): Promise<string[]> {
   const directory = '/etc/systemd/system/etcd.service.d';
   const names = await files.list(directory).catch(() => []);

@@ -10,25 +10,25 @@ import { parseShow } from './systemctl-show.js';
 
 const callTimeoutMs = 15_000;
 const pollMs = 250;
-/** systemd enforces the program's timeout. After this additional time, systemd itself is considered unresponsive. */
+/** How long to keep waiting after the program's timeout, which systemd enforces, before giving up on systemd. */
 const graceMs = 120_000;
 const tailCharsMax = 1_500;
 
 export interface TransientUnit {
-  /** `etcd-agent-…`, without a suffix. */
+  /** The unit name, which starts with `etcd-agent-` and has no `.service` suffix. */
   readonly name: string;
   /** An absolute program path and its arguments. Must not include input from the network. */
   readonly argv: readonly [string, ...string[]];
   readonly environment?: Readonly<Record<string, string>>;
   /** systemd terminates the program after this long. */
   readonly timeoutMs: number;
-  /** Receives stdout and stderr. Each run overwrites it. */
+  /** The file that receives stdout and stderr. Each run overwrites it. */
   readonly outputFile: string;
 }
 
 export type TransientResult =
   | { readonly kind: 'succeeded' }
-  /** `tail` is the last part of the output. `mayRun` is true if the program may still be running. */
+  /** The run failed. `tail` is the end of the output, and `mayRun` is true if the program may still be running. */
   | { readonly kind: 'failed'; readonly why: string; readonly tail: string; readonly mayRun: boolean };
 
 export interface TransientUnits {
@@ -55,7 +55,7 @@ export function transientUnits({
   async function run(unit: TransientUnit): Promise<TransientResult> {
     const service = `${unit.name}.service`;
     const before = await look(service);
-    // The state is unknown and the unit may still be running, so do not stop it.
+    // If the unit's state cannot be read, fail without stopping it, because the program may still be running.
     if (before === undefined)
       return {
         kind: 'failed',
@@ -110,7 +110,7 @@ export function transientUnits({
     }
   }
 
-  /** Returns undefined if systemd does not respond. */
+  /** Reads the unit's state properties. Returns undefined if systemd does not respond. */
   async function look(service: string): Promise<ReadonlyMap<string, string> | undefined> {
     const properties = 'ActiveState,Job,Result,ExecMainCode,ExecMainStatus';
     const result = await systemctl(['show', '--no-pager', '-p', properties, service], callTimeoutMs);

@@ -13,9 +13,12 @@ export const unitFileHead =
 
 export const openFilesMax = 65_536;
 const startLimitSeconds = 60;
-/** Manual starts count toward the limit. A start by the agent resets the counter. */
+/**
+ * Maximum number of starts within `startLimitSeconds`. Manual starts count too, but a start by the agent resets the
+ * counter.
+ */
 const startLimitBurst = 3;
-/** Cleared so that inherited hooks, root directories or unset variables cannot prevent etcd from starting. */
+/** Settings that the drop-in clears, because values inherited from other unit files could prevent etcd from starting. */
 const resetSettings = [
   ...['ExecCondition', 'ExecStartPre', 'ExecStartPost', 'ExecReload', 'ExecStop', 'ExecStopPost'],
   ...[
@@ -26,16 +29,17 @@ const resetSettings = [
     'RestartForceExitStatus',
   ],
 ] as const;
-/** These paths exist on both Debian and Red Hat systems. */
+/** Programs that the unit runs. These paths exist on both Debian and Red Hat systems. */
 const removeProgram = '/bin/rm';
 const shell = '/bin/sh';
 /** SERVICE_RESULT values that indicate a failure rather than a requested stop (systemd.exec(5)). */
 const failures = 'signal|exit-code|core-dump|oom-kill|watchdog';
 
 /**
- * Renders the drop-in. It clears the flags and conditions of the distribution's unit (unit-sandbox.ts clears the
- * variables). etcd 3.4 and later reject a setting given as both a flag and a variable, and an inherited triggering
- * condition could let etcd start on an empty data directory. Throws a ServiceError for an unsafe path or name.
+ * Renders the drop-in for etcd.service. It clears the flags from the distribution's unit, because etcd 3.4 and later
+ * reject a setting given as both a flag and a variable. It also clears inherited conditions, which could let etcd start
+ * on an empty data directory. Inherited variables are cleared in unit-sandbox.ts. Throws a ServiceError for an unsafe
+ * path or name.
  */
 export function renderDropIn(unit: EtcdUnit): string {
   return [
@@ -68,8 +72,8 @@ export function renderDropIn(unit: EtcdUnit): string {
     '# Variables in the environment file override those set with Environment= in other drop-ins.',
     'EnvironmentFile=',
     `EnvironmentFile=${path('environmentFile', unit.environmentFile)}`,
-    // The base unit may specify a missing directory, which would fail the start. etcd does not write to its working
-    // directory.
+    // Override the working directory, because the base unit may name one that does not exist, which would prevent the
+    // start. The default of / is safe because etcd never writes there.
     `WorkingDirectory=${path('workingDirectory', unit.workingDirectory ?? '/')}`,
     ...optional('User', unit.user, account),
     // An empty value selects the user's primary group instead of the group in the distribution's unit.
@@ -89,9 +93,9 @@ export function renderDropIn(unit: EtcdUnit): string {
 }
 
 /**
- * systemd rechecks unit conditions on automatic restarts only up to version 253, and supports ExecCondition from 243. A
- * failed check leaves the unit "inactive" with result "exec-condition" and no automatic restart. The disk verification
- * check comes last, because removing the agent package deletes it.
+ * Renders the ExecCondition checks (systemd 243 and later). They repeat the unit conditions, which systemd 254 and
+ * later skip on automatic restarts. If a check fails, the unit becomes "inactive" with result "exec-condition" and is
+ * not restarted. The disk verification check must come last, because uninstalling the agent package deletes it.
  */
 function startChecks(unit: EtcdUnit): string[] {
   const walDir = plainPath('walDir', walDirectory(unit));
@@ -136,8 +140,8 @@ function run(script: string): string {
 }
 
 /**
- * This is a regular condition, so it must always hold. In contrast, systemd requires only one of the triggering
- * conditions (`|`).
+ * Renders the condition that the disk verification file exists. It has no `|` prefix, so it must always hold, whereas
+ * only one of the `|` conditions has to.
  */
 function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
   return diskVerifiedFile === undefined
@@ -149,9 +153,9 @@ function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
 }
 
 /**
- * Invalidates the disk verification when etcd stops, unless etcd crashed and the disk is unchanged, in which case
- * systemd restarts it immediately. The disk is checked here too for systemd versions without ExecCondition. Versions
- * before 232 do not report how etcd exited, so the agent handles the restart.
+ * Renders the hook that deletes the disk verification file when etcd stops. The file is kept if etcd crashed and its
+ * data is intact, so that systemd can restart it immediately. The hook checks the data itself, because older systemd
+ * versions lack ExecCondition. Before version 232, the hook cannot detect a crash, so the agent restarts etcd instead.
  */
 function endVerificationAtStop(unit: EtcdUnit): string[] {
   if (unit.diskVerifiedFile === undefined) return [];

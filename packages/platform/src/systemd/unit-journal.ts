@@ -12,13 +12,16 @@ import { type JournalEntry, orderByRun, readJournal } from './journal-lines.js';
 export type Journalctl = (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
 
 const callTimeoutMs = 10_000;
-/** A repair decision needs three consecutive crashes. Also allow for one run in progress and one refused start. */
+/**
+ * Number of runs to read: the three consecutive crashes that a repair requires, plus the current run and one refused
+ * start.
+ */
 const runsMax = 5;
-/** systemd logs about eight lines of its own per run. */
+/** How many of systemd's own messages about the unit to read. It logs about eight per run. */
 const systemdLines = 80;
-/** Per-run limit: enough for 1,000 goroutine stacks of about 15 lines each. */
+/** Maximum number of lines to read per run, enough for 1,000 goroutine stacks of about 15 lines each. */
 const runLines = 20_000;
-/** Enough for `runLines` entries of about 500 bytes each. journald allows 48 KiB per line, but such lines are rare. */
+/** Output limit for journalctl, enough for `runLines` entries of about 500 bytes each. Much longer lines are rare. */
 export const journalBytesMax = 32 * 1024 * 1024;
 
 export class UnitJournal {
@@ -64,7 +67,7 @@ function textOf(entries: readonly JournalEntry[], bytesMax: number): string {
   return textTail(Buffer.from(text), bytesMax);
 }
 
-/** Without --all, journalctl omits long fields. */
+/** Output options for journalctl. `--all` keeps it from omitting long fields. */
 const format = [
   ...['-o', 'json', '--all', '--no-pager', '--quiet'],
   '--output-fields=MESSAGE,INVOCATION_ID,_SYSTEMD_INVOCATION_ID,_TRANSPORT,_PID',

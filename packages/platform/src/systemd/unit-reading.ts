@@ -1,7 +1,7 @@
 /** Reads a unit's configuration from systemd for the preflight checks. */
 import type { Systemctl } from './systemctl.js';
 
-/** The loaded unit, which shows what the distribution would pass to etcd. Values are in `systemctl show` format. */
+/** A unit's configuration as loaded by systemd, with values in `systemctl show` format. */
 export type UnitReading =
   | { readonly kind: 'missing' }
   | { readonly kind: 'masked' }
@@ -12,13 +12,13 @@ export type UnitReading =
       readonly type: string;
       readonly user: string;
       readonly group: string;
-      /** `{ path=… ; argv[]=… ; … }` */
+      /** The start command, in the form `{ path=… ; argv[]=… ; … }`. */
       readonly execStart: string;
-      /** `A=1 B=2` */
+      /** The environment variables, in the form `A=1 B=2`. */
       readonly environment: string;
-      /** `/etc/etcd/etcd.conf (ignore_errors=yes)`, one per line. */
+      /** The environment files, one per line, such as `/etc/etcd/etcd.conf (ignore_errors=yes)`. */
       readonly environmentFiles: string;
-      /** `enabled`, `disabled`, `static` … */
+      /** The unit's enablement state, such as `enabled`, `disabled` or `static`. */
       readonly unitFileState: string;
     }
   | { readonly kind: 'unknown'; readonly why: string };
@@ -36,7 +36,7 @@ const readingProperties = [
   'UnitFileState',
 ] as const;
 
-/** Reports systemd errors as `unknown` instead of throwing. */
+/** Reads the unit's configuration from systemd. Returns `unknown` instead of throwing if that fails. */
 export async function readUnit(systemctl: Systemctl): Promise<UnitReading> {
   const shown = await systemctl.show(readingProperties);
   if (typeof shown === 'string') {

@@ -52,8 +52,8 @@ export function runChildProgram(body: string, args: readonly string[] = []): Chi
 let sources: string | undefined;
 
 /**
- * Call from `afterAll` in every test file that runs child programs. The hook cannot be registered here, because this
- * module is loaded only once per test process.
+ * Deletes the transpiled sources. Every test file that runs child programs must call this from `afterAll`. The hook
+ * cannot be registered here, because this module is loaded only once per test process.
  */
 export function removeTranspiledSources(): void {
   if (sources === undefined) return;

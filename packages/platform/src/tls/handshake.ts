@@ -1,10 +1,13 @@
-/** Real TLS handshakes, to learn whether a certificate chain is accepted. Each function returns the reason for a rejection, or undefined. */
+/**
+ * Tests certificate chains with real TLS handshakes. Each function returns the reason why a chain was rejected, or
+ * undefined if it was accepted.
+ */
 import { once } from 'node:events';
 import { get } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, type Server, type TLSSocket } from 'node:tls';
 
-/** PEM. `cert` is the leaf, followed by its chain. */
+/** A certificate and its private key in PEM format. `cert` contains the leaf certificate followed by its chain. */
 export interface TlsIdentity {
   readonly cert: string;
   readonly key: string;
@@ -12,12 +15,15 @@ export interface TlsIdentity {
 
 export type TlsRole = 'server' | 'client';
 
-/** The default of curl and Python on current distributions. Node 20 alone would accept weaker keys. */
+/** Use OpenSSL security level 2, as curl and Python do on current distributions. Node 20's default allows weaker keys. */
 const ciphers = 'DEFAULT:@SECLEVEL=2';
 const handshakeMsMax = 30_000;
 const anyName = { checkServerIdentity: () => undefined };
 
-/** Presents the chain in this role, over loopback, to OpenSSL with only `ca` trusted. */
+/**
+ * Tests the chain as a server or client certificate in a loopback TLS handshake that trusts only `ca`. Returns
+ * OpenSSL's reason if the chain is rejected.
+ */
 export async function opensslRejection(
   { cert, key }: TlsIdentity,
   role: TlsRole,
@@ -57,7 +63,10 @@ export async function opensslRejection(
   }
 }
 
-/** Sends a request over a new connection, because a TLS 1.3 server rejects a client certificate only after the handshake. Ignores host names. */
+/**
+ * Tests mutual TLS with a server, ignoring host names, and returns the reason if it fails. Sends a full request,
+ * because a TLS 1.3 server rejects a client certificate only after the handshake.
+ */
 export function requestRejection(
   url: string,
   { cert, key }: TlsIdentity,

@@ -1,4 +1,7 @@
-/** A temporary TLS server that presents several chains in turn to a client that keeps reconnecting. */
+/**
+ * A temporary TLS server for testing which certificate chains a client accepts. It presents the next chain each time
+ * the client reconnects.
+ */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
@@ -6,12 +9,12 @@ import type { TlsIdentity } from './handshake.js';
 
 export interface Presentation {
   readonly port: number;
-  /** For each chain, whether the client accepted it. Stays pending until the client has judged all of them. */
+  /** Whether the client accepted each chain. Resolves once every chain has been either accepted or rejected. */
   readonly accepted: Promise<boolean[]>;
   close(): void;
 }
 
-/** Rejects if it cannot listen on `address`. */
+/** Starts a TLS server that cycles through `identities`, one per connection. Rejects if it cannot listen on `address`. */
 export async function presentChains(
   address: string,
   identities: readonly TlsIdentity[],
@@ -24,7 +27,7 @@ export async function presentChains(
           socket.destroy();
           resolve(true);
         });
-        // A timeout or a connection reset is inconclusive.
+        // Count only a TLS alert as a rejection. A timeout or a connection reset says nothing about the certificate.
         server.on('tlsClientError', ({ message }) => /alert/i.test(message) && resolve(false));
       }),
   );

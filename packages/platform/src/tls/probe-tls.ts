@@ -1,17 +1,20 @@
-/** A bare TLS handshake that explains a failed connection. It sends no application data. */
+/** Diagnoses a failed connection by performing a TLS handshake without sending any application data. */
 import { connect } from 'node:tls';
 
-/** The peer has just answered, so it responds within a few round trips. */
+/** Probe timeout. It can be short because the probe runs only against a server that has just responded. */
 const probeMsMax = 1_000;
 
 interface Handshake {
   /** The server's certificate as PEM, whether or not it is trusted. */
   readonly certificate: string | undefined;
-  /** Why either side rejected the other. Undefined for network errors. */
+  /** The reason why the client or server rejected the other's certificate. Undefined after a network error. */
   readonly error: string | undefined;
 }
 
-/** With TLS 1.3, a server rejects a client after the handshake. A client that is already writing may see a reset instead of the alert. */
+/**
+ * Performs a TLS handshake and waits briefly for a rejection, which a TLS 1.3 server sends only after the handshake. No
+ * data is written, because that could cause a connection reset that hides the server's alert.
+ */
 export function probeTls(
   host: string,
   port: number,
@@ -40,7 +43,7 @@ export function probeTls(
       finish(code?.startsWith('ERR_SSL_') && code.includes('ALERT') ? (reason ?? code) : undefined),
     );
     socket.on('data', () => finish());
-    // etcd checks its revocation list after the handshake, and disconnects without an alert.
+    // A disconnect without an alert suggests a revoked certificate, because etcd checks its CRL after the handshake.
     socket.on('end', () =>
       finish(
         certificate && 'the connection was closed after the handshake; the client certificate may be revoked',

@@ -1,4 +1,7 @@
-/** Peer identity on a link. It always comes from the certificate's SAN URI, never from a message. */
+/**
+ * Identifies the other end of a connection. The identity always comes from its certificate's SAN URI, never from a
+ * message.
+ */
 import * as z from 'zod';
 
 /** The roles that a certificate issued by the agent CA can carry. */
@@ -39,8 +42,8 @@ export function identityUri({ cluster, role, name }: Identity): string {
  * choose between identities.
  */
 export function identityOf(uris: readonly string[]): Identity | undefined {
-  // Schemes are case-insensitive (RFC 3986 section 3.1), so any casing counts as a duplicate, but only lowercase is
-  // accepted.
+  // Match the scheme case-insensitively (RFC 3986 section 3.1) to find all identity URIs. The check below then requires
+  // exactly one, with a lowercase scheme.
   const ours = uris.filter((uri) => uri.toLowerCase().startsWith(scheme));
   const [only, ...rest] = ours;
   if (only === undefined || rest.length > 0 || !only.startsWith(scheme)) return undefined;

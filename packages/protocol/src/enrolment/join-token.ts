@@ -15,9 +15,9 @@ export const joinTokenSchema = z.strictObject({
   node: nameSchema,
   /** SHA-256 of the agent CA certificate (DER) in lowercase hex. The joining agent pins this value. */
   agentCaSha256: z.string().regex(/^[0-9a-f]{64}$/),
-  /** 128 random bits, base64url. */
+  /** The shared secret: 128 random bits, encoded as base64url. */
   secret: z.string().regex(/^[A-Za-z0-9_-]{22}$/),
-  /** ISO 8601, UTC. */
+  /** When the token expires, as an ISO 8601 timestamp in UTC. */
   expiresAt: z.iso.datetime(),
 });
 export type JoinToken = z.infer<typeof joinTokenSchema>;
@@ -60,7 +60,8 @@ function jsonIn(body: string): unknown {
   }
 }
 
-// This checksum is not a security measure. Without it, a typo would show up during enrolment as a wrong CA or secret.
+// Computes the token's checksum. It is not a security measure; it only catches typos, which would otherwise be reported
+// as a wrong CA or secret during enrolment.
 function checkOf(body: string): string {
   return createHash('sha256').update(body).digest('hex').slice(0, 8);
 }

@@ -7,7 +7,7 @@ import { createHmac, hkdfSync, timingSafeEqual } from 'node:crypto';
 
 /** The label that each side uses to export keying material from its TLS socket. */
 export const exporterLabel = 'EXPORTER-etcd-agent-enrolment-v1';
-/** Bytes of exported keying material. */
+/** The number of bytes of keying material to export from the TLS connection. */
 export const exporterBytes = 32;
 
 const info = 'etcd-agent enrolment v1';
@@ -18,8 +18,8 @@ export interface ProofContext {
 }
 
 /**
- * K = HKDF-SHA256(secret, salt = this connection's exported keying material). `secret` is base64url, as in the token.
- * Throws a RangeError if either input has the wrong length.
+ * Derives the enrolment key from the token's base64url secret with HKDF-SHA256, using the TLS connection's exported
+ * keying material as the salt. Throws a RangeError if either input has the wrong length.
  */
 export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
   const secretBytes = Buffer.from(secret, 'base64url');
@@ -28,14 +28,17 @@ export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', secretBytes, exporter, info, 32));
 }
 
-/** Sent first. Proves that the coordinator knows the secret, and binds the cluster, the node and the agent CA. */
+/**
+ * Computes the coordinator's proof that it knows the secret, which is sent before the agent's. The proof also
+ * authenticates the cluster name, the node name and the agent CA.
+ */
 export function coordinatorProof(key: Uint8Array, context: ProofContext, agentCaSha256: string): string {
   return hmac(key, ['coordinator', context.cluster, context.node, agentCaSha256]);
 }
 
 /**
- * Sent in response. Proves that the agent knows the secret, and binds the public key in its CSR (hex SHA-256 of the
- * SPKI).
+ * Computes the agent's proof that it knows the secret, which is sent in reply to the coordinator's. The proof also
+ * authenticates the public key in the agent's CSR (given as the hex SHA-256 of the SPKI).
  */
 export function agentProof(key: Uint8Array, context: ProofContext, publicKeySha256: string): string {
   return hmac(key, ['agent', context.cluster, context.node, publicKeySha256]);
@@ -48,7 +51,7 @@ export function proofsEqual(left: string, right: string): boolean {
   return a.length === 32 && b.length === 32 && timingSafeEqual(a, b);
 }
 
-// Length-prefix each part so that the encoding is unambiguous.
+// Computes an HMAC over the parts. Each part is prefixed with its length so that the encoding is unambiguous.
 function hmac(key: Uint8Array, parts: readonly string[]): string {
   const mac = createHmac('sha256', key);
   for (const part of parts) {

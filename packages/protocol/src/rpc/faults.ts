@@ -4,7 +4,7 @@
  */
 import { limits } from './limits.js';
 
-/** JSON-RPC error codes: the standard five, then ours. */
+/** JSON-RPC error codes: the five standard codes, followed by our own. */
 export const faultCodes = {
   malformed: -32700,
   invalidRequest: -32600,

@@ -1,30 +1,33 @@
-/** All link limits. Each one has its unit in its name and its rationale in a comment. */
+/** Size, time and concurrency limits for connections to an agent. */
 export const limits = {
-  /** One WebSocket message. A full spec of seven nodes with PEM chains is under 64 KiB; this leaves room for event pages. */
+  /**
+   * Maximum size of a WebSocket message. A seven-node spec with PEM chains is under 64 KiB, but a page of events can be
+   * much larger.
+   */
   frameBytesMax: 4 * 1024 * 1024,
-  /** A TLS handshake and HTTP upgrade on a busy 1-core host take well under a second. */
+  /** Timeout for the TLS handshake and HTTP upgrade, which take well under a second even on a busy single-core host. */
   handshakeMsMax: 10_000,
   /** Lifetime of an enrolment connection, which serves a single attempt. */
   enrolmentMsMax: 30_000,
   /** Delay before rejecting an enrolment, to slow down brute-force attempts. */
   enrolmentRefusalDelayMs: 1_000,
   /**
-   * Enough for one cluster's coordinators and peers, plus a few stuck sockets. Each connection costs the agent about
-   * 100 KiB.
+   * Maximum number of open connections, each of which uses about 100 KiB of memory. This is enough for a cluster's
+   * coordinators and agents, plus a few stuck sockets.
    */
   connectionsMax: 64,
-  /** Concurrent requests per connection. */
+  /** Maximum number of concurrent requests per connection. */
   requestsInFlightMax: 32,
   /**
-   * The connection is dropped if its send queue exceeds this size, because the peer is not reading. Twice the frame
-   * limit, so that a single frame never closes a link.
+   * Maximum size of the send queue. Above it, the peer is assumed to have stopped reading and is disconnected. The
+   * limit is twice the maximum frame size, so a single frame can never exceed it.
    */
   bufferedBytesMax: 8 * 1024 * 1024,
   /** Ping interval. The connection is closed after two missed pongs. */
   pingMs: 15_000,
   /** Default request timeout. Long enough for network probes and the fsync measurement. */
   requestMsDefault: 20_000,
-  /** A typical CSR is about 2 KiB with RSA 4096. */
+  /** Maximum size of a PEM value in a message. A typical RSA 4096 CSR is about 2 KiB. */
   requestPemBytesMax: 16 * 1024,
   /** Maximum length of an error message on the wire. */
   messageCharsMax: 4_000,
@@ -34,7 +37,7 @@ export const limits = {
 export const closeCodes = {
   normal: 1000,
   goingAway: 1001,
-  /** Not JSON, or not a JSON-RPC 2.0 message. */
+  /** The frame was not a valid JSON-RPC 2.0 message. */
   malformed: 4400,
   /** The certificate does not grant a role on this link. */
   unauthenticated: 4401,

@@ -18,7 +18,7 @@ export function defineMethods<T extends MethodTable>(table: T): T {
 export type Params<T extends MethodTable, M extends keyof T> = z.infer<T[M]['params']>;
 export type ResultOf<T extends MethodTable, M extends keyof T> = z.infer<T[M]['result']>;
 
-/** One handler per method: a method without a handler does not compile. */
+/** The handlers for a method table. A missing handler is a compile error. */
 export type Handlers<T extends MethodTable, Context> = {
   readonly [M in keyof T]: (params: Params<T, M>, context: Context) => Promise<ResultOf<T, M>>;
 };

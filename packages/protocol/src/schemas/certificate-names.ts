@@ -1,6 +1,9 @@
 /** The names under which an agent reports the CAs that it trusts. They are identifiers on the wire and must not change. */
 
-/** `loaded`: the running etcd still uses it, although the file has changed. `previous`: still trusted during a rotation. */
+/**
+ * Why a certificate is still in use. A `previous` CA remains trusted during a rotation. A `loaded` CA has been replaced
+ * on disk, but the running etcd still uses it.
+ */
 export type CertificateUse = 'current' | 'previous' | 'loaded';
 
 const uses = {
@@ -18,7 +21,7 @@ const uses = {
 
 export type TrustedCaName = keyof typeof uses;
 
-/** Certificates other than CAs are always current. */
+/** Looks up how a reported certificate is used. Certificates other than CAs are always `current`. */
 export function certificateUse(name: string): CertificateUse {
   return Object.hasOwn(uses, name) ? uses[name as TrustedCaName] : 'current';
 }

@@ -20,7 +20,7 @@ export const reportedMemberSchema = z.strictObject({
 });
 export type ReportedMember = z.infer<typeof reportedMemberSchema>;
 
-/** The status reported by the local etcd. Only `healthy` requires quorum. */
+/** The status reported by the local etcd. All fields are available without quorum, but `healthy` is then false. */
 const runningEtcd = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('notRunning') }),
   z.strictObject({ kind: z.literal('silent'), why: z.string().max(1_000) }),
@@ -64,8 +64,8 @@ const database = z.discriminatedUnion('kind', [
     consistentIndex: uint64Schema,
     members: z.array(reportedMemberSchema).max(membersMax),
     /**
-     * If `log`, these are the members and roles that raft will start with. If absent, they come from the database,
-     * which may list a voter as a learner or include removed members.
+     * The source of `members`. `log` means the raft log, which gives the membership that etcd will start with. If
+     * omitted, the source is the database, which may list a voter as a learner or include removed members.
      */
     membersFrom: z.literal('log').optional(),
   }),
@@ -104,11 +104,11 @@ export const diskReportSchema = z.strictObject({
       }),
     )
     .max(quarantinesMax),
-  /** The highest raft position that this agent observed for each member at least 10 seconds ago. */
+  /** The highest raft position that this agent has seen for each member, ignoring the last 10 seconds. */
   remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
   /**
-   * This member's log up to `index` contains every write acknowledged before `at`, the start of a successful
-   * linearizable read by this node's clock. Null if no such read was observed.
+   * The last successful linearizable read on this member, or null if none was observed. It proves that the log up to
+   * `index` contains every write acknowledged before `at`, the time when the read began by this node's clock.
    */
   served: z.strictObject({ memberId: hexIdSchema, at: instantSchema, index: uint64Schema }).nullable(),
   paused: z.boolean(),

@@ -6,10 +6,13 @@ import * as z from 'zod';
 import { sha256Schema } from './ids.js';
 import { etcdProgramSchema } from './preflight.js';
 
-/** An upstream etcd archive is about 20 MB, and an uncompressed binary about 30 MB. */
+/** Maximum size of an etcd upload. An upstream archive is about 20 MB, and an uncompressed binary about 30 MB. */
 export const etcdFileBytesMax = 512 * 1024 * 1024;
 
-/** Commands are never sent over the wire. The agent has a fixed command for each package manager. */
+/**
+ * The package manager and packages that can install etcd on this host, if any. The install command itself is built into
+ * the agent and is never sent over the wire.
+ */
 const packageChoiceSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('available'),
@@ -26,7 +29,7 @@ export type InstalledFile = z.infer<typeof installedFileSchema>;
 
 const installationSchema = z.strictObject({
   etcd: etcdProgramSchema,
-  /** Null unless the agent installed this etcd from a file. */
+  /** The file that this etcd was installed from, or null if the agent did not install it from a file. */
   installed: installedFileSchema.nullable(),
   /** The install directory for uploaded versions. Null if agent.yaml pins an etcd binary, which is never replaced. */
   directory: z.string().nullable(),
@@ -39,7 +42,7 @@ const installationSchema = z.strictObject({
   unfinished: z.boolean(),
 });
 
-/** The earliest agents send `installPackage` as `package`. */
+/** A host's etcd installation. Also accepts `package`, the name that the earliest agents use for `installPackage`. */
 export const etcdInstallationSchema = z.preprocess((sent) => {
   if (typeof sent !== 'object' || sent === null || !('package' in sent)) return sent;
   const { package: installPackage, ...rest } = sent;

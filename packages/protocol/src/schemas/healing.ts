@@ -9,25 +9,25 @@ import { hexIdSchema, instantSchema, uint64Schema } from './ids.js';
 const ms = (least: number, most: number) => z.int().min(least).max(most);
 const day = 24 * 60 * 60 * 1000;
 
-/** Operators can override these defaults under `healing:` in the topology file. */
+/** Settings for automatic repairs. Operators can override the defaults under `healing:` in the topology file. */
 export const healingPolicySchema = z.strictObject({
   /** In `watch` mode, the agent observes, plans and explains, but takes no action. */
   mode: z.enum(['heal', 'watch']).default('heal'),
-  /** A newly started agent has no history, so it observes for this long before starting a repair. */
+  /** How long a newly started agent must observe the cluster before it may begin a repair. */
   watchMs: ms(0, day).default(5_000),
   /**
-   * How long a fault must persist before a repair. A single observation could catch a file system that is still being
-   * mounted.
+   * How long a fault must persist before it is repaired. The delay rules out transient states, such as a file system
+   * that is still being mounted.
    */
   evidenceMs: ms(0, day).default(1_000),
   /**
-   * How long a running etcd may be unresponsive. For comparison, a slow fsync takes 1 s, and ten elections with the
-   * runbook's settings take 25 s.
+   * How long a running etcd may be unresponsive before it is considered hung. For comparison, a slow fsync takes 1 s,
+   * and the election timeout in the topology template is 2.5 s.
    */
   hangMs: ms(1_000, day).default(10_000),
-  /** An etcd that started less than this ago may still be replaying its log or catching up. */
+  /** Minimum uptime before etcd can be considered hung. Until then, it may still be replaying its log or catching up. */
   hangUptimeMs: ms(0, day).default(60_000),
-  /** Delay before the agent starts a manually stopped etcd. The operator usually restarts it first. */
+  /** Delay before the agent starts a manually stopped etcd, which gives the operator time to restart it. */
   stoppedMs: ms(0, day).default(60_000),
   /** Delay before a manually removed member rejoins, because the operator may be about to add it back. */
   removedMs: ms(0, day).default(60_000),
@@ -37,15 +37,15 @@ export const healingPolicySchema = z.strictObject({
   replaceMs: ms(1_000, day).default(10_000),
   /** A repair counts as flapping if the member fails again within this time. */
   holdMs: ms(0, day).default(10 * 60_000),
-  /** Per-node limit. Needing more repairs in a day indicates a problem that repairs cannot fix. */
+  /** Maximum number of repairs per node per day. Needing more indicates a problem that repairs cannot fix. */
   repairsPerDayMax: z.int().min(1).max(100).default(3),
   /** A joining member that receives no data for this long is removed and added again. */
   joinStallMs: ms(1_000, day).default(5 * 60_000),
-  /** Retention period for quarantined data. The newest quarantine is never removed. */
+  /** How long quarantined data directories are kept. The newest one is never removed. */
   quarantineMs: ms(0, 365 * day).default(7 * day),
   /**
-   * Total size limit for a node's quarantines, excluding the newest. Defaults to twice etcd's recommended maximum
-   * database size.
+   * Total size limit for a node's quarantined data directories, excluding the newest. Defaults to twice etcd's
+   * recommended maximum database size.
    */
   quarantineBytesMax: z
     .int()
@@ -59,7 +59,7 @@ const reachabilitySchema = z.strictObject({
   node: nameSchema,
   agent: z.enum(['up', 'silent', 'unknown']),
   agentForMs: z.int().min(0),
-  /** `unhealthy` means that etcd responds but linearizable reads fail. */
+  /** The state of the other node's etcd. `unhealthy` means that it responds but linearizable reads fail. */
   etcd: z.enum(['healthy', 'unhealthy', 'silent', 'unknown']),
   etcdForMs: z.int().min(0),
 });
@@ -72,7 +72,7 @@ export type Position = z.infer<typeof positionSchema>;
 /** The result of `peer.view`: an agent's view of itself and its peers. */
 export const peerViewSchema = z.strictObject({
   node: nameSchema,
-  /** Until a spec is applied, the generation is 0 and the IDs are null. */
+  /** The generation of the agent's spec. Until a spec is applied, this is 0 and the IDs below are null. */
   generation: z.int().min(0),
   bootstrapId: z.uuid().nullable(),
   clusterId: hexIdSchema.nullable(),
@@ -82,13 +82,16 @@ export const peerViewSchema = z.strictObject({
   /** The state of the agent's local etcd. */
   etcd: z.enum(['healthy', 'unhealthy', 'starting', 'down', 'unknown']),
   etcdForMs: z.int().min(0),
-  /** `rejoin` means that a repair is needed but is waiting. `repairing` means that a repair is in progress. */
+  /**
+   * The agent's repair status: `rejoin` if a repair is needed but has not started, or `repairing` if one is in
+   * progress.
+   */
   intent: z.enum(['none', 'rejoin', 'repairing']),
   paused: z.boolean(),
   /** Age of the agent's newest verified scheduled snapshot. Null if there is none, and omitted if not yet known. */
   snapshotAgeMs: z.int().min(0).nullable().optional(),
   sights: z.array(reachabilitySchema).max(9),
-  /** The highest raft position that this agent observed for each member at least 10 seconds ago. */
+  /** The highest raft position that this agent has seen for each member, ignoring the last 10 seconds. */
   remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
 });
 export type PeerView = z.infer<typeof peerViewSchema>;
@@ -99,17 +102,20 @@ export type PeerView = z.infer<typeof peerViewSchema>;
  */
 export const comparedBytesMax = 1024 ** 3;
 
-/** etcd indexes its whole database before it serves. This allows for a disk that reads 10 MB/s. */
+/** Startup time to allow per byte of database, because etcd reads all of it before serving. Assumes a 10 MB/s disk. */
 export const loadMsPerByte = 1 / 10_000;
 
 /** The values on which a decision was based. */
 const evidenceSchema = z.record(z.string().max(40), z.union([z.string().max(500), z.number(), z.boolean()]));
 export type Evidence = z.infer<typeof evidenceSchema>;
 
-/** The reason a rule is waiting, with supporting values. */
+/** The reason why a healing rule cannot act yet, with the supporting evidence. */
 export const waitingSchema = z.strictObject({
   rule: z.string(),
-  /** A name from `waitCauses`; newer agents may send others. Omitted if the rule name already identifies the cause. */
+  /**
+   * The cause of the wait: one of `waitCauses`, or an unknown name from a newer agent. Omitted if the rule name already
+   * identifies the cause.
+   */
   cause: z.string().max(60).optional(),
   reason: z.string(),
   evidence: evidenceSchema.optional(),
@@ -152,7 +158,7 @@ const repairViewSchema = z.strictObject({
 });
 export type RepairView = z.infer<typeof repairViewSchema>;
 
-/** The current result of one guard. */
+/** The current result of one safety check. */
 export const guardViewSchema = z.strictObject({ guard: z.string(), ok: z.boolean(), reason: z.string() });
 export type GuardView = z.infer<typeof guardViewSchema>;
 

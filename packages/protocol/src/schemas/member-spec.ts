@@ -49,7 +49,7 @@ export const etcdSettingsSchema = z.strictObject({
   electionTimeout: z.int().min(50).max(50_000),
   quotaBackendBytes: z.int().min(0).optional(),
   autoCompactionMode: z.enum(['periodic', 'revision']).optional(),
-  /** Revisions, hours or a Go duration: `1000`, `1`, `1h30m`. */
+  /** How much history to keep: a revision count (`1000`), a number of hours (`1`) or a Go duration (`1h30m`). */
   autoCompactionRetention: z
     .string()
     .regex(/^\d[0-9a-z.]{0,31}$/, 'must be a retention value such as 1000 or 1h30m')
@@ -60,21 +60,24 @@ export const etcdSettingsSchema = z.strictObject({
 });
 
 export const memberSpecSchema = z.strictObject({
-  /** Incremented with every change that the coordinator makes. */
+  /** The spec's version number, which the coordinator increments with every change. */
   generation: z.int().min(1),
   node: nameSchema,
   cluster: z.strictObject({
     name: nameSchema,
-    /** Unique to each bootstrap. `--reset` generates a new ID. */
+    /** A unique ID for the bootstrap that created this cluster. `--reset` generates a new one. */
     bootstrapId: z.uuid(),
-    /** etcd's initialClusterToken: random for every bootstrap. */
+    /** etcd's initial cluster token, generated randomly for each bootstrap. */
     token: z.string().regex(/^[A-Za-z0-9._-]{8,128}$/),
     /** The cluster ID, derived from the token and the peer URLs. */
     clusterId: hexIdSchema,
-    /** This cluster's identities before each restore, newest first. Only data from these clusters may be quarantined. */
+    /**
+     * The IDs that this cluster had before each restore, newest first. An operation may quarantine only data with one
+     * of these IDs.
+     */
     previous: z.array(previousClusterSchema).min(1).max(previousClustersMax).optional(),
   }),
-  /** This node's member ID, also derived from the token and the peer URLs. */
+  /** This node's member ID, derived from the cluster token and its peer URLs. */
   memberId: hexIdSchema,
   etcd: etcdSettingsSchema,
   initialCluster: z
@@ -105,7 +108,7 @@ export const memberSpecSchema = z.strictObject({
   unwanted: z.array(nameSchema).max(9).default([]),
   /** For a reinstalled host, the ID of the member that it replaces, whose data was lost in the reinstallation. */
   replaces: hexIdSchema.optional(),
-  /** The operation in progress. The agent runs only this operation's steps until a newer generation clears the field. */
+  /** The restore or undo operation in progress. The agent runs only its steps until a newer spec clears this field. */
   hold: operationSchema.optional(),
 });
 export type MemberSpec = z.infer<typeof memberSpecSchema>;

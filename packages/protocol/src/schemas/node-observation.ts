@@ -84,7 +84,7 @@ const certificateViewSchema = z.strictObject({
   sha256: sha256Schema,
   /** SHA-256 of the next CA certificate in the chain, if any. */
   follower: sha256Schema.optional(),
-  /** Older agents omit this field. */
+  /** The start of the certificate's validity period. Older agents omit this field. */
   notBefore: instantSchema.optional(),
   notAfter: instantSchema,
 });
@@ -103,13 +103,13 @@ export type FilesView = z.infer<typeof filesViewSchema>;
 
 /**
  * Changes that take effect at the next etcd restart: settings (by variable name), trusted CAs and the binary. Omitted
- * if etcd is not running or has no start record.
+ * if etcd is not running or its startup configuration was not recorded.
  */
 const pendingRestartSchema = z.strictObject({
   settings: z.array(z.string().max(100)).max(200),
   trust: z.boolean(),
   program: z.boolean(),
-  /** The version of the pending binary. */
+  /** The etcd version that will run after the restart. */
   etcd: z.string().max(100).optional(),
 });
 export type PendingRestart = z.infer<typeof pendingRestartSchema>;

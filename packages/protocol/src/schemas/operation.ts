@@ -11,12 +11,18 @@ import { dataDirSchema } from './node-observation.js';
 /** A previous incarnation of this cluster. An operation may quarantine only data from such a cluster. */
 export const previousClusterSchema = z.strictObject({ bootstrapId: z.uuid(), clusterId: hexIdSchema });
 export type PreviousCluster = z.infer<typeof previousClusterSchema>;
-/** If a node misses more restores than this, its data is treated as foreign. */
+/**
+ * Number of previous cluster IDs to remember. If a node misses more restores than this, its data is treated as
+ * belonging to another cluster.
+ */
 export const previousClustersMax = 8;
 
-/** Well above etcd's recommended maximum database size of 8 GiB. */
+/** Maximum snapshot size, well above etcd's recommended database limit of 8 GiB. */
 const snapshotBytesMax = 64 * 1024 ** 3;
-/** Revisions are 63-bit integers. A restore normally bumps the revision to one billion above the highest known value. */
+/**
+ * Maximum amount that a restore may add to the revision, which must stay within 63 bits. A restore normally sets the
+ * revision to one billion above the highest known value.
+ */
 export const bumpRevisionMax = 1_000_000_000_000_000;
 
 const operationBase = {
@@ -27,7 +33,10 @@ const operationBase = {
   nodes: z.array(nameSchema).min(1).max(9),
 };
 
-/** Contains the inputs for every step, so that agents and the coordinator can resume after a crash without other state. */
+/**
+ * A restore or undo operation. It contains the inputs for every step, so the agents and the coordinator need no other
+ * state to resume it after a crash.
+ */
 export const operationSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('restore'),
@@ -42,7 +51,7 @@ export const operationSchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('undo'),
     ...operationBase,
-    /** The operation whose quarantined data is restored. */
+    /** The ID of the operation to undo. The data that it quarantined is moved back into place. */
     of: z.uuid(),
   }),
 ]);
@@ -65,8 +74,8 @@ export const operationViewSchema = z.strictObject({
     })
     .nullable(),
   /**
-   * If this node has an unfinished repair, the bootstrap ID of the affected cluster. The data being replaced must not
-   * be used to vote.
+   * The bootstrap ID of the cluster in which this node has an unfinished repair, or null. The node must not vote in
+   * that cluster using the data that the repair was replacing.
    */
   repairOf: z.uuid().nullable(),
   /** Whether the data directory is still on the file system that last held the data. */

@@ -8,7 +8,7 @@ import { pathSchema } from './path.js';
 const endpointSchema = z.strictObject({ host: z.string().min(1).max(255), port: portSchema });
 export type EndpointAddress = z.infer<typeof endpointSchema>;
 
-/** The state of a listen port. `playgroundEtcdProcess` means that our own etcd is using it, as when resuming a bootstrap. */
+/** The state of a listen port. `ownEtcd` means that our own etcd is using it, for example when a bootstrap is resumed. */
 const portStateSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('listening') }),
   z.strictObject({ kind: z.literal('ownEtcd') }),
@@ -32,7 +32,7 @@ export const preflightFactsSchema = z.strictObject({
   service: z.strictObject({
     manager: z.enum(['systemd', 'process']),
     state: serviceStateSchema,
-    /** How the existing unit configures etcd, which our drop-in must override or may conflict with. */
+    /** How the existing unit configures etcd. This determines whether our drop-in can override it without conflicts. */
     unit: z.strictObject({
       style: z.enum(['none', 'environment', 'flags', 'configFile', 'ours', 'unknown']),
       detail: z.string(),
@@ -63,7 +63,7 @@ export const preflightFactsSchema = z.strictObject({
       next: z.string().optional(),
     }),
   ]),
-  /** Older agents omit this field. */
+  /** The host's memory and swap usage. Older agents omit this field. */
   memory: z
     .strictObject({ totalBytes: z.number(), availableBytes: z.number(), swapUsedBytes: z.number() })
     .optional(),

@@ -2,16 +2,16 @@
 import * as z from 'zod';
 import { etcdSettingsSchema } from './member-spec.js';
 
-/** Omits the version, because the agent renders the settings for the binary that it runs. */
+/** The etcd settings to test. The version is omitted, because the agent uses the version of the binary that it runs. */
 export const rehearsedSettingsSchema = etcdSettingsSchema.omit({ version: true });
 export type RehearsedSettings = z.infer<typeof rehearsedSettingsSchema>;
 
 export const hostCheckSchema = z.strictObject({
-  /** One sentence per URL that etcd could not listen on. */
+  /** An error message for each URL that etcd would be unable to listen on. */
   problems: z.array(z.string()),
-  /** The peer URL is new, and a temporary listener answers probes there. */
+  /** True if the peer URL has changed and the agent has opened a temporary listener on it for other nodes to probe. */
   awaitsProbe: z.boolean(),
-  /** The size that etcd compares with its quota. Null without a readable database. */
+  /** The database size that counts toward etcd's quota. Null if there is no readable database. */
   databaseBytes: z.number().nullable(),
 });
 export type HostCheck = z.infer<typeof hostCheckSchema>;
@@ -19,7 +19,7 @@ export type HostCheck = z.infer<typeof hostCheckSchema>;
 export const rehearsalResultSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('served') }),
   z.strictObject({ kind: z.literal('failed'), problems: z.array(z.string()) }),
-  /** The host cannot run a throwaway etcd, whatever the settings. */
+  /** The rehearsal was skipped because the host cannot run a temporary etcd with any settings. */
   z.strictObject({ kind: z.literal('skipped'), why: z.string() }),
 ]);
 export type RehearsalResult = z.infer<typeof rehearsalResultSchema>;

@@ -1,10 +1,13 @@
-/** Revoked certificates are identified by serial number, the only field that etcd compares. */
+/** Schemas for revocation lists. Certificates are identified by serial number, the only field that etcd compares. */
 import * as z from 'zod';
 
-/** Lower-case hex without leading zero bytes. RFC 5280 allows 20 bytes, which some CAs exceed. */
+/**
+ * A certificate serial number in lowercase hex, without leading zero bytes. Up to 64 bytes are accepted, because some
+ * CAs exceed the RFC 5280 limit of 20.
+ */
 export const serialSchema = z.string().regex(/^(00|(?!00)([0-9a-f]{2}){1,64})$/);
 
-/** etcd parses the whole list for each connection. This many entries take less than 2 MiB. */
+/** Maximum number of entries in a revocation list. etcd parses the list for every connection, so it is kept under 2 MiB. */
 const serialsMax = 20_000;
 const serials = z.array(serialSchema).max(serialsMax);
 

@@ -15,13 +15,13 @@ export const snapshotPolicySchema = z.strictObject({
     .max(365 * day),
   /** The number of verified scheduled snapshots that each node retains. */
   keep: z.int().min(1).max(100).default(8),
-  /** Older snapshots are pruned, except for each node's newest verified snapshot. */
+  /** Snapshots older than this are pruned, except for each node's newest verified snapshot. */
   maxAgeMs: z
     .int()
     .min(60_000)
     .max(3650 * day)
     .default(30 * day),
-  /** Defaults to `snapshots` in the agent's state directory. */
+  /** The directory to store snapshots in. Defaults to `snapshots` in the agent's state directory. */
   dir: pathSchema.optional(),
   /** Disk space that must remain free after allowing for the snapshot and its test restore. */
   minFreeBytes: z

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { instantSchema, sha256Schema, uint64Schema } from './ids.js';
 import { snapshotPolicySchema } from './snapshot-policy.js';
 
-/** Well above etcd's recommended maximum database size of 8 GiB. */
+/** Maximum snapshot size, well above etcd's recommended database limit of 8 GiB. */
 export const snapshotBytesMax = 64 * 1024 ** 3;
 
 /** A snapshot's contents, as read from a throwaway etcd during a test restore. */
@@ -12,11 +12,11 @@ export const snapshotContentSchema = z.strictObject({
   /** The number of keys at that revision. */
   keys: z.int().min(0),
   /**
-   * etcd's hash of all keys and revisions. It matches any member with the same minor version, revision and compact
-   * revision.
+   * etcd's hash of all keys and revisions. It can be compared with the hash from any member that has the same minor
+   * version, revision and compact revision.
    */
   hash: z.int().min(0),
-  /** "-1" if the data has never been compacted. */
+  /** The revision of the last compaction, or "-1" if the data has never been compacted. */
   compactRevision: z.string().regex(/^-?\d{1,20}$/),
   dbSizeBytes: z.int().min(0),
   /** The etcd minor version used for the test restore. */
@@ -42,7 +42,7 @@ export const storedSnapshotSchema = z.strictObject({
   origin: z.enum(['scheduled', 'received']),
   /** The status of the embedded checksum. It is `none` for a copy of a member's `db` file, which has no checksum. */
   seal: z.enum(['right', 'none']),
-  /** Null until a test restore has succeeded on this host. */
+  /** The time and result of the test restore. Null until one has succeeded on this host. */
   verified: z.strictObject({ at: instantSchema, content: snapshotContentSchema }).nullable(),
 });
 export type StoredSnapshot = z.infer<typeof storedSnapshotSchema>;

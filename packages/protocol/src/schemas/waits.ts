@@ -1,9 +1,10 @@
 /**
- * Names for every reason that healing can wait. A name is a rule (`startEtcd`), plus a cause if the rule has several
- * (`startEtcd/masked`). The compiler requires advice for each name in coordinator/src/base/advice/waits.ts.
+ * Identifiers for the reasons why automatic healing may be waiting. Each consists of a rule name (`startEtcd`), plus a
+ * cause if the rule has several (`startEtcd/masked`). Every identifier needs advice in
+ * coordinator/src/base/advice/waits.ts, which the compiler enforces.
  */
 
-/** The rules that can report a wait, as shown by `coordinator events`. */
+/** The healing rules that can report that they are waiting, under the names shown by `coordinator events`. */
 export const waitRules = [
   'fence',
   'operation',
@@ -39,9 +40,12 @@ export const waitRules = [
 ] as const;
 export type WaitRule = (typeof waitRules)[number];
 
-/** Causes that need a different operator response than the rule's other wait reasons. */
+/**
+ * Specific reasons why a healing rule may be waiting. A reason is listed only if it needs its own advice for the
+ * operator.
+ */
 export const waitCauses = [
-  // Repair guard names.
+  // Safety checks that can block a repair.
   'mode',
   'notPaused',
   'wanted',
@@ -72,7 +76,7 @@ export const waitCauses = [
   'askingOthers',
   'versionSkipped',
   'startsFail',
-  // etcd crashes that are not caused by its data.
+  // Causes of etcd crashes other than corrupt data.
   'diskFails',
   'diskFull',
   'diskReadOnly',
