@@ -23,7 +23,7 @@ export async function requireOperationSpec<K extends ClusterOperation['kind']>(
   throw new Fault(
     'refused',
     `operation ${operation} is not active on this node: ${known} is in progress`,
-    'coordinator status shows the operation in progress and the command to resume it',
+    'coordinator status shows any operation in progress and the command to resume it',
   );
 }
 

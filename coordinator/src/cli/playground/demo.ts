@@ -161,7 +161,7 @@ async function summary(
   const { nodeAddresses } = cluster;
   const { nodeAddress, memberBefore, memberId, healMs, story } = repair;
   const { acknowledged, refused, longestStallMs } = written;
-  const missing = await progress.phase(`Read every acknowledged write through ${nodeAddress.name}`, () =>
+  const missing = await progress.phase(`Read back all acknowledged writes from ${nodeAddress.name}`, () =>
     findMissingWrites(acknowledged, nodeAddress, credentials),
   );
   const seen = await viewCluster(nodeAddresses, credentials);

@@ -80,7 +80,7 @@ export function certificateCommands(): void {
 
 export function accessCommands(): void {
   const auth = commandGroup('auth', 'show, enable and disable etcd authentication');
-  command(auth, 'status', 'show authentication status, users, and applications that lack access').action(() =>
+  command(auth, 'status', 'show the authentication status, the users, and any applications that lack access').action(() =>
     runCommand(async () => (await import('../commands/auth.js')).authStatus(await context())),
   );
   for (const [name, summary] of [

@@ -39,7 +39,7 @@ export function undoChange(
     },
     outline({ nodes, steps, losses, goesBack }, { cluster, record, of }) {
       const { name } = cluster.topology;
-      const question = `${goesBack ? stopWatchersFirst : ''}This undoes the restore: ${name} returns to its previous data.`;
+      const question = `${goesBack ? stopWatchersFirst : ''}This undoes the restore: ${name} will revert to the data it had before the restore.`;
       const before = { clusterId: record.clusterId, generation: record.generation, losses, undoes: of };
       return { nodes, steps, before, resume: restoreCommand, confirmation: { question, name } };
     },

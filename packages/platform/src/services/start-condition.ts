@@ -73,7 +73,7 @@ export async function startCondition(
       ? { kind: 'met', because: 'wal' }
       : {
           kind: 'unmet',
-          why: `the write-ahead log in ${walDir} was replaced, truncated or damaged since etcd last ran`,
+          why: `the write-ahead log in ${walDir} has been replaced, truncated or damaged since etcd last ran`,
         };
   }
   if ((await files.stat(unit.firstStartPermitFile)).kind === 'file') {
