@@ -4,8 +4,9 @@ import { tellFailed } from './test-results.mjs';
 
 it('a failure is told with the command that runs only that test, whatever its name', () => {
   const name = "group (one) it's 1 + 1 = $2? [a|b] \\d";
-  const [first, command] = tellFailed('a/b.test.ts', name, 'first line\nsecond').split('\n');
+  const [first, second, command] = tellFailed('a/b.test.ts', name, 'first line\nsecond').split('\n');
   expect(first).toBe(`failed: a/b.test.ts, ${name}: first line`);
+  expect(second).toBe('    second');
   const words = command.replace('  again: npm test -- ', '');
   const given = execFileSync('/bin/sh', ['-c', `printf '%s\\n' ${words}`], { encoding: 'utf8' })
     .trim()

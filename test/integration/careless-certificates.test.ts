@@ -1,6 +1,7 @@
 /** Fixed seeds of the certificate modes of the careless operator test. */
 import { afterAll, expect, test } from 'vitest';
 import { askedOr } from '../support/index.js';
+import { sampled } from '../support/thorough.js';
 import { HierarchyRunner } from '../worlds/careless/certificates/run-hierarchies.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
@@ -8,10 +9,13 @@ const runner = new HierarchyRunner();
 afterAll(() => runner.close());
 
 // Three ordinary hierarchies, a serverAuth-only root and a SHA-1 signature.
-test.each([3, 12, 15, 34, 85])('CA hierarchy %i works for all clients or is refused', async (seed) => {
-  const { failure } = await runner.run(seed, askedOr(versionOfSeed(2)));
-  if (failure !== undefined) expect.fail(failure);
-});
+test.each(sampled([3, 12, 15, 34, 85], 2))(
+  'CA hierarchy %i works for all clients or is refused',
+  async (seed) => {
+    const { failure } = await runner.run(seed, askedOr(versionOfSeed(2)));
+    if (failure !== undefined) expect.fail(failure);
+  },
+);
 
 test('random certificate commands lock no client out', { timeout: 900_000 }, async () => {
   const { failure } = await runSeed({

@@ -10,7 +10,6 @@ import { type Ca, createSigner, openssl } from '../worlds/careless/certificates/
 import { Operator } from '../worlds/careless/certificates/operator.js';
 import { Site } from '../worlds/careless/site.js';
 
-const slow = { timeout: 600_000 };
 const rotateCa = (...more: string[]) => ['certs', 'rotate-ca', '--yes', ...more];
 
 async function setUp() {
@@ -37,142 +36,126 @@ function signerOf(root: Ca) {
   return { cert: join(root.dir, 'cert.pem'), signer: [createSigner(root, 'serverAuth,clientAuth')] };
 }
 
-test(
-  'a chain that only Go rejects stops the bootstrap, and later unusable CAs change nothing',
-  slow,
-  async () => {
-    const { cluster, operator, company, expectRefused } = await setUp();
-    const { root } = await company(1);
-    const etcdCa = signerOf(root);
-    // OpenSSL does not parse this extension during a handshake.
-    appendFileSync(join(root.dir, 'leaf'), 'authorityInfoAccess = DER:05:00\n');
-    expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
-    expectEnd(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
+test('a chain that only Go rejects stops the bootstrap, and later unusable CAs change nothing', async () => {
+  const { cluster, operator, company, expectRefused } = await setUp();
+  const { root } = await company(1);
+  const etcdCa = signerOf(root);
+  // OpenSSL does not parse this extension during a handshake.
+  appendFileSync(join(root.dir, 'leaf'), 'authorityInfoAccess = DER:05:00\n');
+  expect(await operator.bootstrap(1, { etcdCa })).toBe('bootstrap');
+  expectEnd(await cluster.bootstrap(), 6, 'x509: invalid authority info access', 'apply -f');
 
-    const first = await company(2, 'exact pathlen');
-    expectEnd(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
-    expectEnd(await cluster.bootstrap(), 0);
+  const first = await company(2, 'exact pathlen');
+  expectEnd(await operator.site.run(operator.nameCas({ etcdCa: first.setting })), 0);
+  expectEnd(await cluster.bootstrap(), 0);
+  await operator.inspector.settle();
+  await operator.issue('app');
+
+  await operator.must(operator.nameCas({}));
+  await expectRefused(rotateCa(), /path length constraint of 1/);
+  for (const [trait, reason] of [
+    ['serverAuth only', /clientAuth/],
+    ['SHA-1', /SHA-?1/i],
+  ] as const) {
+    const { setting } = await company(1, trait, 0, first.root);
+    const apply = operator.nameCas({ etcdCa: setting });
+    await expectRefused((await operator.attempt(apply)) ? ['certs', 'renew', '--due'] : apply, reason);
+  }
+  await operator.issue('app');
+});
+
+test('a rotation can be aborted at every stage, and a resumed one changes nothing before its prompt', async () => {
+  const { site, cluster, operator, company, expectRefused } = await setUp();
+  await operator.mustBootstrap(1);
+  const key = () => readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8');
+  const previousKey = key();
+  await operator.must(
+    operator.nameCas({ etcdCa: (await company(2, 'signer without its certificate')).setting }),
+  );
+  await expectRefused(rotateCa(), /Level 1 CA/);
+
+  await operator.must(operator.nameCas({ etcdCa: (await company(2)).setting }));
+  for (const step of ['Install the agent', 'Install the etcd', 'Restart ']) {
+    const running = site.start(rotateCa());
+    running.onLine((line) => {
+      if (line.startsWith(step)) running.kill('SIGKILL');
+    });
+    expect((await running.ended).signal).toBe('SIGKILL');
     await operator.inspector.settle();
-    await operator.issue('app');
-
-    await operator.must(operator.nameCas({}));
-    await expectRefused(rotateCa(), /path length constraint of 1/);
-    for (const [trait, reason] of [
-      ['serverAuth only', /clientAuth/],
-      ['SHA-1', /SHA-?1/i],
-    ] as const) {
-      const { setting } = await company(1, trait, 0, first.root);
-      const apply = operator.nameCas({ etcdCa: setting });
-      await expectRefused((await operator.attempt(apply)) ? ['certs', 'renew', '--due'] : apply, reason);
-    }
-    await operator.issue('app');
-  },
-);
-
-test(
-  'a rotation can be aborted at every stage, and a resumed one changes nothing before its prompt',
-  slow,
-  async () => {
-    const { site, cluster, operator, company, expectRefused } = await setUp();
-    await operator.mustBootstrap(1);
-    const key = () => readFileSync(join(cluster.stateDir, 'ca', 'etcd-root-ca-key.pem'), 'utf8');
-    const previousKey = key();
-    await operator.must(
-      operator.nameCas({ etcdCa: (await company(2, 'signer without its certificate')).setting }),
-    );
-    await expectRefused(rotateCa(), /Level 1 CA/);
-
-    await operator.must(operator.nameCas({ etcdCa: (await company(2)).setting }));
-    for (const step of ['Install the agent', 'Install the etcd', 'Restart ']) {
-      const running = site.start(rotateCa());
-      running.onLine((line) => {
-        if (line.startsWith(step)) running.kill('SIGKILL');
-      });
-      expect((await running.ended).signal).toBe('SIGKILL');
-      await operator.inspector.settle();
-      if (step === 'Install the agent') await expectRefused(['certs', 'rotate-ca'], /--yes/);
-      await operator.must(rotateCa('--abort'));
-      expect([key(), operator.stage]).toEqual([previousKey, undefined]);
-    }
-
-    // A node that joins during the overlap has never had certificates from the previous CAs.
-    await operator.must(rotateCa());
-    await operator.issue('updated');
-    const unlisted = await operator.clients.copyOperator();
-    const topology = site.inForce();
-    expectEnd(
-      await site.run([
-        ...site.write({ ...topology, nodes: [...topology.nodes, ...site.takeSpares(2)] }),
-        '--yes',
-      ]),
-      0,
-    );
-    await cluster.giveTokens(['etcd1', 'etcd2']);
-    await cluster.startAgents(cluster.nodes.slice(1, 3));
-    expectEnd(await cluster.bootstrap(), 0);
-    await operator.inspector.settle();
+    if (step === 'Install the agent') await expectRefused(['certs', 'rotate-ca'], /--yes/);
     await operator.must(rotateCa('--abort'));
-    await operator.must(['restart', '--pending', '--yes']);
-    expect(key()).toBe(previousKey);
-    operator.clients.release(operator.clients.valid.slice(1));
-    await operator.must(['certs', 'revoke', 'updated', '--yes']);
-    operator.clients.barred.push(unlisted);
-    await operator.clients.expectBarred();
-    await operator.expectHealthy();
-  },
-);
+    expect([key(), operator.stage]).toEqual([previousKey, undefined]);
+  }
 
-test(
-  '--stolen bars the previous clients and operator: under the same root, to a signer, and from a signer',
-  slow,
-  async () => {
-    const { operator, company } = await setUp();
-    const { clients } = operator;
-    const first = await company(2);
-    await operator.mustBootstrap(1, { etcdCa: first.setting });
-    for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
-      await operator.must(operator.nameCas({ etcdCa: next?.setting }));
-      await clients.copyOperator();
-      clients.barred.push(...clients.valid.splice(0));
-      await operator.must(rotateCa('--stolen'));
-      await operator.issue('app');
-      await clients.expectBarred();
-    }
-    await operator.expectHealthy();
-  },
-);
+  // A node that joins during the overlap has never had certificates from the previous CAs.
+  await operator.must(rotateCa());
+  await operator.issue('updated');
+  const unlisted = await operator.clients.copyOperator();
+  const topology = site.inForce();
+  expectEnd(
+    await site.run([
+      ...site.write({ ...topology, nodes: [...topology.nodes, ...site.takeSpares(2)] }),
+      '--yes',
+    ]),
+    0,
+  );
+  await cluster.giveTokens(['etcd1', 'etcd2']);
+  await cluster.startAgents(cluster.nodes.slice(1, 3));
+  expectEnd(await cluster.bootstrap(), 0);
+  await operator.inspector.settle();
+  await operator.must(rotateCa('--abort'));
+  await operator.must(['restart', '--pending', '--yes']);
+  expect(key()).toBe(previousKey);
+  operator.clients.release(operator.clients.valid.slice(1));
+  await operator.must(['certs', 'revoke', 'updated', '--yes']);
+  operator.clients.barred.push(unlisted);
+  await operator.clients.expectBarred();
+  await operator.expectHealthy();
+});
 
-test(
-  'a certificate that fails only on the real member is rolled back, and renewal replaces a revoked operator key',
-  slow,
-  async () => {
-    const { cluster, operator, company } = await setUp();
-    const etcdCa = signerOf((await company(1)).root);
-    await operator.mustBootstrap(3, { etcdCa });
-    const stateDir = join(cluster.dir, 'outdated');
-    cpSync(cluster.stateDir, stateDir, { recursive: true });
-    const read = (file: string) => readFileSync(join(stateDir, 'admin', file), 'utf8');
-    const [revokedKey, { serial }] = [read('etcd-client-key.pem'), readCertificate(read('etcd-client.pem'))];
-    await cluster.must(['certs', 'revoke', '--operator', '--yes']);
+test('--stolen bars the previous clients and operator: under the same root, to a signer, and from a signer', async () => {
+  const { operator, company } = await setUp();
+  const { clients } = operator;
+  const first = await company(2);
+  await operator.mustBootstrap(1, { etcdCa: first.setting });
+  for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
+    await operator.must(operator.nameCas({ etcdCa: next?.setting }));
+    await clients.copyOperator();
+    clients.barred.push(...clients.valid.splice(0));
+    await operator.must(rotateCa('--stolen'));
+    await operator.issue('app');
+    await clients.expectBarred();
+  }
+  await operator.expectHealthy();
+});
 
-    // The signer repeats a serial number that only the members know to be revoked.
-    const script = readFileSync(etcdCa.signer[0]!, 'utf8');
-    writeFileSync(etcdCa.signer[0]!, `${script.trimEnd()} -set_serial 0x${serial}\n`);
-    const installed = () =>
-      cluster.nodes.slice(0, 3).map(({ confDir }) => readFileSync(join(confDir, 'etcd.pem'), 'utf8'));
-    const before = installed();
-    expectEnd(await cluster.coordinator(['certs', 'renew'], { stateDir }), 3, 'rolled back');
-    expect(installed()).toEqual(before);
-    await operator.clients.expectAccepted();
+test('a certificate that fails only on the real member is rolled back, and renewal replaces a revoked operator key', async () => {
+  const { cluster, operator, company } = await setUp();
+  const etcdCa = signerOf((await company(1)).root);
+  await operator.mustBootstrap(3, { etcdCa });
+  const stateDir = join(cluster.dir, 'outdated');
+  cpSync(cluster.stateDir, stateDir, { recursive: true });
+  const read = (file: string) => readFileSync(join(stateDir, 'admin', file), 'utf8');
+  const [revokedKey, { serial }] = [read('etcd-client-key.pem'), readCertificate(read('etcd-client.pem'))];
+  await cluster.must(['certs', 'revoke', '--operator', '--yes']);
 
-    writeFileSync(etcdCa.signer[0]!, script);
-    await cluster.must(['certs', 'renew'], { stateDir });
-    expect(read('etcd-client-key.pem')).not.toBe(revokedKey);
-    await cluster.must(['health'], { stateDir });
-  },
-);
+  // The signer repeats a serial number that only the members know to be revoked.
+  const script = readFileSync(etcdCa.signer[0]!, 'utf8');
+  writeFileSync(etcdCa.signer[0]!, `${script.trimEnd()} -set_serial 0x${serial}\n`);
+  const installed = () =>
+    cluster.nodes.slice(0, 3).map(({ confDir }) => readFileSync(join(confDir, 'etcd.pem'), 'utf8'));
+  const before = installed();
+  expectEnd(await cluster.coordinator(['certs', 'renew'], { stateDir }), 3, 'rolled back');
+  expect(installed()).toEqual(before);
+  await operator.clients.expectAccepted();
 
-test('peer certificates without clientAuth are a TLS failure, not a lost quorum', slow, async () => {
+  writeFileSync(etcdCa.signer[0]!, script);
+  await cluster.must(['certs', 'renew'], { stateDir });
+  expect(read('etcd-client-key.pem')).not.toBe(revokedKey);
+  await cluster.must(['health'], { stateDir });
+});
+
+test('peer certificates without clientAuth are a TLS failure, not a lost quorum', async () => {
   const { cluster, operator, company } = await setUp();
   const { root, setting } = await company(1);
   await operator.mustBootstrap(3, { peerCa: setting });

@@ -77,7 +77,7 @@ echo "restored: $(keys)"
     expect(stdout).toContain(`${stage}: kept 3, revoked 0\n`);
   expect(stdout).toContain('restored: value-1 value-2 value-3\n');
   expect(stdout).toContain('advice: 0\n');
-}, 300_000);
+});
 
 test('format 3 opens in the middle of an apply, with settings on trial, and the apply completes', () => {
   const stdout = runFixture(

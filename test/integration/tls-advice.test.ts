@@ -162,7 +162,7 @@ test('a host that missed a rotation, or only its last step, is brought up to dat
   const refused = await cluster.coordinator(['member', 'replace', missedAll.name, '--yes']);
   await followEnrolment(cluster, missedAll, refused);
   expect((await cluster.must(['status'])).stdout).toContain('3 of 3 voters healthy');
-}, 400_000);
+});
 
 test('the documented procedure saves the data if the state is lost and authentication is on', async (context) => {
   const cluster = await started(context);

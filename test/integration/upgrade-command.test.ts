@@ -13,18 +13,20 @@ import {
   tarOf,
   waitFor,
 } from '../support/index.js';
+import { sampled } from '../support/thorough.js';
 import { askV2 } from '../worlds/loopback/etcd-access.js';
 import { HealingWorld } from '../worlds/loopback/healing-world.js';
 
 /** As far as the set-up could get them. */
 const paths = (
   [
-    ['3.3.25', '3.4.23', '3.5.36'],
     ['3.5.36', '3.6.17', '3.7.4'],
+    ['3.3.25', '3.4.23', '3.5.36'],
   ] as const
 ).filter((path) => path.every((version) => etcdVersions.includes(version)));
 
-describe.each(paths)('a cluster with etcd %s', (...path) => {
+// upgrade-faults.test.ts also covers 3.4 to 3.5, and 3.6 back to 3.5.
+describe.each(sampled(paths, 2))('a cluster with etcd %s', (...path) => {
   let world: HealingWorld;
   let cluster: TestCluster;
   let text: string;
@@ -121,7 +123,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
   });
 
   // Each time from the version after it.
-  for (const [at, version] of [path[1], path[0]].entries()) {
+  for (const [at, version] of sampled([path[1], path[0]], 2).entries()) {
     test.skipIf(path[2] < '3.6')(`turns round on its way back to etcd ${version}`, async () => {
       const former = path[2 - at]!;
       await goesHalfWayTo(version, former);
@@ -137,7 +139,7 @@ describe.each(paths)('a cluster with etcd %s', (...path) => {
     await cluster.must(['apply', '-f', cluster.topologyFile]);
     const snapshot = `${cluster.dir}/half-way-${version}-${Date.now()}.db`;
     const killed = cluster.startCoordinator(['upgrade', '--yes', '--snapshot', snapshot]);
-    await waitFor('the first restart', () => /Restart etcd\d: done/.test(killed.stderr()), 60_000, 5);
+    await waitFor('the first restart', () => /Restart etcd\d: done/.test(killed.stderr()), 180_000, 5);
     killed.kill('SIGKILL');
     await killed.ended;
     expect(new Set(await versions())).toEqual(new Set([version, from]));

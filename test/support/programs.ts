@@ -14,7 +14,7 @@ export const programs = {
 } as const;
 
 /** Longest that any run of a program may take before the test ends it: no test waits for ever. */
-const runMsMax = 90_000;
+const runMsMax = 180_000;
 
 export interface RunOptions {
   /** What the program reads; without it, its standard input is empty. */

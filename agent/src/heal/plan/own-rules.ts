@@ -167,7 +167,7 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
   if (asks !== undefined)
     return block(
       `${rule}/askingOthers`,
-      `waiting for the other agents to confirm that this member's data is not stale (${disk.why}): ${asks.why}; etcd will be started anyway in ${timeText(asks.forMs)}`,
+      `waiting for the other agents to rule out stale data (${disk.why}): ${asks.why}; etcd starts anyway in ${timeText(asks.forMs)}`,
       Object.fromEntries(
         peers.flatMap((peer) => (peer.kind === 'silent' ? [[peer.node, peer.why.slice(0, 200)]] : [])),
       ),

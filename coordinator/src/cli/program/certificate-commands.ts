@@ -80,9 +80,11 @@ export function certificateCommands(): void {
 
 export function accessCommands(): void {
   const auth = commandGroup('auth', 'show, enable and disable etcd authentication');
-  command(auth, 'status', 'show the authentication status, the users, and any applications that lack access').action(() =>
-    runCommand(async () => (await import('../commands/auth.js')).authStatus(await context())),
-  );
+  command(
+    auth,
+    'status',
+    'show the authentication status, the users, and any applications that lack access',
+  ).action(() => runCommand(async () => (await import('../commands/auth.js')).authStatus(await context())));
   for (const [name, summary] of [
     ['enable', 'enable authentication, unless a known application would lose access'],
     ['disable', 'disable authentication; users and roles are kept'],
