@@ -71,7 +71,7 @@ describe('etcd down with its data intact', () => {
     });
 
     it('waits five minutes where they have none: on an older disk it could take back what was acknowledged', () => {
-      waits(alone(299_000, { cluster: lost }), /no agent is responding.*started anyway in 1 s/);
+      waits(alone(299_000, { cluster: lost }), /no agent is responding.*starts anyway in 1 s/);
       expect(planHeal(alone(300_000, { cluster: lost })).decision).toMatchObject(started);
     });
 
@@ -105,7 +105,7 @@ describe('etcd down with its data intact', () => {
     it('waits a minute where the silent ones may have been a quorum with it, while those that answer were away', () => {
       waits(
         some({ unasked: 59_000, someUnasked: 59_000 }, one),
-        /waiting for etcd0, which.*started anyway in 1 s/,
+        /waiting for etcd0, which.*starts anyway in 1 s/,
       );
       expect(planHeal(some({ unasked: 60_000, someUnasked: 60_000 }, one)).decision).toMatchObject({
         step: { kind: 'startEtcd' },
