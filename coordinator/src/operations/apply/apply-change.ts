@@ -35,13 +35,13 @@ export interface ApplyObserved extends ApplyFacts {
   readonly reached: Reached;
   /** The etcd archive, if the new topology specifies a different one. */
   readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
-  /** Lists the clients connected to endpoints that will be removed, and the new endpoints. */
+  /** Notes for the operator that list the new endpoints and the clients still connected to the old ones. */
   readonly clientNotes: readonly string[];
   /** Warnings about removed nodes whose certificates cannot all be revoked. */
   readonly revocationNotes?: readonly string[];
 }
 
-/** The result is undefined before bootstrap, because nothing is published to the agents yet. */
+/** The change that `apply` runs. Before bootstrap, its result is undefined because nothing is sent to the agents. */
 export type ApplyChange = Change<ApplyObserved, ApplyPlan, Published | undefined>;
 
 export function applyChange(

@@ -80,7 +80,7 @@ export async function executeApply(
   );
 }
 
-/** Stores the topology, with the `leaving` nodes still in it, and sends it to the agents. */
+/** Stores the new topology and sends it to the agents. Nodes in `leaving` are kept because they are still members. */
 export async function commitTopology(
   { stateDir, terminal }: CommandContext,
   given: Pick<TopologyReading, 'topology' | 'sources'>,
@@ -109,7 +109,7 @@ export async function commitTopology(
   const after = { ...withoutNodes(both, dropped), rollout: undefined };
   await saveClusterRecord(state, after, 'next');
   const stays = ({ nodeAddress }: { readonly nodeAddress: NodeAddress }) => names.includes(nodeAddress.name);
-  // The host of a removed node may be permanently offline.
+  // Ignore connection failures for removed or replaced nodes, because their hosts may be permanently offline.
   const mayBeAway = [...after.unwanted, ...after.replaces.map(({ node }) => node)];
   const isExpected = (silent: FailedAgent) => stays(silent) && !mayBeAway.includes(silent.nodeAddress.name);
   const remaining = { links: reached.links.filter(stays), failures: reached.failures.filter(isExpected) };
@@ -119,8 +119,8 @@ export async function commitTopology(
 }
 
 /**
- * Issues and rehearses certificates. They cover both the old and the new address, because members and clients may use
- * either during a move.
+ * Issues and tests certificates for nodes whose address is changing. The certificates cover both the old and the new
+ * address, because members and clients may use either until the change is complete.
  */
 export function certifyMoves(
   { progress }: CommandContext,

@@ -56,7 +56,10 @@ export function quotaChange(context: CommandContext, bytes: number): ApplyChange
   };
 }
 
-/** Applying the stored topology would silently revert the members that an interrupted `apply` has already updated. */
+/**
+ * Throws Failure if an interrupted `apply` has already changed the settings of some members. Setting the quota
+ * reapplies the stored topology, which would silently revert those changes.
+ */
 function refuseUnfinishedApply({ record, cluster }: ApplyObserved): void {
   const withoutQuota = (settings: Tuning) =>
     JSON.parse(JSON.stringify({ ...settings, quotaBackendBytes: undefined }));

@@ -13,7 +13,7 @@ import { removeMembers } from '../members/remove-change.js';
 import { commitTopology } from './execute-apply.js';
 import { recordCertificatesBeforeRemoval } from './revoke-dropped.js';
 
-/** Returns the removed nodes, and notes about the affected clients. */
+/** Removes the members marked as `leaving`. Returns their names, along with notes about the affected clients. */
 export async function removeLeaving(
   context: CommandContext,
   operation: Pick<Operation, 'step'>,

@@ -10,8 +10,8 @@ import { isRecorded, recordInstalledCertificates, revokeDeparted } from '../cert
 import { enforceRevocations, syncRevocations } from '../certificates/revocation.js';
 
 /**
- * Warns about agents that are too old to report their certificates. Shown with the plan, while there is still time to
- * upgrade them.
+ * Returns warnings about agents that are too old to report their certificates. The warnings are shown with the plan, so
+ * that the operator can upgrade those agents first.
  */
 export async function unreportedWarnings(
   state: StateDir,
@@ -28,8 +28,8 @@ export async function unreportedWarnings(
 }
 
 /**
- * Records the installed certificates; call it before removing the members. The remaining nodes are queried too, so that
- * a certificate they share is not revoked.
+ * Records the installed certificates so that they can be revoked after the members are removed. The remaining nodes are
+ * queried too, to avoid revoking a certificate that they also use.
  */
 export async function recordCertificatesBeforeRemoval(
   cluster: Cluster,
@@ -38,7 +38,7 @@ export async function recordCertificatesBeforeRemoval(
 ): Promise<void> {
   const { state, nodeAddresses } = cluster;
   await recordInstalledCertificates(state, links);
-  // `apply` does not dial a node whose member was removed earlier.
+  // Also query nodes whose member was removed earlier, which `apply` has not connected to.
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const ledger = await readLedger(state);
   const others = nodeAddresses.filter(
@@ -47,7 +47,10 @@ export async function recordCertificatesBeforeRemoval(
   await withAgents(cluster, others, (reached) => recordInstalledCertificates(state, reached.links));
 }
 
-/** Call after the topology is stored, with the links to the remaining nodes. Returns warnings. */
+/**
+ * Revokes the certificates of the removed nodes and returns any warnings. Call this after the topology is stored,
+ * passing the connections to the remaining nodes.
+ */
 export async function revokeDropped(
   state: StateDir,
   dropped: readonly string[],
@@ -55,7 +58,7 @@ export async function revokeDropped(
 ): Promise<string[]> {
   const enrolled = [...(await enrolledNodes(state, dropped)).keys()];
   if (enrolled.length === 0) {
-    // The previous run may have been interrupted here.
+    // Sync the revocation lists anyway, in case the previous run was interrupted before it sent them.
     await syncRevocations(state, links);
     return [];
   }

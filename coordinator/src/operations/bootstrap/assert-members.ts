@@ -8,8 +8,8 @@ type Expected = Pick<ClusterRecord, 'clusterId' | 'members' | 'unwanted' | 'comp
 type Entry = NonNullable<ClusterView['members']>[number];
 
 /**
- * Throws Failure if the cluster ID or the member list differs from the record. Member IDs must match only on first
- * start, because a repaired member keeps its name and peer URLs but gets a new ID.
+ * Throws Failure if the cluster ID or the member list differs from the cluster record. Member IDs are compared only
+ * during the initial bootstrap, because a repaired member keeps its name and peer URLs but gets a new ID.
  */
 export function assertMembers({ endpoints, members }: ClusterView, record: Expected): void {
   const hasHealed = record.completedAt !== undefined;
@@ -64,7 +64,7 @@ function describe(
   return `${hasHealed ? '' : `${id} `}${name || 'unnamed'} ${[...peerURLs].sort().join(',')}`;
 }
 
-/** The suffix ensures that learners and unstarted members never match an expected entry. */
+/** Returns a suffix that marks learners and unstarted members, so that they never match an expected member. */
 function stateOf({ started, role }: Entry): string {
   if (!started) return ' (unstarted)';
   return role === 'learner' ? ' (learner)' : '';

@@ -25,7 +25,7 @@ export class BootstrapChecks {
     return this.rehearse(observed, unready);
   }
 
-  /** Throws Failure if a check fails. */
+  /** Runs the preflight checks on the given nodes. Throws Failure if a check fails. */
   preflight(
     nodes: readonly string[],
     { cluster, links, record, reset }: Observed,
@@ -52,8 +52,8 @@ export class BootstrapChecks {
   }
 
   /**
-   * Rehearses once on each node that gets a new member. Existing members are skipped because they keep their settings.
-   * Returns warnings.
+   * Tests the etcd settings once on each node that will start a new member, and returns any warnings. Existing members
+   * are skipped because their settings do not change.
    */
   async rehearse(
     { cluster: { topology }, links, situation }: Observed,

@@ -9,12 +9,12 @@ import { viewCluster } from '../../cluster/core/probe-members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import type { NodeSituation } from './plan/situation.js';
 
-/** Kept short so that a hung member does not delay a resumed bootstrap. Healthy members respond immediately. */
+/** Timeout for etcd requests. It is short so that a hung member does not delay a resumed bootstrap. */
 const answerMsMax = 2_000;
 
 /**
- * Returns the names of members that have started before. Queries etcd only if some but not all nodes are running. Empty
- * if the member list is unavailable.
+ * Returns the names of members that have started before, or an empty list if the member list is unavailable. etcd is
+ * queried only if some, but not all, nodes are running.
  */
 export async function everStarted(
   cluster: Cluster,
@@ -28,11 +28,11 @@ export async function everStarted(
     credentials,
     answerMsMax,
   );
-  // Initial members have names before they start, so check the client URLs instead.
+  // Identify started members by their client URLs, because initial members have a name even before they start.
   return (members ?? []).filter(({ clientURLs }) => clientURLs.length > 0).map(({ name }) => name);
 }
 
-// Under systemd a member without a quorum stays `activating`.
+// `activating` counts as running, because systemd reports that state until the member has a quorum.
 function isUp(service: string): boolean {
   return service === 'active' || service === 'activating';
 }

@@ -136,7 +136,10 @@ export class BootstrapExecution {
     for (const warning of await checks.rehearse(this.parts)) context.terminal.show(warning);
   }
 
-  /** The record is stored before it is sent to any node, because a resumed bootstrap starts from it. */
+  /**
+   * Saves the next generation of the cluster record. This must happen before any node is configured, because an
+   * interrupted bootstrap resumes from the saved record.
+   */
   private async keepNextRecord(what: 'new' | 'next'): Promise<void> {
     const { cluster, links } = this.parts;
     const base = what === 'new' ? newRecord(cluster, this.etcdVersion) : this.record!;
@@ -175,8 +178,8 @@ export class BootstrapExecution {
   }
 
   /**
-   * Clears the replacement markers once the hosts have joined, so that a host that is reinstalled again cannot reuse
-   * its marker.
+   * Clears the record's `replaces` list once the replacement hosts have joined, so that a host that is reinstalled
+   * later cannot rejoin using the old entry.
    */
   private async endReplacements(record: ClusterRecord): Promise<void> {
     const { cluster, links, context } = this.parts;

@@ -14,7 +14,7 @@ export class BootstrapLinks {
   all: readonly NodeLink[] = [];
   /** Nodes with an outstanding join token. */
   toEnrol: ReadonlySet<string> = new Set();
-  /** Includes absent nodes, because the other agents must still recognize them. */
+  /** Certificates of all enrolled agents. Offline agents are included because the others must still recognize them. */
   private certificates: SpecInputs['certificates'] = new Map();
 
   constructor(private readonly cluster: Cluster) {}
@@ -32,7 +32,7 @@ export class BootstrapLinks {
       { state, cluster: topology.name, credentials: await credentialsOf(this.cluster), mayEnrol },
     );
     this.all = links;
-    // The host of a deliberately removed member may be permanently offline.
+    // Ignore connection failures for removed members, because their hosts may be permanently offline.
     const missing = failures.filter(
       ({ nodeAddress }) => record?.unwanted.includes(nodeAddress.name) !== true,
     );

@@ -75,8 +75,9 @@ async function situations({ cluster, links, record }: Connected): Promise<NodeSi
 }
 
 /**
- * A reset stops etcd and quarantines its data, so `held` nodes are included in that case. Each node is checked again
- * before installation.
+ * Returns the nodes that need etcd installed. During a reset, this includes nodes where an existing member blocks
+ * installation (`held`), because the reset stops etcd and quarantines its data. Each node is checked again before
+ * installation.
  */
 async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {
   const source = cluster.topology.etcd.install;

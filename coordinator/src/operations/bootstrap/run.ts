@@ -52,8 +52,8 @@ export function bootstrap(
       execute({ context, checks, timeoutMs: request.timeoutMs }, steps, observed, operation),
     audit: ({ record: { clusterId, generation } }) => ({ after: { clusterId, generation } }),
   };
-  // The preflight step always runs the checks and the rehearsal once the nodes are enrolled and have etcd. Running them
-  // early is useful only in a dry run, before a prompt, or before a reset moves data aside.
+  // Run the checks in advance only in a dry run, before a prompt, or before a reset moves data aside. In other cases it
+  // is enough that the preflight step runs them once the nodes are enrolled and have etcd.
   if (request.dryRun === true || request.yes !== true || request.reset)
     change.rehearse = (steps, observed) => checks.inAdvance(steps, observed);
   return runChange(context, change, request);
@@ -86,7 +86,7 @@ async function execute(
     await operation.step(wordsOf(enrol), () =>
       parts.context.progress.phase('Enrol', () => before.links.connect(before.record, true)),
     );
-    // Newly enrolled nodes can be observed only now, which may change the plan.
+    // Observe the nodes again, because the state of the newly enrolled ones may change the plan.
     observed = await observeNodes(before);
   }
   const steps = stepsFor(observed);

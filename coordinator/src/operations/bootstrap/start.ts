@@ -13,12 +13,12 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 
 /** Polling interval for the first member's WAL. */
 const logMs = 20;
-/** If the first member has no WAL after this long, it is slow or failing, and the others start anyway. */
+/** How long to wait for the first member to create its WAL before starting the other members anyway. */
 const logMsMax = 2_000;
 
 /**
- * Resolves once every service manager has accepted the start request. If any refuses, starts the remaining members and
- * throws Failure.
+ * Starts etcd on the given nodes, and resolves once every service manager has accepted the request. If one rejects it,
+ * the other members are still started before Failure is thrown.
  */
 export async function startMembers(links: readonly NodeLink[], bootstrapId: string): Promise<void> {
   const start = (link: NodeLink) => link.call('etcd.start', { bootstrapId });
@@ -27,7 +27,7 @@ export async function startMembers(links: readonly NodeLink[], bootstrapId: stri
   const begun = start(first);
   // Use the idle time to load the etcd client, which the verification needs next.
   const hasLog = begun.then(() => Promise.all([waitForLog(first), loadEtcdClient()])).catch(() => {});
-  // The timeout also covers a hung agent.
+  // Use a separate timer, so that a hung agent on the first node cannot block the other members.
   const answers = Promise.race([hasLog, systemClock.sleep(logMsMax)]);
   await runOnAllAgents(links, (link) => (link === first ? begun : answers.then(() => start(link))));
 }

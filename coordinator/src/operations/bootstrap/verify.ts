@@ -26,7 +26,7 @@ const tryMsMax = 2_000;
 const portMs = 25;
 /** Delay between retries on an endpoint. */
 const retryMs = 50;
-/** Polling interval for etcd.conf. Longer than the others, because each poll competes for CPU with the starting etcd. */
+/** Polling interval for etcd.conf. It is relatively long because each poll takes CPU time from etcd during startup. */
 const confMs = 150;
 
 export interface VerifyOptions {
@@ -42,7 +42,7 @@ export interface VerifyOptions {
    * By default, the members must match the record and all be healthy.
    */
   readonly anyMembers?: true;
-  /** If an alarm blocks writes, accept a successful alarm query as proof of quorum. The alarm is handled later. */
+  /** If an alarm blocks writes, verify quorum by listing the alarms instead. The caller must handle the alarm. */
   readonly underAlarm?: true;
   /** The command to suggest for resuming. Defaults to `coordinator bootstrap`. */
   readonly again?: string;
@@ -61,7 +61,8 @@ interface MemberClient {
 export async function verify(options: VerifyOptions): Promise<ClusterView> {
   const { nodeAddresses, links, record, credentials } = options;
   const untilMs = systemClock.monotonicMs() + options.timeoutMs;
-  // Agents switch etcd.conf as soon as a WAL exists, long before a leader is elected, so wait for both concurrently.
+  // Wait for the etcd.conf updates in parallel with the health checks. Agents update the file as soon as a WAL exists,
+  // long before a leader is elected.
   const flips = Promise.allSettled(links.map((link) => waitFlipped(link, untilMs)));
   const clients = await Promise.all(
     nodeAddresses.map(async (nodeAddress): Promise<MemberClient> => {
@@ -86,8 +87,8 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
 }
 
 /**
- * Returns the members that accept a write. All must do so unless `anyMembers` is set, in which case one successful
- * write proves a quorum.
+ * Returns the members that accept a test write. Throws Failure if any member fails, unless `anyMembers` is set, in
+ * which case one successful write is enough to prove a quorum.
  */
 async function healthyOf(
   clients: readonly MemberClient[],
@@ -165,7 +166,7 @@ async function waitPort({ address, clientPort, name }: NodeAddress, untilMs: num
   if (!listens) throw new Error(`etcd on ${name} is not listening on ${address} port ${clientPort}`);
 }
 
-// Retry, because the leader may have changed since the test writes.
+// Polls until every endpoint is healthy, because a leader election may have started since the test writes.
 async function viewSettled(clients: readonly MemberClient[], untilMs: number): Promise<ClusterView> {
   return observeUntil(
     () => viewClusterWithClients(clients),

@@ -1,6 +1,6 @@
 /**
- * Updates the state directory at the start of each rotation stage. All changes go to a draft, and re-entering a stage
- * is safe.
+ * Updates the state directory at the start of each CA rotation stage. Changes are buffered in an in-memory draft, and
+ * it is safe to enter the same stage twice.
  */
 import type { Authority, Subject } from '@etcd-agent/pki';
 import { createAuthority, crossCertify, readCertificate, splitCertificates } from '@etcd-agent/pki';
@@ -49,7 +49,8 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
     } else if (isPrevious) {
       const trusted = standby[name];
       const next = trusted ?? (await successorOf(draft, name, current));
-      // Cross-sign the root, because OpenSSL tries only one issuer per certificate and prefers a trusted one.
+      // Cross-sign the new root rather than an intermediate, because OpenSSL tries only one issuer per certificate and
+      // prefers a trusted one.
       const cross = trusted
         ? ''
         : (await crossCertify(current, rootOf(next.certificate), new Date())) + current.chain;
@@ -99,7 +100,7 @@ async function promote(
   cross: string,
 ): Promise<void> {
   await saveAuthority(state, name, { key: next.key, certificate: next.certificate + current.known }, cross);
-  // Join tokens pin the agent CA, so the existing tokens are no longer valid.
+  // Delete the outstanding join tokens, because they pin the agent CA that was just replaced.
   if (name === 'agent') for (const file of await state.names('tokens')) await state.remove('tokens', file);
 }
 
@@ -121,7 +122,7 @@ async function successorOf(
 }
 
 /**
- * Adds a generation suffix so that operators can tell the CAs apart during the overlap: `etcd-root-ca` becomes
+ * Returns the subject for a new CA. A generation suffix distinguishes it from the previous CA: `etcd-root-ca` becomes
  * `etcd-root-ca G2`.
  */
 export function nextSubject({ CN, names }: Subject): Subject {

@@ -50,7 +50,10 @@ function relation(known: string, named: OwnCa | undefined): CurrentAuthority['ta
   return keyId(named.certificates) === keyId(known) ? 'same' : 'sameRoot';
 }
 
-/** Cross-signing puts the whole new hierarchy below the current one. */
+/**
+ * Describes the path length constraint that prevents cross-signing, if any. Cross-signing lengthens the chain, because
+ * it places the entire new CA hierarchy below the current one.
+ */
 function pathLengthObstacle(path: readonly string[], named: OwnCa | undefined): string | undefined {
   const added = named === undefined ? 1 : pathToRoot(named.certificates).length;
   for (const [below, pem] of path.entries()) {

@@ -36,7 +36,7 @@ interface Observed extends RotationFacts {
   readonly connected: readonly string[];
 }
 
-/** The result lists the applications that need new files. */
+/** Runs a CA rotation. Its result lists the applications that need new certificate files. */
 export class RotationChange implements Change<Observed, RotationPlan, readonly Issued[]> {
   readonly action: string;
   private rehearsed!: PreparedStage;
@@ -72,7 +72,8 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
       maintenance: { cluster, nodeAddresses },
     } = observed;
     requireAgents(restarts.levels, 2, 'a CA rotation');
-    // After an interruption, a member may be unhealthy until the remaining certificates are installed.
+    // Check member health only when starting a new rotation. In an interrupted one, a member may stay unhealthy until
+    // the remaining certificates are installed.
     if (stored === undefined && plan.stages.some((stage) => restartsMembers(plan.record, stage)))
       requireRestartable(
         restarts,
@@ -139,7 +140,8 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     if (record.former.etcd === undefined) return [];
     const now = new Date();
     const { certificate: signing, known } = await readAuthority(cluster.state, 'etcd', now);
-    // A certificate from an abandoned CA still works through the cross-certificate, but should be replaced anyway.
+    // After an abort, also report certificates issued by the abandoned CA. They should be replaced even if the
+    // cross-certificate keeps them working.
     const isCurrent = ({ certificate }: Issued) =>
       isIssuedBy(certificate, this.request.action === 'abort' ? known : signing);
     return stillValid(await readIssued(cluster.state), now).filter((each) => !isCurrent(each));

@@ -47,13 +47,13 @@ export interface PreparedStage {
   readonly warnings: readonly string[];
 }
 
-/** Makes no changes. Throws Failure if a certificate chain would be rejected. */
+/** Issues and tests a stage's certificates without changing anything. Throws Failure if a chain would be rejected. */
 export function prepareStage(parts: StageContext, stage: RotationStage): Promise<PreparedStage> {
   const { context, cluster, reached, record } = parts;
   if (stage === 'restarting' || stage === 'overlapping') return draftStage(parts, stage, { note() {} });
   return context.progress.phase('Issue and test the certificates', async (report) => {
     const prepared = await draftStage(parts, stage, report);
-    // The `trusting` stage keeps the installed chains, so rehearse the next stage's chains before starting it.
+    // The `trusting` stage does not change the installed certificate chains, so test those of the next stage instead.
     const { draft, issued } =
       stage === 'trusting'
         ? await draftStage({ ...parts, cluster: { ...cluster, state: prepared.draft } }, 'issuing', report)

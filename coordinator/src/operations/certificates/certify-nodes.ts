@@ -18,7 +18,7 @@ import { readAuthority, rebundled } from '../../store/ca/signing-authority.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { renewLocalCertificates } from './renew-local.js';
 
-/** Generating an RSA 4096 key takes seconds of CPU time, and even a small host needs several keys. */
+/** Timeout for key generation. Each host needs several keys, and an RSA 4096 key takes seconds of CPU time. */
 const keysMsMax = 180_000;
 
 /** A node's certificates, issued but not yet installed. */
@@ -27,7 +27,10 @@ export interface IssuedNode {
   readonly certificates: Params<AgentMethods, 'pki.install'>;
 }
 
-/** Rejects with the Failure of the first node that could not generate its keys. */
+/**
+ * Issues certificates for the given nodes without installing them. Throws the Failure of the first node that could not
+ * generate its keys.
+ */
 export async function issue(
   { state, topology, nodeAddresses }: Cluster,
   links: readonly NodeLink[],
@@ -39,7 +42,7 @@ export async function issue(
     readAuthority(state, 'peer', now),
   ]);
   const { pkiSettings } = topology;
-  // False while the operator certificate is a placeholder (see authority.ts).
+  // Check whether the etcd CA issued the operator certificate, which may still be a placeholder (see authority.ts).
   const isKnown = isIssuedBy((await state.text('admin', 'etcd-client.pem'))!, etcdCa.known);
   const { algo, size } = pkiSettings.leaf.key;
   const pending = new Set(links.map(({ nodeAddress }) => nodeAddress.name));
@@ -50,7 +53,7 @@ export async function issue(
       const { key } = pkiSettings.leaf;
       const first = await link.call('pki.request', { key }, keysMsMax);
       const node = withKept(nodeAddress, nodeAddresses, first.present, peerCa.known);
-      // An external CA takes the subject and SANs from the CSR.
+      // An external CA copies the subject and SANs from the CSR, so in that case request CSRs that include them.
       const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
       const { etcd, peer, client } = isElsewhere
         ? await link.call('pki.request', { key, names: memberCertificateNames(pkiSettings, node) }, keysMsMax)
@@ -107,8 +110,8 @@ function withKept(
 }
 
 /**
- * Returns the certificates that these nodes need to match the state directory. Leaf certificates from the current CAs
- * are reused without being signed again.
+ * Returns updated certificates for the nodes whose files do not match the CAs in the state directory. Leaf certificates
+ * that were issued by the current CAs are reused.
  */
 export async function issueMissing(
   cluster: Cluster,
@@ -138,7 +141,7 @@ export async function issueMissing(
   return (await awaitAllIssued(perNode)).flat();
 }
 
-/** Returns undefined if the node has no certificates or its agent is too old to report them. */
+/** Returns the node's installed certificates, or undefined if it has none or its agent is too old to report them. */
 export async function readInstalledCertificates(
   link: NodeLink,
 ): Promise<IssuedNode['certificates'] | undefined> {

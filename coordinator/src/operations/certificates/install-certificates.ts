@@ -1,4 +1,4 @@
-/** Installs rehearsed certificates on the nodes. */
+/** Installs certificates on the nodes after they have been tested. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
@@ -10,10 +10,10 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import { type IssuedNode, linkFor, readInstalledCertificates } from './certify-nodes.js';
 import { requireAccepted } from './rehearse-chains.js';
 
-/** The agent may have to restart an etcd whose CA has expired. */
+/** Timeout for installing certificates. It allows time for the agent to restart etcd if the CA has expired. */
 const installMsMax = 120_000;
 
-/** Rehearses and installs in one step, for commands that change nodes rather than CAs. */
+/** Tests and installs certificates in one step. Used by commands that change nodes but leave the CAs unchanged. */
 export async function rehearseAndInstall(
   cluster: Cluster,
   issued: readonly IssuedNode[],
@@ -24,8 +24,8 @@ export async function rehearseAndInstall(
 }
 
 /**
- * Installs on one node at a time, verifying each running member. Throws Failure at the first node that fails. If
- * `rollBack` is set, that node reverts to its previous files.
+ * Installs certificates on one node at a time, verifying each running member. Throws Failure at the first node that
+ * fails. If `rollBack` is set, that node reverts to its previous files.
  */
 export async function installSequentially(
   state: StateDir,

@@ -71,7 +71,7 @@ export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
   );
 }
 
-/** Revokes a reinstalled node's certificates for keys that are no longer on its host. */
+/** Revokes the certificates that each node had before its host was reinstalled. */
 export async function revokePreviousHosts(state: StateDir, links: readonly NodeLink[]): Promise<void> {
   const { answered } = await askAgents({ links, failures: [] }, installedOn);
   for (const { nodeAddress, value = [] } of answered) {
@@ -84,15 +84,15 @@ export async function revokePreviousHosts(state: StateDir, links: readonly NodeL
   }
 }
 
-/** Returns undefined if the agent is too old to report its certificates. */
+/** Returns the node's installed certificates, or undefined if its agent is too old to report them. */
 async function installedOn(link: NodeLink): Promise<Installed | undefined> {
   const answer = await ignoreUnknownMethod(link.call('pki.installed', {}));
   return answer && byList(answer.certificates ?? {});
 }
 
 /**
- * Older agents report only the peer certificate, so the server certificate is read from a TLS handshake with etcd. The
- * agent's client certificate remains unknown.
+ * Collects the certificates of a node with an older agent. Such agents report only the peer certificate, so the server
+ * certificate is read from a TLS handshake with etcd. The agent's client certificate cannot be obtained.
  */
 async function visibleOn(state: StateDir, link: NodeLink): Promise<Installed> {
   const { key } = (await openCluster(state.path)).topology.pkiSettings.leaf;

@@ -16,18 +16,21 @@ import { type IssuedNode, linkFor } from './certify-nodes.js';
 import type { Trust } from './rehearse-locally.js';
 import { chainRejected, currentTrust, ownCaNotes, rehearseClientChain } from './rehearse-locally.js';
 
-/** Allows for up to three throwaway etcd instances, each with its own deadline. */
+/** Timeout for the certificate test on a node, which may start up to three temporary etcd instances. */
 const answerMsMax = 240_000;
 const memberMsMax = 2_000;
 
 interface ExtraTrust {
-  /** The roots from before a rotation, which may be the only ones that applications trust. */
+  /** Also test against the root CAs from before a rotation, because applications may not trust the new ones yet. */
   readonly previous?: Trust | undefined;
   /** Also test against the CAs that each running member has loaded. */
   readonly running?: boolean;
 }
 
-/** Always includes a test that trusts only the current roots in `cluster.state`. Node failures are returned, not thrown. */
+/**
+ * Tests the new certificates on each node against the current root CAs and any additional CAs requested. Node failures
+ * are returned rather than thrown.
+ */
 export async function rehearseOnNodes(
   { state, topology }: Cluster,
   issued: readonly IssuedNode[],
@@ -57,14 +60,17 @@ export async function rehearseOnNodes(
   return { warnings: answered.flatMap(({ value }) => value), rejected: silent };
 }
 
-/** Returns warnings. Throws the Failure of the first node that rejects its certificates. */
+/** Tests the new certificates and returns any warnings. Throws the Failure of the first node that rejects them. */
 export async function requireAccepted(...request: Parameters<typeof rehearseOnNodes>): Promise<string[]> {
   const { warnings, rejected } = await rehearseOnNodes(...request);
   if (rejected[0] !== undefined) throw rejected[0].failure;
   return warnings;
 }
 
-/** Throws Failure if OpenSSL rejects the operator certificate of `draft`, or if the members accept only the stored one. */
+/**
+ * Tests the new operator certificate in `draft`. Throws Failure if OpenSSL rejects it, or if the members reject it but
+ * accept the current one.
+ */
 export async function rehearseOperator(
   { state, topology, nodeAddresses }: Cluster,
   draft: StateDir,

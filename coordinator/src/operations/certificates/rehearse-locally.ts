@@ -13,7 +13,7 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 
-/** One root for client connections and one for peer connections. */
+/** The trusted root certificates: one for client connections and one for peer connections. */
 export type Trust = Readonly<Record<'etcd' | 'peer', string>>;
 
 export async function currentTrust(state: StateDir): Promise<Trust> {
@@ -22,8 +22,8 @@ export async function currentTrust(state: StateDir): Promise<Trust> {
 }
 
 /**
- * Issues each node's certificates for a throwaway key and returns the first rejection. Skips CAs with an external
- * signer.
+ * Issues test certificates for each node using a throwaway key, and returns the first OpenSSL verification error, if
+ * any. Skips CAs with an external signer.
  */
 export async function probeRejection(
   { state, topology }: Pick<Cluster, 'state' | 'topology'>,
@@ -61,7 +61,7 @@ export function chainRejected(where: readonly string[], advice = refusals.unusab
   });
 }
 
-/** Properties of the topology's CAs that may explain a rejection, each with its remedy. */
+/** Lists problems with the user-supplied CAs that may explain why a certificate was rejected, and how to fix each. */
 export function ownCaNotes({ pkiSettings: { own = {} } }: Topology): string[] {
   return [...new Set(Object.values(own).flatMap(({ certificates }) => caNotes(certificates)))];
 }

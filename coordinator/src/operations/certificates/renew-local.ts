@@ -95,8 +95,8 @@ export async function renewLocalCertificates(
 }
 
 /**
- * A state directory imported from an old export may contain a key that has since been revoked. Such a key is replaced
- * rather than certified again.
+ * Stores the renewed operator certificate. If the current one has been revoked, which can happen after importing an old
+ * state export, a new key and certificate are generated instead.
  */
 export async function storeRenewedOperator({ state, topology }: Parts, certificate: string): Promise<void> {
   const revoked = await revokedSerialIn(state, 'etcd', (await state.text(...operatorFile))!);
@@ -136,13 +136,15 @@ export async function syncLocalCertificates(cluster: Parts): Promise<void> {
   );
 }
 
-/** `cluster.state` must be a draft, so that key and certificate change together. */
+/**
+ * Replaces the operator's key and certificate. `cluster.state` must be a draft, so that both are committed together.
+ */
 export async function replaceOperatorKey(cluster: Parts): Promise<void> {
   const { state, topology } = cluster;
   const pendingFile = ['admin', 'etcd-client-next-key.pem'];
   const key = (await state.text(...pendingFile)) ?? (await generateKey(topology.pkiSettings.leaf.key));
   const { signer } = await readAuthority(state, 'etcd', new Date());
-  // A CSR for manual signing outlives this command, so its key must be persisted outside the draft.
+  // With manual signing, write the key to disk immediately, because a later run needs it once the CSR is signed.
   if (signer !== undefined && 'requests' in signer)
     await (await StateDir.open(state.path)).write(key, ...pendingFile);
   await state.remove(...pendingFile);
@@ -150,7 +152,7 @@ export async function replaceOperatorKey(cluster: Parts): Promise<void> {
   await renewLocalCertificates(cluster, { authorities: [], operator: true, coordinator: false }, new Date());
 }
 
-/** `state` must be a draft. */
+/** Replaces the key and certificate that the coordinator uses to connect to agents. `state` must be a draft. */
 export async function replaceLinkKey({ state, topology }: Parts): Promise<void> {
   const now = new Date();
   const key = await generateKey(linkKey);

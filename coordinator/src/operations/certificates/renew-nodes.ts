@@ -1,4 +1,6 @@
-/** Renews node certificates, keeping their keys and without restarts. A failure on one node does not block the others. */
+/**
+ * Renews node certificates, keeping their keys and without restarts. A failure on one node does not block the others.
+ */
 import type { NodeObservation } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';
 import { type Answers, askAgents } from '../../cluster/core/ask-agents.js';
@@ -46,9 +48,9 @@ export function supportsKeyPinning(certificates: Views): boolean {
 type Renewing = Promise<Answers<readonly CertificateRow[]>>;
 
 /**
- * Switches all agents from certificate pinning to key pinning before renewing. Otherwise an agent that missed the
- * renewal would reject the others. `reached` must cover all wanted nodes. Throws Failure if an agent cannot be
- * switched.
+ * Renews the agent certificates. All agents are first switched from certificate pinning to key pinning, so that an
+ * agent that misses the renewal still accepts the others. `reached` must include every node that has not been removed.
+ * Throws Failure if an agent cannot be switched.
  */
 export async function renewAgents(
   cluster: Cluster,

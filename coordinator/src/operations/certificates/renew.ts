@@ -59,7 +59,7 @@ interface Rehearsed {
 
 export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
   readonly action = 'certs renew';
-  /** Captured once, so that no certificate becomes due between planning and replanning. */
+  /** The current time is captured once, so that the same certificates are due for renewal if the plan is recomputed. */
   private readonly now = new Date();
   private rehearsed!: Rehearsed;
 
@@ -187,8 +187,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       certificates.push(...renewed.answered.flatMap(({ value }) => value));
       missed.push(...renewed.silent);
     }
-    // Renew the operator certificate last, and postpone it if a node was missed. Other commands keep retrying the
-    // renewal while this certificate is due.
+    // Renew the operator certificate last, and postpone it if renewal failed on any node. As long as this certificate
+    // is due for renewal, other commands automatically retry the whole renewal.
     if (
       plan.operator &&
       (!due || missed.length === 0 || classifyExpiry(observed.operator, this.now) !== 'good')
@@ -218,7 +218,10 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
   }
 }
 
-/** Checks only the operator certificate, which is the same age as the node certificates. */
+/**
+ * Whether the certificates are due for renewal. Checking the operator certificate is enough, because it is the same age
+ * as the node certificates.
+ */
 export async function isRenewalDue({ stateDir }: CommandContext): Promise<boolean> {
   const operator = await (await StateDir.open(stateDir)).text('admin', 'etcd-client.pem');
   return operator !== undefined && isDueForRenewal(readCertificate(operator), new Date());

@@ -7,7 +7,10 @@ import type { StateDraft } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
 import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
 
-/** Returns a draft with the CAs of `target`. The previous ones are moved aside. Throws Failure if a new one is unusable. */
+/**
+ * Returns a draft of the state directory that uses the CAs from `target` and keeps backups of the previous CAs. Throws
+ * Failure if a new CA is unusable.
+ */
 export async function replaceUnusedAuthorities(
   { state, topology }: Cluster,
   target: Topology,

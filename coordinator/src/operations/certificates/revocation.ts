@@ -15,8 +15,9 @@ import { isRecorded, recordInstalledCertificates, revokeDeparted } from './node-
 import { sendSignedLists } from './signed-lists.js';
 
 /**
- * Returns the agents that may be missing a revocation; node failures are not thrown. Writes nothing if all lists match.
- * etcd enforces revocation lists only if it started with them, so `starting` nodes receive even empty lists.
+ * Synchronizes the revocation lists and returns the agents that could not be updated. Nothing is written if the lists
+ * already match. Nodes in `starting` receive the lists even if they are empty, because etcd enforces revocation only if
+ * it was started with them.
  */
 export async function syncRevocations(
   state: StateDir,
@@ -24,7 +25,7 @@ export async function syncRevocations(
   starting: readonly string[] = [],
 ): Promise<readonly FailedAgent[]> {
   const isStarting = ({ nodeAddress }: NodeLink) => starting.includes(nodeAddress.name);
-  // A node without a spec gets its lists from the bootstrap.
+  // Skip nodes that are not configured yet, because bootstrap will send them the revocation lists.
   const members = links.filter((link) => link.hello.generation > 0 || isStarting(link));
   await revokeDeparted(state);
   await revokeAbandoned(state);
@@ -49,7 +50,10 @@ export async function syncRevocations(
   return [...sent.silent, ...(await sendSignedLists(state, older))];
 }
 
-/** Adds the agents' revocations to the state. `lists` is null if an agent has none, and undefined if it is too old to report them. */
+/**
+ * Merges the agents' revocations into the state directory. In the result, `lists` is null if an agent has no revocation
+ * lists, and undefined if it is too old to report them.
+ */
 async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
   const { answered, silent } = await askAgents({ links, failures: [] }, async (link) => ({
     link,
@@ -63,7 +67,9 @@ async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
   };
 }
 
-/** Like `syncRevocations`, and also returns the members whose etcd started without lists and therefore ignores them. */
+/**
+ * Like `syncRevocations`, but also reports members that need a restart because etcd started without revocation lists.
+ */
 export async function enforceRevocations(
   state: StateDir,
   links: readonly NodeLink[],

@@ -55,7 +55,7 @@ function needsNewerAgents(nodes: readonly string[], obstacle: string): Failure {
   });
 }
 
-/** Returns base64-encoded lists. If one CA has an external signer, the other CA signs both. */
+/** Returns the signed revocation lists in base64. If one CA has an external signer, the other CA signs both lists. */
 async function sign(state: StateDir, revoked: Revocations) {
   const [first, second] = await localAuthorities(state);
   if (first === undefined) return undefined;

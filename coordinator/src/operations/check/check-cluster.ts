@@ -38,10 +38,10 @@ import {
 const own = 'coordinator';
 
 interface CheckResult {
-  /** Sorted by node. */
+  /** The check results, sorted by node. */
   readonly findings: readonly Finding[];
   readonly exit: ExitName;
-  /** The bootstrap has finished and every agent has its member spec. */
+  /** Whether bootstrap has finished and every agent has received its member spec. */
   readonly isRunning: boolean;
   readonly keyNotes: readonly string[];
 }

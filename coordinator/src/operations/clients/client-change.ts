@@ -90,7 +90,7 @@ async function issue(
     operation.step('write the CA certificate and the private key', () =>
       writeClientFiles(directory, { ca: authority.trusted, key: key === observed.key ? undefined : key }),
     );
-  // With offline signing, this run exits after writing the CSR, and the next run needs the same key.
+  // With offline signing, save the key now: this run exits after writing the CSR, and the next run needs the same key.
   const isOffline = authority.signer !== undefined && 'requests' in authority.signer;
   if (isOffline) await writeKey();
   const now = new Date();

@@ -6,8 +6,8 @@ import type { Issued } from '../../store/ca/issued.js';
 import { fileNames } from './plan/settings.js';
 
 /**
- * `issued` lists this application's certificates. `ca` is used to recognize a directory that an interrupted run left
- * without a certificate.
+ * Reads the application's private key and checks whether the directory belongs to that application. Ownership is
+ * determined from its certificates (`issued`), or from `ca` if an interrupted run did not write a certificate.
  */
 export async function readClientDirectory(
   path: string,
@@ -26,12 +26,12 @@ export async function readClientDirectory(
   return { key: isForeign ? undefined : key, isForeign };
 }
 
-/** Writes the certificate last, because it identifies the owner of the directory. */
+/** Writes an application's TLS files. The certificate is written last, because it identifies the directory's owner. */
 export async function writeClientFiles(
   path: string,
   files: { readonly [File in keyof typeof fileNames]?: string | undefined },
 ): Promise<void> {
-  // An existing directory keeps its mode.
+  // Create the directory only if it is missing, to preserve the permissions of an existing one.
   if ((await linuxFiles.stat(path)).kind === 'missing') await linuxFiles.makeDirectory(path, { mode: 0o700 });
   for (const file of ['ca', 'key', 'certificate'] as const) {
     const text = files[file];

@@ -8,7 +8,10 @@ import type { FailoverKeyClient } from './failover-key-client.js';
 import { keysMax, type Pace, paceAfter } from './plan/pace.js';
 import { walkKeys } from './walk-keys.js';
 
-/** Without a limit, the deletion would never finish while a client keeps writing under the prefix. */
+/**
+ * Maximum number of deletion passes. Without a limit, a client that keeps writing keys could prolong the deletion
+ * indefinitely.
+ */
 const passesMax = 3;
 
 export interface Deletion {
@@ -30,7 +33,7 @@ export interface DeletionResult {
   readonly interrupted: boolean;
 }
 
-/** An etcd error stopped the deletion partway through. */
+/** Thrown when an etcd error stops the deletion partway through. */
 export class DeletionError extends Error {
   constructor(
     override readonly cause: EtcdError,
@@ -40,7 +43,7 @@ export class DeletionError extends Error {
   }
 }
 
-/** Throws {@link DeletionError} if an etcd request fails. */
+/** Deletes all keys in the given ranges. Throws {@link DeletionError} if an etcd request fails. */
 export async function deleteKeys(deletion: Deletion): Promise<DeletionResult> {
   const { ranges, reach, signal } = deletion;
   let end: DeletionResult = { deleted: 0, left: 0, transactions: 0, longestMs: 0, interrupted: false };

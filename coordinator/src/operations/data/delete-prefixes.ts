@@ -48,7 +48,10 @@ interface Deleted {
   readonly command: string;
 }
 
-/** The plan is the key count. The steps omit the count because clients may write while the prompt is open. */
+/**
+ * Builds the change for `data delete`. Its plan is the number of keys to delete. The step descriptions omit that
+ * number, because it may change while the operator is being asked to confirm.
+ */
 export function deleteChange(
   context: CommandContext,
   request: DeleteRequest,

@@ -11,9 +11,9 @@ import type { AdminCredentials, ClusterView } from '../../cluster/core/probe-mem
 import { contactsOf } from '../../cluster/core/probe-members.js';
 import { pickFollower } from './plan/pick-follower.js';
 
-/** Counting ten million keys takes several seconds. */
+/** Timeout for a single request. It is generous because counting ten million keys takes several seconds. */
 const callMsMax = 30_000;
-/** Long enough for an election or a member restart. Waiting longer does not help if quorum is lost. */
+/** How long to keep retrying a failed request. This is enough for a leader election or a member restart. */
 const patienceMs = 30_000;
 const againMs = 500;
 

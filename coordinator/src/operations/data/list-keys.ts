@@ -15,7 +15,7 @@ import { openKeyClient } from './open-keys.js';
 import { GroupCounts, segmentsIn } from './plan/group-counts.js';
 import { pageBytesMax, walkKeys } from './walk-keys.js';
 
-/** Small enough for etcd to read a page quickly. */
+/** Maximum number of keys per page, kept small so that etcd can serve each request quickly. */
 const pageKeysMax = 2_000;
 
 /** The grouping depth when no prefix is given. It produces groups such as `/kubernetes.io/pods`. */

@@ -7,7 +7,7 @@ import { viewCluster } from '../../cluster/core/probe-members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { FailoverKeyClient } from './failover-key-client.js';
 
-/** Connects lazily, on the first request. Throws Failure if the cluster is not bootstrapped yet. */
+/** Returns a key client that connects on its first request. Throws Failure if the cluster is not bootstrapped yet. */
 export async function openKeyClient(
   { stateDir, terminal }: CommandContext,
   answerBytesMax: number,

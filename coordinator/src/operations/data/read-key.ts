@@ -7,7 +7,7 @@ import { etcdFailure } from '../../cluster/core/etcd-failure.js';
 import { parseEscapedKey } from './key-text.js';
 import { openKeyClient } from './open-keys.js';
 
-/** Well above etcd's default request size limit of 1.5 MiB, which operators can raise. */
+/** The largest value that can be read. It far exceeds etcd's default limit of 1.5 MiB, which operators can raise. */
 const valueBytesMax = 64 * 1024 * 1024;
 
 export async function readKey(context: CommandContext, text: string) {

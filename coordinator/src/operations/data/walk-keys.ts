@@ -2,14 +2,16 @@
 import { EtcdError, type KeyClient, type KeyPage, type KeyRange, keyAfter } from '@etcd-agent/etcd';
 import { nextStride, type Stride, windowAt } from './plan/window.js';
 
-/** Fits a few thousand typical keys. Pages hold fewer keys if the keys are long. */
+/** Maximum response size for one page, enough for a few thousand typical keys. Longer keys mean fewer per page. */
 export const pageBytesMax = 4 * 1024 * 1024;
 
 export interface WalkKeysOptions {
   readonly range: KeyRange;
   /** Returns the page size. Called before each request. */
   readonly limit: () => number;
-  /** The revision to read at; reads fail with `compacted` once it is gone. "0" reads each page at the latest revision. */
+  /**
+   * The revision to read at, or "0" for the latest. Reads fail with `compacted` if this revision has been compacted.
+   */
   readonly revision: string;
   readonly call: <T>(run: (client: Pick<KeyClient, 'page'>) => Promise<T>) => Promise<T>;
 }

@@ -48,7 +48,7 @@ export async function storeEtcdFile(state: StateDir, { path, sha256 }: VerifiedE
   } finally {
     await handle.close();
   }
-  // The source file may have changed since it was verified.
+  // Verify the copy too, because the source file may have changed since it was checked.
   await verify(half, sha256, path);
   await rename(half, kept);
 }
@@ -73,7 +73,7 @@ export async function openEtcdFile(state: StateDir, sha256: string): Promise<Loc
   return openLocalFile(path, { sha256, bytes });
 }
 
-/** Returns the file size in bytes. */
+/** Verifies the file's size and checksum, and returns its size in bytes. */
 async function verify(path: string, sha256: string, what: string): Promise<number> {
   const size = await stat(path).then(
     (status) => (status.isFile() ? status.size : undefined),

@@ -19,9 +19,9 @@ import {
 } from './plan/plan-install.js';
 
 export interface InstallRequest {
-  /** An empty list selects all nodes. */
+  /** The nodes to install etcd on. An empty list selects all nodes. */
   readonly nodes: readonly string[];
-  /** Absolute path of the etcd archive. Needed if the state directory was imported from an export. */
+  /** Absolute path of the etcd archive. Required after `state import`, because exports do not include the archive. */
   readonly file: string | undefined;
 }
 

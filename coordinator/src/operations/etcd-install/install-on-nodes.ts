@@ -9,11 +9,11 @@ import type { StateDir } from '../../store/state/state-dir.js';
 import { openEtcdFile } from './etcd-file.js';
 import { decideInstall, type InstallDecision, needsEtcdInstall, type Source } from './plan/plan-install.js';
 
-/** Allows for unpacking and syncing 70 MB on a slow disk. */
+/** Timeout for installing from an archive. It allows time to unpack and sync 70 MB on a slow disk. */
 const fileMsMax = 5 * 60_000;
-/** Longer than the agent's own package manager timeouts. */
+/** Timeout for installing from a package. It must exceed the agent's own package manager timeouts. */
 const packageMsMax = 20 * 60_000;
-/** Upload progress is reported in steps of this many percent. */
+/** Interval between upload progress reports, in percentage points. */
 const percentStep = 25;
 
 export type InstallOutcome = { readonly node: string } & (
@@ -21,7 +21,7 @@ export type InstallOutcome = { readonly node: string } & (
   | { readonly kind: 'failed'; readonly failure: Failure }
 );
 
-/** Rejects with the Failure of the first node that does not respond. */
+/** Inspects each node and decides what to install. Throws the Failure of the first node that does not respond. */
 export async function decideInstalls(links: readonly NodeLink[], source: Source): Promise<InstallDecision[]> {
   return Promise.all(
     links.map(async (link) => {
@@ -34,7 +34,7 @@ export async function decideInstalls(links: readonly NodeLink[], source: Source)
   );
 }
 
-/** Performs the installations that these decisions call for. Node failures are returned, not thrown. */
+/** Installs etcd on the nodes that need it according to `decisions`. Node failures are returned rather than thrown. */
 export async function installEtcdOnNodes(
   state: StateDir,
   links: readonly NodeLink[],

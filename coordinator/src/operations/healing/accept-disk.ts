@@ -7,7 +7,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { operatorName } from '../../store/audit/operator.js';
 import type { Change } from '../runner/change.js';
 
-/** The result identifies the accepted file system. */
+/** Builds the change for `node accept-disk`. Its result identifies the file system that was accepted. */
 export function acceptDiskChange(
   { stateDir }: CommandContext,
   node: string,

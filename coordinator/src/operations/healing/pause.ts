@@ -9,7 +9,7 @@ import type { Reached } from '../../cluster/link/connect.js';
 import { operatorName } from '../../store/audit/operator.js';
 import type { Change } from '../runner/change.js';
 
-/** The limit that agents enforce. */
+/** Maximum length of the pause reason. Agents enforce the same limit. */
 const reasonCharsMax = 500;
 
 export interface PauseRequest {

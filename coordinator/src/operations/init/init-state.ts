@@ -33,7 +33,7 @@ export async function initState({ stateDir, progress, cancellation }: CommandCon
   return { ...reading, warnings: [...reading.warnings, ...notes] };
 }
 
-/** Stores no keys unless the topology's CAs pass the local checks. */
+/** Creates the CAs. User-supplied CAs are tested first, and no keys are stored if the test fails. */
 async function createUsableAuthorities(state: StateDir, topology: Topology): Promise<void> {
   const { name, pkiSettings } = topology;
   if (pkiSettings.own === undefined) return createAuthorities(state, name, pkiSettings, new Date());

@@ -16,9 +16,9 @@ import { type Call, type SshHost, type SshSettings, scpCall, scriptCall, sshCall
 
 const observeMsMax = 30_000;
 const shortMsMax = 60_000;
-/** Allows for tens of megabytes over a slow link. */
+/** Timeout for uploading the package, which can mean sending tens of megabytes over a slow link. */
 const copyMsMax = 15 * 60_000;
-/** Allows for waiting on the package manager lock and on slow mirrors. */
+/** Timeout for installing the package. It allows for slow mirrors and for waiting on the package manager's lock. */
 const installMsMax = 15 * 60_000;
 
 export interface HostCalls {
@@ -33,7 +33,10 @@ export interface HostCalls {
   diagnose(): Call;
 }
 
-/** `tag` identifies this cluster's leftovers from earlier runs. Set `sudo` if the account is not root. */
+/**
+ * Builds the ssh and scp commands for one host. `tag` identifies this cluster's temporary directories, so that those
+ * from earlier runs can be removed. Set `sudo` if the account is not root.
+ */
 export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo: boolean): HostCalls {
   const asRoot = sudo ? ['sudo', '-n'] : [];
   const script = (

@@ -7,7 +7,10 @@ import { readAuthority } from '../../store/ca/signing-authority.js';
 import type { InstallContext, Target } from './context.js';
 import type { DesiredState, InstallStep } from './plan/plan.js';
 
-/** The token is normally used within a minute. The extra time lets an operator fix an unreachable agent first. */
+/**
+ * Lifetime of a join token. It is normally used within a minute, but an hour gives the operator time to fix an
+ * unreachable agent.
+ */
 const tokenMs = 60 * 60_000;
 /** An outstanding token is reused only if it remains valid for at least this long. */
 const tokenLeftMsMin = 5 * 60_000;
@@ -25,8 +28,8 @@ export async function desiredStateFor(
     cluster: cluster.topology.name,
     node: nodeAddress.name,
     source,
-    // A bound token counts as enrolled: the agent may have its certificate even if the coordinator was interrupted
-    // before recording it.
+    // Treat the node as enrolled once its token is bound to a key, because the agent may have received its certificate
+    // even if the coordinator was interrupted before recording it.
     enrolled: node !== undefined || token?.bound !== undefined,
     tokenOut: usable ? { expiresAt: token.token.expiresAt, bound: token.bound !== undefined } : undefined,
     bootstrapped,
@@ -34,8 +37,8 @@ export async function desiredStateFor(
 }
 
 /**
- * Returns the encoded join token. Either reuses the outstanding token, or creates, stores and audits a new one like
- * `coordinator token`.
+ * Returns the encoded join token. Either reuses the outstanding token, or creates and records a new one in the same way
+ * as `coordinator token`.
  */
 export async function joinTokenFor(
   { nodeAddress }: Target,

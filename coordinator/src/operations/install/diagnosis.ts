@@ -3,7 +3,10 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure, type FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** `told` is the output of `diagnoseScript`. `refused` is true if the host refused the connection. */
+/**
+ * Builds an error that explains why the agent is unreachable. `told` is the output of `diagnoseScript`, and `refused`
+ * is true if the host refused the connection.
+ */
 export function diagnose(nodeAddress: NodeAddress, told: string, refused: boolean): Failure {
   const values = (key: string) =>
     told

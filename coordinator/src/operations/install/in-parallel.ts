@@ -1,8 +1,8 @@
 /** Runs tasks in parallel with a concurrency limit. */
 
 /**
- * Returns the results in the order of `items`. Rejects as soon as any call rejects, so `act` should handle its own
- * errors.
+ * Calls `act` on each item and returns the results in input order. Rejects as soon as any call rejects, so `act` should
+ * handle its own errors.
  */
 export async function inParallel<T, R>(
   items: readonly T[],

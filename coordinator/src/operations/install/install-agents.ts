@@ -88,7 +88,10 @@ export function installAgentsChange(
 
 const stepOf = ({ nodeAddress }: Target) => `install on ${nodeAddress.name}`;
 
-/** The host's failure is thrown only so that the step records it. */
+/**
+ * Installs the agent on one host as an audited step. A failure is thrown inside the step so that it is logged, and is
+ * then caught and returned.
+ */
 async function installAsStep(
   { target, observation }: HostPlan,
   context: InstallContext,

@@ -1,6 +1,6 @@
 /**
- * Installs the agent on one host: probe, plan, execute, and wait for the agent to respond. Plans again after installing
- * the package, because only the agent can report an existing identity. Every step is idempotent.
+ * Installs the agent on one host and waits for it to respond. The plan is recomputed after the package is installed,
+ * because only the agent can report whether the host is already enrolled. Every step is idempotent.
  */
 import type { ProgramResult } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -16,8 +16,8 @@ import { sshFailure } from './ssh-failure.js';
 import { waitForInstalledAgent } from './wait-for-agent.js';
 
 /**
- * Maximum number of output lines shown for a failed command. Fits two package manager attempts, each with a heading and
- * four lines.
+ * Maximum number of output lines shown for a failed command. This is enough for two package manager attempts, each with
+ * a heading and four lines.
  */
 export const errorOutputLinesMax = 10;
 
@@ -36,7 +36,7 @@ export interface HostObservation {
   readonly calls: HostCalls;
 }
 
-/** Read-only. Throws Failure if the host cannot be probed. */
+/** Probes a host and plans the installation without changing anything. Throws Failure if the probe fails. */
 export async function observeHost(
   target: Target,
   context: InstallContext,
@@ -59,7 +59,7 @@ export async function observeHost(
   return { probe, plan, calls };
 }
 
-/** Never rejects; errors are returned in the outcome. */
+/** Runs the installation steps on one host. Errors are returned in the outcome rather than thrown. */
 export async function installOnHost(
   target: Target,
   context: InstallContext,
@@ -112,7 +112,7 @@ function stepsOf(
   });
 }
 
-/** Prevents endless retries if the package manager reports success without installing the package. */
+/** Throws Failure if the package manager reported success without installing the package, to avoid endless retries. */
 function assertInstalled({ nodeAddress }: Target, { installed, status }: HostProbe, step: InstallStep): void {
   const found = step.kind === 'install' ? installed[step.file.kind] : (installed.deb ?? installed.rpm);
   const right = step.kind === 'install' ? found === step.file.version : found !== undefined;
@@ -176,7 +176,7 @@ class Work {
     return { before, version, done, kept, failure };
   }
 
-  /** Best-effort cleanup that also runs after an interruption. The next run removes any leftovers. */
+  /** Tries to remove the upload directory, even after an interruption. If this fails, the next run removes it. */
   async removeUploadDir(): Promise<void> {
     const { uploadDir, context } = this;
     if (uploadDir === undefined) return;
@@ -231,7 +231,10 @@ const saying: Readonly<Record<InstallStep['kind'], string>> = {
   answer: 'waiting for the agent',
 };
 
-/** Throws Failure if ssh or the remote command fails. `whatFailed` is the message for a failed remote command. */
+/**
+ * Runs an ssh or scp command and throws Failure on error. `whatFailed` is the message to use if the remote command
+ * fails.
+ */
 async function call(
   { nodeAddress, host }: Target,
   { settings, signal }: InstallContext,

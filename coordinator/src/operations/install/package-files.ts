@@ -1,4 +1,6 @@
-/** Validates the package files given by the operator. The file name determines the type, and the magic bytes must match. */
+/**
+ * Validates the package files given by the operator. The file name determines the type, and the magic bytes must match.
+ */
 import { basename, resolve } from 'node:path';
 import { linuxFiles, sha256OfFile } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -8,7 +10,7 @@ import type { LocalPackage } from './plan/plan.js';
 
 const magic = { deb: Buffer.from('!<arch>\n'), rpm: Buffer.from([0xed, 0xab, 0xee, 0xdb]) } as const;
 
-/** Throws a usage Failure that lists all problems. */
+/** Reads and validates the package files. If any are invalid, throws a usage error that lists all the problems. */
 export async function readPackageFiles(paths: readonly string[]): Promise<readonly LocalPackage[]> {
   const readings = await Promise.all(paths.map(readPackageFile));
   const problems = readings.flatMap((reading) => (typeof reading === 'string' ? [reading] : []));

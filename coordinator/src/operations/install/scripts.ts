@@ -4,7 +4,7 @@
  * a partially transferred script does nothing.
  */
 
-/** Read-only; takes no arguments. Prints `probe KEY VALUE` lines, which plan/probe.ts parses. */
+/** Inspects the host without changing it, and prints `probe KEY VALUE` lines for plan/probe.ts to parse. */
 export const probeScript = `probe_host() {
   PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin LC_ALL=C
   export PATH LC_ALL
@@ -47,7 +47,10 @@ export const probeScript = `probe_host() {
 probe_host </dev/null
 `;
 
-/** Takes a tag. Removes leftovers from earlier runs with that tag, creates a private directory and prints its path. */
+/**
+ * Creates a private upload directory and prints its path. The argument is a tag for the directory name; older
+ * directories with the same tag are removed first.
+ */
 export const createUploadDirScript = `create_upload_dir() {
   umask 077
   find /var/tmp -maxdepth 1 -type d -user "$(id -u)" -name "etcd-agent-install.$1.*" -exec rm -rf {} +
@@ -57,7 +60,7 @@ export const createUploadDirScript = `create_upload_dir() {
 create_upload_dir "$@" </dev/null
 `;
 
-/** Takes a directory created by `createUploadDirScript`. */
+/** Removes a directory created by `createUploadDirScript`. The argument is the directory's path. */
 export const removeUploadDirScript = `remove_upload_dir() {
   case $1 in /var/tmp/etcd-agent-install.*) rm -rf -- "$1" ;; esac
 }
@@ -140,7 +143,7 @@ by=$1
 install_newest </dev/null
 `;
 
-/** Runs as root and takes no arguments. */
+/** Enables and starts the agent service. Runs as root and takes no arguments. */
 export const enableScript = `enable() {
   systemctl enable --now etcd-agent.service 2>&1
 }

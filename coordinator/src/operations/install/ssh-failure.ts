@@ -28,7 +28,7 @@ export function sshFailure(
 }
 
 /**
- * OpenSSH has no error codes for these failures, so its messages are matched here and nowhere else. The first match
+ * Patterns that classify ssh failures by message text, because OpenSSH has no error codes for them. The first match
  * wins.
  */
 const words = [
@@ -38,7 +38,8 @@ const words = [
   ['hostUnnamed', /Could not resolve|Name or service not known/i],
   ['noScp', /Received message too long|subsystem request failed/i],
   ['uploadDirFull', /No space left|write remote|Disk quota/i],
-  // Must precede `cut`, because a forwarding error from a jump host is followed by "Connection closed".
+  // This pattern must come before the `cut` pattern, because a jump host's forwarding error also prints "Connection
+  // closed".
   ['notReached', /forwarding failed/i],
   [
     'cut',

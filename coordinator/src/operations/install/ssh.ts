@@ -6,7 +6,9 @@ import { type ProgramResult, runProgram } from '@etcd-agent/platform';
 import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
 
 export interface SshSettings {
-  /** Passed to ssh and scp with `-o`. They precede the defaults, because ssh uses the first value given. */
+  /**
+   * Extra `-o` options for ssh and scp. They are passed before the defaults, because ssh uses the first value given.
+   */
   readonly options: readonly string[];
   readonly configFile: string | undefined;
   readonly user: string | undefined;
@@ -54,7 +56,7 @@ export function sshCall(
   return { program: 'ssh', args, input, msMax };
 }
 
-/** `from` must be absolute, or scp would treat any text before a colon as a host name. */
+/** Builds an scp upload command. `from` must be absolute, or scp would treat any text before a colon as a host name. */
 export function scpCall(host: SshHost, settings: SshSettings, from: string, to: string, msMax: number): Call {
   const args = [...commonArguments(settings), '--', from, `${bracketed(host)}:${checkedRemoteArgs([to])[0]}`];
   return { program: 'scp', args, input: { kind: 'none' }, msMax };
@@ -65,13 +67,13 @@ function commonArguments({ options, configFile, user }: SshSettings): string[] {
     // Disable prompts, because several connections run in parallel.
     'BatchMode=yes',
     ...options,
-    // ssh uses the first value given, so this overrides a configuration file that disables the check.
+    // Enforce host key checking even if the operator's ssh configuration file disables it.
     'StrictHostKeyChecking=yes',
     'ConnectTimeout=10',
     // Detect a lost host within 30 seconds, even during package installation.
     'ServerAliveInterval=10',
     'ServerAliveCountMax=3',
-    // A persistent master connection would keep our pipes open. An existing master is still used.
+    // Do not start a master connection, which would keep our pipes open. An existing master is still used.
     'ControlMaster=no',
     // Configured port forwardings are not needed and would conflict between connections.
     'ClearAllForwardings=yes',
@@ -101,8 +103,8 @@ export function runCall(
 }
 
 /**
- * Inherits the operator's environment for the ssh-agent socket, and forces English messages so that they can be
- * matched.
+ * Returns the environment for ssh. It inherits the operator's variables so that ssh-agent works, and forces English
+ * messages so that errors can be recognized.
  */
 function ownEnvironment(): Record<string, string> {
   const entries = Object.entries(process.env).filter(

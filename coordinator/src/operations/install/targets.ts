@@ -12,7 +12,10 @@ const hostPattern = /^([A-Za-z0-9_][A-Za-z0-9_.-]*@)?[A-Za-z0-9_:][A-Za-z0-9_.:%
 const hostKeyOption = /^\s*StrictHostKeyChecking\b/i;
 const checkedHostKeys = /^StrictHostKeyChecking=(yes|ask|accept-new)$/i;
 
-/** Each `mapping` entry has the form `NODE=HOST`. Throws a usage Failure for invalid input. */
+/**
+ * Pairs each selected node with its ssh destination. `mapping` contains `NODE=HOST` overrides. Throws a usage error for
+ * invalid input.
+ */
 export function targetsOf(
   nodeAddresses: readonly NodeAddress[],
   names: readonly string[],

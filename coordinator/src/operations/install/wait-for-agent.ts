@@ -5,10 +5,7 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import { type ReachOptions, reachNode } from '../../cluster/link/reach-node.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/**
- * The agent does not listen immediately after the service starts. On a slow disk, the first start takes several
- * seconds.
- */
+/** How long to wait for the agent to start listening. Its first start can take several seconds on a slow disk. */
 const answerMsMax = 30_000;
 const pauseMs = 500;
 

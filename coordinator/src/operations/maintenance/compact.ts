@@ -13,11 +13,11 @@ import { memberSizes } from '../../cluster/core/plan/member-states.js';
 import { newestRevision } from '../rolling/newest-revision.js';
 import type { Change } from '../runner/change.js';
 
-/** Compaction can be slow: etcd scans the entire history in batches and yields to writers between them. */
+/** Compaction timeout. It is long because etcd scans the entire history in batches, pausing for writers in between. */
 const compactMsMax = 10 * 60_000;
 
 export interface CompactRequest {
-  /** A decimal string. Defaults to the latest revision minus `keep`. */
+  /** The revision to compact at, as a decimal string. Defaults to the latest revision minus `keep`. */
   readonly revision: string | undefined;
   readonly keep: number;
 }
@@ -33,12 +33,12 @@ interface Compacted {
   readonly members: readonly MemberState[];
 }
 
-/** The plan is the revision to compact at. */
+/** Builds the change for `coordinator compact`. Its plan is the revision to compact at. */
 export function compactChange(
   { stateDir, progress }: CommandContext,
   { revision, keep }: CompactRequest,
 ): Change<Observed, string, Compacted> {
-  // Read only once, so that writes made while the prompt is open do not change the revision being confirmed.
+  // Cache the latest revision, so that new writes cannot change the target revision while the operator confirms it.
   let newest: bigint | undefined;
   return {
     action: 'compact',

@@ -100,7 +100,7 @@ async function observeNodes(
   return { ...maintenance, state, reached };
 }
 
-/** Notifies the agent first, so that it does not restart etcd for being unresponsive during defragmentation. */
+/** Defragments one member. Its agent is notified first, so that it does not restart etcd for being unresponsive. */
 async function defragOne(
   { progress }: CommandContext,
   { credentials }: Maintenance,
@@ -149,7 +149,7 @@ async function defragOne(
         : refusals.stillDefragmenting({ node: member.node }),
     );
   } finally {
-    // After a timeout, etcd may still be defragmenting, so let the announcement expire instead of clearing it.
+    // Tell the agent that defragmentation is over, unless the request timed out and etcd may still be working on it.
     if (over) await announce(0).catch(() => {});
   }
 }

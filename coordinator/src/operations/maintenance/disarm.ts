@@ -18,7 +18,7 @@ const callMsMax = 10_000;
 
 interface Observed extends Maintenance, DisarmInputs {}
 
-/** The result lists the alarms that are still active. */
+/** Builds the change for `alarm disarm`. Its result lists the alarms that are still active afterward. */
 export function disarmChange(
   { stateDir }: CommandContext,
   type: string | undefined,

@@ -12,7 +12,7 @@ export interface MemberClient {
   readonly connections: number;
 }
 
-/** Lists the clients of each linked agent's member. Agents that do not respond are skipped. */
+/** Asks each agent which clients are connected to its member. Agents that do not respond are skipped. */
 export async function clientsOf(
   links: Reached['links'],
   nodeAddresses: readonly NodeAddress[],
@@ -26,8 +26,8 @@ export async function clientsOf(
 type Connected = Omit<MemberClient, 'node'>;
 
 /**
- * Excludes the cluster's internal connections: each agent has one to every member, and etcd has one to itself for its
- * JSON gateway. Pure.
+ * Counts application connections by subtracting the cluster's internal ones. Each agent has one connection to every
+ * member, and etcd has one to itself for its JSON gateway.
  */
 export function applicationsIn(
   clients: readonly Connected[],
@@ -42,7 +42,7 @@ export function applicationsIn(
   });
 }
 
-/** Formats notes for the operator. `after` lists the members after the change. */
+/** Formats notes about the connected clients and their new endpoints. `after` lists the members after the change. */
 export function clientNotes(clients: readonly MemberClient[], after: readonly NodeAddress[]): string[] {
   const hosts = after.map(({ clientURL }) => new URL(clientURL).host);
   return [

@@ -1,4 +1,4 @@
-/** Polls a node's repair until it finishes. The agent keeps a repair journal, so it may restart in the meantime. */
+/** Polls a node's agent until its repair finishes. The repair is journaled, so it survives an agent restart. */
 import type { Clock } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
 import { repairText, waitingText } from '../../cluster/status/healing-text.js';
@@ -8,7 +8,7 @@ const pollMs = 1_000;
 const quietMsMax = 30_000;
 
 export interface FollowRepairOptions {
-  /** Rejects if the agent is currently unreachable. */
+  /** Fetches the agent's repair status. Rejects if the agent is unreachable. */
   readonly ask: () => Promise<HealStatus>;
   /** The status before the repair was requested. */
   readonly before: Pick<HealStatus, 'history'>;

@@ -43,7 +43,10 @@ interface IssuedToken {
 const recordStep = 'record the member to replace';
 const issueStep = 'issue a join token';
 
-/** The plan is the updated cluster record, if a member is replaced. The next bootstrap sends it to the agents. */
+/**
+ * Builds the change that issues a join token. With `replace`, it also marks the member as replaced in the cluster
+ * record, which the next bootstrap sends to the agents.
+ */
 export function tokenChange(
   { stateDir }: CommandContext,
   node: string,

@@ -1,4 +1,4 @@
-/** Selects a healthy voter whose agent can change the membership on behalf of another node. Pure. */
+/** Selects a healthy voter whose agent can change the membership on behalf of another node. */
 import { findMemberEntry } from '../../cluster/core/plan/member-entry.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';

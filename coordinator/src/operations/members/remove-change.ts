@@ -1,4 +1,4 @@
-/** Implements `coordinator member remove` for the change runner. */
+/** Implements `coordinator member remove`. */
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -30,7 +30,10 @@ export function removeChange(
   context: CommandContext,
   node: string,
 ): Change<RemovalObserved, RemovalFacts, RemovalOutcome> {
-  /** The member shown to the operator. A repair may change the node's member ID while the prompt is open. */
+  /**
+   * The member that the operator was asked to remove, saved to detect whether a repair changes its ID during the
+   * prompt.
+   */
   let shown: RemovalFacts | undefined;
   return {
     action: 'member remove',
@@ -80,7 +83,7 @@ export async function removeMembers(
   for (const node of nodes) {
     const removal = await openRemoval(context, node);
     const allowed = ({ guards }: RemovalFacts) => guards.every(({ ok }) => ok);
-    // The agents may need a moment to see the result of the previous step.
+    // Retry the safety checks briefly, because the agents may not have seen the result of the previous step yet.
     const before = await observeUntil(() => observeRemoval(removal, reached), allowed, {
       clock: systemClock,
       everyMs: 500,

@@ -22,8 +22,8 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { pickVoter } from './pick-voter.js';
 
 /**
- * Covers taking the lock, rereading the member list, and retrying for a few seconds while etcd waits for members to
- * settle.
+ * Timeout for removing a member. It allows time for the agent to take the lock, reread the member list, and retry for a
+ * few seconds if etcd is not ready for a membership change.
  */
 const removeMsMax = 60_000;
 
@@ -31,13 +31,15 @@ export interface Removal {
   readonly cluster: Cluster;
   readonly node: string;
   readonly record: ClusterRecord;
-  /** Reads the current cluster state. Called again after any delay, because a repair changes the node's member ID. */
+  /**
+   * Reads the current cluster state. Call it again after any delay, because a repair may have changed the member ID.
+   */
   readonly observe: () => Promise<ClusterView>;
 }
 
 export interface RemovalFacts {
   readonly node: string;
-  /** Null if the node is not in the member list. */
+  /** The node's member ID, or null if the node is not in the member list. */
   readonly memberId: string | null;
   /** The node whose agent performs the removal. */
   readonly voter: string | null;
@@ -56,8 +58,8 @@ export type RemovalOutcome = { readonly facts: RemovalFacts } & (
 );
 
 /**
- * Throws Failure if the member list is unavailable. Once the node is marked as unwanted, failures (including the lack
- * of a healthy voter) are reported in the outcome instead.
+ * Marks the node as unwanted and then removes its member. Throws Failure if the member list is initially unavailable.
+ * Errors that occur after the node is marked are reported in the outcome instead.
  */
 export async function removeMember(
   removal: Removal,
@@ -75,7 +77,7 @@ export async function removeMember(
         ...record,
         unwanted: [...new Set([...record.unwanted, node])],
         replaces: record.replaces.filter((each) => each.node !== node),
-        // Cancel pending removals unless this node is one of them, since they may be waiting for it to join.
+        // Cancel the deferred removal of other members, because this node may have been intended as their replacement.
         ...(record.leaving?.includes(node) === true ? {} : { leaving: undefined }),
       },
       reached,
@@ -136,7 +138,10 @@ async function removeListed(removal: Removal, reached: Reached, confirmed: Remov
   }
 }
 
-/** Resolves an unacknowledged removal by rereading the member list. Returns `listed` if the member is still present. */
+/**
+ * Rereads the member list to find out whether an unconfirmed removal succeeded. If the member is still present, returns
+ * the outcome passed in `listed`.
+ */
 async function recheck(removal: Removal, listed: 'stillThere' | 'unknown'): Promise<Ended['kind']> {
   try {
     return entryIn(removal, await readCurrentList(removal)) === undefined ? 'removed' : listed;
@@ -158,7 +163,7 @@ async function readList({ observe, cluster }: Removal): Promise<ClusterView> {
   return seen;
 }
 
-/** Requires quorum. Without it, the member list may be stale and cannot prove that a member was removed. */
+/** Reads the member list and throws Failure if there is no quorum, because a stale list cannot confirm a removal. */
 async function readCurrentList(removal: Removal): Promise<ClusterView> {
   const seen = await readList(removal);
   if (!seen.endpoints.some(({ health }) => health.kind === 'healthy')) throw noList(removal.cluster);

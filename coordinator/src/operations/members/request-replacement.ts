@@ -23,14 +23,17 @@ interface Observed {
 }
 
 interface Requested {
-  /** `begun` if the agent already started the repair automatically, which it does once the node may rejoin. */
+  /** The agent's response, or `begun` if the agent had already started the repair automatically. */
   readonly answer: ReplacementAnswer | 'begun';
   readonly before: HealStatus;
 }
 
 const wantedStep = 'allow the removed node to rejoin';
 
-/** The plan lists the failed safety checks. The agent runs the repair asynchronously; see `followRepair`. */
+/**
+ * Builds the change that replaces a member. Its plan lists any safety checks that failed. The change only starts the
+ * repair; use `followRepair` to wait for it to finish.
+ */
 export function replaceChange(
   { stateDir }: CommandContext,
   node: string,
@@ -39,7 +42,7 @@ export function replaceChange(
     action: 'member replace',
     urgent: true,
     observe: () => observeNode(stateDir, node),
-    // The agent of a removed node always refuses, so its safety checks only count once the node may rejoin.
+    // Ignore the safety checks for a removed node, because they always fail until the node is allowed to rejoin.
     plan: ({ isWanted, preview }) =>
       isWanted ? preview.guards.filter(({ ok }) => !ok).map(({ guard }) => guard) : [],
     outline: (failing, { isWanted, preview }) =>
@@ -78,7 +81,10 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
   };
 }
 
-/** The new member runs the installed binary, which the package manager may have replaced since etcd last started. */
+/**
+ * Throws Failure if the installed etcd binary may be unable to rejoin the cluster. This can happen if the package
+ * manager has replaced the binary since etcd last started.
+ */
 function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObservation): void {
   if (etcd.kind !== 'answering' || !etcd.healthy) return;
   const [running, installed] = [parseEtcdVersion(etcd.version), parseEtcdVersion(pendingRestart?.etcd ?? '')];
@@ -90,7 +96,7 @@ function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObse
     });
 }
 
-/** This is the only step that writes to the state directory, so it takes the lock itself. */
+/** Allows a removed node to rejoin. The state directory is locked here because no other step writes to it. */
 async function markWanted(stateDir: string, node: string, operation: Steps): Promise<void> {
   const state = await StateDir.open(stateDir);
   await state.whileLocked('coordinator member replace', async () => {

@@ -8,20 +8,23 @@ import type { ClusterView } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { pickVoter } from './pick-voter.js';
 
-/** An election can take several seconds over high-latency links. Waiting longer does not help if quorum is lost. */
+/** How long to wait for a healthy voter. A leader election can take several seconds over high-latency links. */
 const seeMsMax = 10_000;
 const againMs = 500;
 
 export interface WaitForVoterOptions {
   readonly observe: () => Promise<ClusterView>;
   readonly nodeAddresses: readonly NodeAddress[];
-  /** The node being changed, which is not a candidate. */
+  /** The node being changed, which must not be selected as the voter. */
   readonly except: string;
   readonly note: (text: string) => void;
   readonly clock: Clock;
 }
 
-/** Returns the last cluster view. After a timeout the view has no healthy voter, which the caller must handle. */
+/**
+ * Waits for a healthy voter and returns the latest cluster view. A timeout does not throw, so the caller must check
+ * whether the view contains a healthy voter.
+ */
 export async function waitForVoter({
   observe,
   nodeAddresses,

@@ -36,8 +36,8 @@ export interface ReaddressRequest {
 type Observed = Awaited<ReturnType<typeof observe>>;
 
 /**
- * A placeholder that matches no file, so agents cannot restore until the real snapshot is announced. No history is
- * lost, so the revision is not bumped.
+ * Placeholder for the snapshot that is taken after the members stop. Its checksum matches no file, so agents cannot
+ * restore prematurely. The revision is not bumped because no history is lost.
  */
 const pendingSnapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
 
@@ -63,10 +63,11 @@ export function readdressChange(
         question: `${name} has no quorum. This stops all members and rebuilds the cluster at the new addresses.`,
       },
     }),
-    // A full database must not fail the rehearsal, because it cannot be compacted until quorum is restored.
+    // Set `replacesData` to skip the quota check, because a full database cannot be compacted without a quorum.
     rehearse: ({ nodes }, { reached }) => rehearse(context, { reached, nodes, topology, replacesData: true }),
     async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
-      // The certificates cover both addresses, so an interruption after this step leaves the old cluster intact.
+      // Issue certificates for both the old and new addresses, so that the old cluster is still usable if the command
+      // is interrupted after this step.
       const moving = moves.flatMap((move) =>
         linksOf(reached, [move.after.name]).map((link) => ({
           ...link,

@@ -10,9 +10,9 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
 
-/** Allows for reading two WAL segments and listing directories on a slow disk. */
+/** Timeout for an agent's disk report, which reads two WAL segments and lists directories on a possibly slow disk. */
 const reportMsMax = 30_000;
-/** A healthy member responds immediately, except during an election. */
+/** Timeout for etcd requests. It is short because a healthy member responds immediately, except during an election. */
 const answerMsMax = 3_000;
 
 export async function observeForRecovery(

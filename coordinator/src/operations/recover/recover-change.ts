@@ -24,8 +24,8 @@ import { observeDisks, planRecoveryRestore, restoreFrom, saveSurvivors } from '.
 
 interface Observed extends RecoveryContext {
   /**
-   * The first observation, which the plan is based on. The ranking of tied survivors is not stable, so later
-   * observations only revalidate that plan.
+   * The initial observation, from which the plan is built. Later observations only validate that plan, because planning
+   * again could choose a different member if several are equally up to date.
    */
   readonly shown: RecoveryInputs;
   readonly disks: RecoveryInputs;

@@ -114,7 +114,7 @@ export async function restoreFrom(
     ...(await observeForRestore(cluster, record, reached, work.etcd)),
     snapshot: { ...file, content },
   });
-  // This is the last chance to abort without data loss: a host may have come back and restored quorum.
+  // Check once more whether a host has come back and restored quorum. This is the last chance to avoid data loss.
   requireUnchanged(plan, await observeDisks(work));
   return restoreCluster(
     { cluster, reached, progress, audited, timeoutMs: options.timeoutMs },
@@ -133,7 +133,7 @@ export async function restoreFrom(
   );
 }
 
-/** Throws Failure if the restore at the end of the recovery would be refused. */
+/** Plans the restore that completes the recovery. Throws Failure if its preconditions are not met. */
 export function planRecoveryRestore({ givenUp }: Recovery, facts: RestoreFacts) {
   const plan = requireRestorable(
     { ...facts, without: givenUp, leaveOut: '--give-up' },

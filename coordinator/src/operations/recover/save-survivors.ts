@@ -1,7 +1,7 @@
 /**
- * Saves each survivor's data to this host before any data is moved. A stopped member is started first, so that it
- * applies the tail of its log to its database. Without quorum, the member cannot affect clients or serve a snapshot, so
- * its agent copies the database instead.
+ * Copies each surviving member's data to this host before any data is moved. A stopped member is started first, so that
+ * it applies its remaining log entries. This is safe because it cannot serve clients without a quorum. It cannot serve
+ * a snapshot either, so its agent copies the database file.
  */
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
@@ -18,20 +18,20 @@ import { backendOf } from '../snapshots/snapshot-file.js';
 import type { Survivor } from './plan/survivors.js';
 
 /**
- * Loading a large database can take minutes, but that is too long to wait for a member that may have crashed on
- * startup.
+ * Timeout for etcd startup. Although a large database can take minutes to load, stop waiting sooner because the member
+ * may have crashed.
  */
 const startMsMax = 30_000;
 const againMs = 250;
 /**
- * The number of consecutive polls that must find the database unchanged. Each poll takes at least 2 s, or 20 etcd
- * commit intervals.
+ * The number of consecutive polls that must find the database unchanged before it counts as fully loaded. Each poll
+ * takes at least 2 s, which is 20 etcd commit intervals.
  */
 const sameMin = 2;
-/** Allows for copying 8 GiB on a slow disk. */
+/** Timeout for copying the database, long enough for 8 GiB on a slow disk. */
 const copyMsMax = 10 * 60_000;
 
-/** Starts etcd on the given nodes and waits until each member has settled or the timeout expires. */
+/** Starts etcd on the given nodes and waits until each member has loaded its data or the timeout expires. */
 export async function startSurvivors(
   bootstrapId: string,
   nodes: readonly string[],
@@ -71,7 +71,7 @@ async function settlesInTime(link: NodeLink): Promise<boolean> {
   );
 }
 
-/** Throws Failure if the snapshot cannot be saved. No data has been moved at this point. */
+/** Saves a snapshot of one surviving member to `directory`. Throws Failure if the snapshot cannot be saved. */
 export async function saveSurvivor(
   { state, nodeAddresses }: Cluster,
   { node, etcd }: Survivor,

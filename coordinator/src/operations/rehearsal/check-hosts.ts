@@ -7,7 +7,9 @@ import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { Topology } from '../../store/topology/read.js';
 
-/** Probes are retried, because an overloaded host can exceed the timeout of a few seconds. */
+/**
+ * Maximum number of connectivity probe attempts. Probes are retried because they can time out on an overloaded host.
+ */
 const probesMax = 3;
 
 export interface HostFindings {
@@ -16,7 +18,10 @@ export interface HostFindings {
   readonly databases: readonly { readonly node: string; readonly bytes: number }[];
 }
 
-/** Skips older agents. `peers` probe the new peer addresses of `links`. */
+/**
+ * Checks that the nodes in `links` can listen on their new addresses and that the nodes in `peers` can reach them.
+ * Agents that are too old to support this check are skipped.
+ */
 export async function checkHosts(
   links: readonly NodeLink[],
   peers: readonly NodeLink[],

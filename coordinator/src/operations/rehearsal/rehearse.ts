@@ -16,7 +16,9 @@ import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 import { checkHosts, type HostFindings } from './check-hosts.js';
 
-/** Well above the agent's own deadline, because the agent's error is more informative than a timeout. */
+/**
+ * Timeout for the rehearsal call. It exceeds the agent's own deadline, so that the agent can return a specific error.
+ */
 const answerMsMax = 180_000;
 
 export interface Rehearsal {
@@ -25,20 +27,22 @@ export interface Rehearsal {
   readonly topology: Topology;
   /** The nodes that will start with the target topology. Defaults to all reachable nodes. */
   readonly nodes?: readonly string[];
-  /** The SHA-256 of an etcd file that the hosts already have. Defaults to the installed etcd. */
+  /** SHA-256 of the etcd file to test, which must already be on the hosts. Defaults to the installed etcd. */
   readonly program?: string | undefined;
-  /** The current databases will be replaced, so they do not have to fit the quota. */
+  /** Whether the current databases will be replaced. If so, their size is not checked against the quota. */
   readonly replacesData?: boolean;
 }
 
-/** Returns warnings. Throws Failure if a member would be unable to serve requests. */
+/**
+ * Tests the target topology on the hosts and returns any warnings. Throws Failure if a member could not serve requests.
+ */
 export async function rehearse(
   { progress, stateDir }: Pick<CommandContext, 'progress' | 'stateDir'>,
   { reached, topology, nodes, program, replacesData = false }: Rehearsal,
 ): Promise<string[]> {
   const missing = reached.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
   if (missing.length > 0) throw combineNodeFailures(missing);
-  // The links may have been opened with the addresses of the current topology.
+  // Attach the target addresses to the connections, which may have been opened using the current addresses.
   const peers = nodeAddressesOf(topology).flatMap((nodeAddress) =>
     reached.links
       .filter((link) => link.nodeAddress.name === nodeAddress.name)

@@ -16,10 +16,10 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { type VerifyOptions, verify } from '../bootstrap/verify.js';
 import { disarmStaleAlarms } from './stale-alarms.js';
 
-/** Retries give a lagging member time to apply the latest revision. */
+/** Maximum number of key hash comparisons. Retrying gives a lagging member time to apply the latest revision. */
 const hashTries = 40;
 const hashAgainMs = 250;
-/** Hashing reads all keys. */
+/** Timeout for a hash request. It is long because etcd must read every key. */
 const hashMsMax = 120_000;
 
 export interface MemberCheck {
@@ -51,8 +51,8 @@ export async function checkMembers({
     again,
     underAlarm: true,
   };
-  // An undo brings back the previous state, which may include damaged or partly repaired members. Their repair resumes
-  // once the agents are unpaused.
+  // After an undo, require only a quorum, because the previous cluster may have had damaged members. The agents resume
+  // repairing those members when the undo finishes.
   if (underWay?.kind !== 'restore') return verify({ ...options, record, anyMembers: true });
   const members = expected(record, underWay.nodes);
   const alarms = await disarmStaleAlarms(
@@ -70,7 +70,10 @@ export async function checkMembers({
   return seen;
 }
 
-/** A restored cluster must consist of exactly the participating members, with IDs derived from its cluster token. */
+/**
+ * Returns the record to verify a restored cluster against. It requires exactly the participating members, with the IDs
+ * derived from the new cluster token.
+ */
 function expected(record: ClusterRecord, nodes: readonly string[]): ClusterRecord {
   const { completedAt: _, ...first } = record;
   return { ...first, unwanted: [], members: record.members.filter(({ name }) => nodes.includes(name)) };
@@ -110,8 +113,8 @@ interface Hashed {
 }
 
 /**
- * Compares hashes only within a minor version. During an upgrade, different versions may hash the same keys
- * differently.
+ * Whether all members on the same etcd minor version have the same hash. Hashes are not compared across versions,
+ * because different versions may hash the same keys differently.
  */
 function areEqual(hashes: readonly Hashed[]): boolean {
   const minors = new Set(hashes.map(({ minor }) => minor));

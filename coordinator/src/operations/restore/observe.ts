@@ -23,16 +23,15 @@ import type { UndoNode } from './plan/plan-undo.js';
 import { type Revisions, revisionsNow } from './plan/revisions.js';
 import type { RestorableFile } from './restorable-file.js';
 
-/** A working member responds immediately, and a hung member must not delay planning. */
+/** Timeout for etcd status requests. It is short so that a hung member does not delay planning. */
 const answerMsMax = 3_000;
-/** Allows for reading two WAL segments and listing directories on a slow disk. */
+/** Timeout for an agent's disk report, which reads two WAL segments and lists directories on a possibly slow disk. */
 const reportMsMax = 30_000;
-/** Hashing reads all keys. */
+/** Timeout for a hash request. It is long because etcd must read every key. */
 const hashMsMax = 60_000;
 
 /**
- * Returns the inputs for a restore on all nodes, with a placeholder snapshot. Callers override fields from their
- * request.
+ * Collects the inputs for the restore planner. The snapshot and options are defaults that the caller should override.
  */
 export async function observeForRestore(
   cluster: Cluster,
@@ -91,7 +90,10 @@ async function observeNodes(cluster: Cluster, record: ClusterRecord, reached: Re
   );
 }
 
-/** `of` is the ID of the restore to undo, and `former` is the cluster that it replaced. */
+/**
+ * Collects each node's state for the undo planner. `of` is the ID of the restore to undo, and `former` is the cluster
+ * that the restore replaced.
+ */
 export async function observeForUndo(
   cluster: Cluster,
   of: string,
@@ -124,7 +126,7 @@ export async function observeForUndo(
   );
 }
 
-/** Lines for the plan that say whether the snapshot was taken from this cluster. */
+/** Checks whether the snapshot was taken from this cluster, and returns messages to show with the plan. */
 export async function observeOrigin(
   cluster: Cluster,
   { backend }: RestorableFile,
@@ -136,7 +138,7 @@ export async function observeOrigin(
       losses: [`the snapshot is from this cluster: ${same.node} had identical keys at that revision`],
       warnings: [],
     };
-  // After a compaction or a restore, no member has that revision.
+  // If the keys cannot be compared, for example after a compaction or restore, rely on the snapshot's member addresses.
   if (same === undefined && isFromCluster(backend, cluster.nodeAddresses))
     return { losses: [], warnings: [] };
   const warning =
@@ -170,8 +172,8 @@ async function isOfThisCluster(
 }
 
 /**
- * Throws EtcdError if the status request times out, or if the member runs another minor version and so hashes
- * differently.
+ * Returns the member's key hash at the snapshot's revision. Throws EtcdError if the member does not respond in time, or
+ * runs a different minor version whose hashes are not comparable.
  */
 async function hashIfItAnswers(
   admin: EtcdAdmin,

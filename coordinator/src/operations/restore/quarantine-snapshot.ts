@@ -1,4 +1,4 @@
-/** Snapshots of the data that an operation has quarantined, including the uncommitted tail of its log. */
+/** Takes snapshots of quarantined member data, including any uncommitted entries at the end of the raft log. */
 import { comparePositions } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
@@ -15,11 +15,11 @@ import type { RestorableFile } from './restorable-file.js';
 import { readRestorable } from './restorable-file.js';
 import { sendAndTest } from './send-and-test.js';
 
-/** Allows for copying 8 GiB on a slow disk and replaying the log. */
+/** Timeout for taking the snapshot, long enough to copy 8 GiB on a slow disk and replay the raft log. */
 const snapshotMsMax = 30 * 60_000;
 const busyPollMs = 500;
 
-/** Fetches the snapshot into the state directory for the duration of `use`. */
+/** Downloads a snapshot of a node's quarantined data, passes it to `use`, and then deletes it. */
 export async function withQuarantineSnapshot<T>(
   state: StateDir,
   link: NodeLink,
@@ -42,8 +42,8 @@ export async function withQuarantineSnapshot<T>(
 }
 
 /**
- * Sends every node a snapshot with all acknowledged writes. The most advanced log of any quorum has them, so a source that
- * fails is skipped as long as a quorum remains.
+ * Sends every node a snapshot from the member with the most up-to-date raft log. If that member fails, the next one is
+ * tried as long as a quorum remains, because the newest log in any quorum contains all acknowledged writes.
  */
 export async function distributeLatestSnapshot(
   state: StateDir,
@@ -83,7 +83,10 @@ export async function distributeLatestSnapshot(
   });
 }
 
-/** An agent may still be taking or testing the snapshot of an interrupted run. */
+/**
+ * Wraps a connection so that calls are retried while the agent is busy, for example with a snapshot requested by an
+ * interrupted run.
+ */
 function waitingWhileBusy(link: NodeLink): NodeLink {
   const call: NodeLink['call'] = async (...args) => {
     const untilMs = systemClock.monotonicMs() + snapshotMsMax;

@@ -40,7 +40,7 @@ export function buildRestoreRecord(
     clusterId: clusterIdOf(first.map(({ memberId }) => memberId)),
     ...more,
     unwanted: before.unwanted,
-    // A reinstalled host has no member left to replace. It is either an initial member or rejoins later.
+    // Clear any pending member replacements, because the members they refer to do not exist in the new cluster.
     replaces: [],
     previous: formerOf(before),
     ...pinsOf(before),
@@ -76,7 +76,9 @@ export function buildUndoRecord(
   };
 }
 
-/** Keeps key pinning enabled, because agents with renewed certificates are recognized only by their public keys. */
+/**
+ * Preserves the key pinning setting, because agents with renewed certificates are recognized only by their public keys.
+ */
 function pinsOf({ pinsKeys }: ClusterRecord): Pick<ClusterRecord, 'pinsKeys'> {
   return pinsKeys === undefined ? {} : { pinsKeys };
 }

@@ -2,7 +2,7 @@
 import { checkSnapshotFile, type SnapshotFile } from '../snapshots/snapshot-file.js';
 
 export interface RestorableFile extends SnapshotFile {
-  /** The snapshot contains Kubernetes or OpenShift keys, whose clients assume that revisions only increase. */
+  /** Whether the snapshot contains Kubernetes or OpenShift keys. These systems assume that revisions only increase. */
   readonly isKubernetes: boolean;
 }
 
@@ -10,13 +10,13 @@ export interface RestorableFile extends SnapshotFile {
 const kubernetesKeys = ['/registry/', '/kubernetes.io/', '/openshift.io/'];
 const longest = Math.max(...kubernetesKeys.map(({ length }) => length));
 
-/** Throws Failure if the file is unreadable, corrupt or truncated. */
+/** Validates a snapshot file for a restore. Throws Failure if the file is unreadable, corrupt or truncated. */
 export async function readRestorable(name: string): Promise<RestorableFile> {
   let rest = Buffer.alloc(0);
   let isKubernetes = false;
   const file = await checkSnapshotFile(name, (chunk) => {
     if (isKubernetes) return;
-    // A key may span two chunks.
+    // Prepend the end of the previous chunk, because a key may span two chunks.
     const seen = Buffer.concat([rest, chunk]);
     isKubernetes = kubernetesKeys.some((key) => seen.includes(key));
     rest = Buffer.from(seen.subarray(-(longest - 1)));

@@ -50,7 +50,7 @@ const refused = 'cannot start the restore';
 export class RestoreChange implements Change<ObservedRestore, RestorePlan, OperationResult> {
   readonly action = 'restore';
   readonly audit: (result: OperationResult) => ReturnType<typeof auditOperation> = auditOperation;
-  /** The plan needs the result of the test restore, which is too slow to repeat. */
+  /** The cached result of the test restore, which is too slow to repeat when the plan is recomputed. */
   private tested: ObservedRestore['tested'] | undefined;
 
   constructor(
@@ -161,8 +161,8 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
 }
 
 /**
- * Throws Failure if another operation is in progress. An address change is exempt because it may be stuck without
- * usable data.
+ * Reads the cluster record, and throws Failure if another operation is in progress. An unfinished address change is
+ * allowed, because a restore is the way to recover if it has no usable data.
  */
 export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);

@@ -13,7 +13,7 @@ import { beginRecord, type OperationContext, type OperationResult, runOperation 
 export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdressing'> {
   /** The current cluster record. */
   readonly before: ClusterRecord;
-  /** `id` is the operation's ID in the audit log, and `nodes` are the initial members of the new cluster. */
+  /** The restore to run. `id` is its ID in the audit log, and `nodes` are the initial members of the new cluster. */
   readonly operation: Extract<ClusterOperation, { kind: 'restore' }>;
   /** The etcd version installed on the participating nodes. */
   readonly etcdVersion: string;
@@ -23,7 +23,7 @@ export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdr
   readonly undoes?: string;
 }
 
-/** If a step fails, throws a Failure that suggests `restore --resume`, which can continue after any interruption. */
+/** Records the new cluster and runs the restore. If a step fails, throws a Failure that suggests `restore --resume`. */
 export async function restoreCluster(
   context: OperationContext,
   order: RestoreRequest,
@@ -37,7 +37,7 @@ export async function restoreCluster(
   return runOperation(context, record);
 }
 
-/** Puts back the data that the restore `operation.of` moved aside. That restore may still be in progress in `before`. */
+/** Undoes the restore identified by `operation.of`, even an unfinished one, by putting back the data it moved aside. */
 export async function undoRestore(
   context: OperationContext,
   before: ClusterRecord,
@@ -56,7 +56,10 @@ export async function undoRestore(
   return runOperation(context, record);
 }
 
-/** Runs before a restore or undo, so that authentication changes can still be reported after a resume. */
+/**
+ * Saves the authentication settings before a restore or undo, so that any change to them can be reported even if the
+ * operation is interrupted and resumed.
+ */
 export async function recordAuth(
   { state }: OperationContext['cluster'],
   auth: KnownAuth | undefined,

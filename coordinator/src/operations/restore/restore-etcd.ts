@@ -13,8 +13,8 @@ import { stageEtcdOnNodes } from '../etcd-install/install-on-nodes.js';
 import { chooseEtcd, type EtcdBinary, type RestoreEtcd } from './plan/choose-etcd.js';
 
 /**
- * If the hosts run a different etcd than the topology specifies, stages that file on them, because its version can only
- * be determined by running it.
+ * Determines which etcd version the restore will use. If the topology specifies an etcd file that is not installed, the
+ * file is uploaded to the hosts first, because its version can only be determined by running it.
  */
 export async function observeRestoreEtcd(
   { state, topology }: Cluster,
@@ -35,10 +35,10 @@ export async function observeRestoreEtcd(
   const isPinned = answered.some(({ value }) => value.directory === null);
   if (install?.from !== 'file' || isPinned || installed.every(({ program }) => program === install.sha256))
     return choose();
-  // An imported state lacks the archive, but that must not block a restore. The plan shows which version will run.
+  // If the archive is missing, as it is after `state import`, use the installed etcd rather than block the restore.
   if (!(await state.names('etcd')).includes(install.sha256)) return choose();
   const levels = await agentLevels(reached);
-  // Level 1 agents cannot stage a file, so their etcd has never been upgraded from one.
+  // Keep the installed etcd if any agent is at level 1, which is too old to upgrade or downgrade etcd from a file.
   if ([...levels.values()].includes(1)) return choose();
   const version = await progress.phase('Upload etcd to the hosts', (report) =>
     stageEtcdOnNodes(state, links, install.sha256, report),
@@ -52,7 +52,7 @@ export function savePreviousEtcd(state: StateDir, operation: string, programs: E
   return state.writeJson(programs, fileOf(operation));
 }
 
-/** Returns undefined if that restore did not change the etcd version. */
+/** Returns the etcd binaries in use before the given restore, or undefined if the restore did not change them. */
 export function readPreviousEtcd(state: StateDir, operation: string): Promise<EtcdPrograms | undefined> {
   return state.json(etcdProgramsSchema, fileOf(operation));
 }

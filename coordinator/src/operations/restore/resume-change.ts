@@ -1,4 +1,7 @@
-/** Resumes an interrupted restore, undo or recovery. If there is none, updates the agents that missed the last one. */
+/**
+ * Resumes an interrupted restore, undo or recovery. If the operation has already finished, updates any agents that were
+ * unreachable at the time.
+ */
 import type { CommandContext } from '../../base/context.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';

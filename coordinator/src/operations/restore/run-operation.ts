@@ -25,13 +25,17 @@ import { checkMembers } from './check-members.js';
 import { distributeLatestSnapshot } from './quarantine-snapshot.js';
 import { withOperationCleared } from './record.js';
 
-/** The command that resumes an interrupted operation. It is stored in the record so that error messages can suggest it. */
+/**
+ * The command that resumes an interrupted operation. It is stored in the record so that error messages can suggest it.
+ */
 export const restoreCommand = 'coordinator restore --resume';
 export const recoverCommand = 'coordinator recover --resume';
 
-/** etcd gets 10 s to exit on a failed disk, and the agent may have to finish its own health check first. */
+/**
+ * Timeout for one step on an agent. The agent may have to finish a health check and then wait 10 s for etcd to exit.
+ */
 const stepMsMax = 60_000;
-/** Restoring a few gigabytes takes about a minute, and much longer on a slow disk. */
+/** Timeout for restoring the snapshot on a node. A few gigabytes take about a minute, or much longer on a slow disk. */
 const placeMsMax = 60 * 60_000;
 
 export interface OperationContext {
@@ -74,7 +78,9 @@ export async function beginRecord(
   return record;
 }
 
-/** The record must have an operation in progress. On error, throws a Failure that includes the resume command. */
+/**
+ * Runs the operation that the record marks as in progress. On error, throws a Failure with the command to resume it.
+ */
 export async function runOperation(
   context: OperationContext,
   begun: ClusterRecord,
@@ -129,7 +135,7 @@ export async function runOperation(
       await all('Put the previous data back', async (link) => {
         await link.call('operation.putBack', id, stepMsMax);
         const { dataDir } = await link.call('operation.look', { operation: operation.of });
-        // A node that was added later has no data from that cluster. It rejoins after the undo finishes.
+        // Start only the nodes that have pre-restore data. Nodes that were added later rejoin after the undo finishes.
         if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present') dataNodes.push(link);
       });
       if (switchTo !== undefined) await switchEtcd(switchTo);
@@ -186,7 +192,10 @@ function linksTo(
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
 
-/** Only a plain restore can be undone. A recovery starts without quorum, so there is no working cluster to return to. */
+/**
+ * Whether the operation is a regular restore, which is the only kind that can be undone. A recovery cannot be undone
+ * because the previous cluster had already lost quorum.
+ */
 export function canUndoOperation(
   { kind, command }: ClusterOperation,
   { undoes }: Pick<ClusterRecord, 'undoes'>,
@@ -199,7 +208,7 @@ export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' |
   return underWay?.kind === 'undo' || (underWay !== undefined && undoes !== undefined);
 }
 
-/** Adds advice on how to resume or undo the unfinished operation to a Failure. */
+/** Extends a Failure with advice on how to resume or undo the unfinished operation. */
 function withCommand(error: unknown, { underWay, undoes }: ClusterRecord): unknown {
   if (!(error instanceof Failure) || underWay === undefined) return error;
   const { next, ...parts } = error.parts;
@@ -213,7 +222,7 @@ function withCommand(error: unknown, { underWay, undoes }: ClusterRecord): unkno
   );
 }
 
-/** The closing entry in the audit log. */
+/** Returns the details to write to the audit log when the operation finishes. */
 export function auditOperation({ record: { clusterId, generation } }: Pick<OperationResult, 'record'>) {
   return { after: { clusterId, generation } };
 }

@@ -14,12 +14,15 @@ import type { RestorableFile } from './restorable-file.js';
 /** The progress reporting interval, in percent. */
 const percentStep = 10;
 
-/** Returns the snapshot's content summary. Throws Failure if any test restore fails or the results differ. */
+/**
+ * Uploads and test-restores the snapshot on each node, and returns a summary of its contents. Throws Failure if any
+ * test fails or the results differ.
+ */
 export async function sendAndTest(
   { path, sha256, bytes }: Pick<RestorableFile, 'path' | 'sha256' | 'bytes'>,
   links: readonly NodeLink[],
   report: PhaseReport,
-  /** The SHA-256 of an etcd file that the hosts already have. Defaults to the installed etcd. */
+  /** SHA-256 of the etcd file to test with, which must already be on the hosts. Defaults to the installed etcd. */
   program?: string,
 ): Promise<SnapshotContent> {
   const file = await openLocalFile(path, { sha256, bytes });

@@ -7,7 +7,7 @@ import { observeUntil, systemClock } from '@etcd-agent/platform';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 
 const tryMsMax = 2_000;
-/** Allows newly started members to elect a leader. If they fail to, the verification that follows reports why. */
+/** How long to wait for the new members to elect a leader. A timeout is left for the later health check to report. */
 const waitMsMax = 30_000;
 const againMs = 250;
 
@@ -26,7 +26,7 @@ export async function disarmStaleAlarms(
   return disarmed ?? [];
 }
 
-/** Returns undefined if the request to this endpoint fails. */
+/** Disarms the stale alarms through one endpoint and returns them. Returns undefined if a request fails. */
 async function disarmThrough(
   endpoint: string,
   credentials: AdminCredentials,

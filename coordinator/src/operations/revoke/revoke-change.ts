@@ -22,7 +22,7 @@ interface Observed extends RevokeFacts {
   readonly reached: Reached;
 }
 
-/** The result lists the members that still accept the certificates. */
+/** Builds the change that revokes certificates. Its result lists the members that still accept them. */
 export function revokeChange(
   { stateDir }: CommandContext,
   target: RevokeTarget,
@@ -61,7 +61,7 @@ export function revokeChange(
 async function observe(scope: Scope, cluster: Cluster, target: RevokeTarget): Promise<Observed> {
   const { state, nodeAddresses } = cluster;
   const record = (await readClusterRecord(state)) ?? { unwanted: [] as string[] };
-  // A node whose member was removed gets the lists too, because `member replace` can bring it back.
+  // Also send the revocation lists to removed nodes, because `member replace` can add them back to the cluster.
   const reached = ignoreRemovedNodeFailures(await scope.agents(cluster, nodeAddresses), record);
   const nodes = nodeAddresses.map(({ name }) => name).filter((name) => !record.unwanted.includes(name));
   const { answered } = await askAgents(reached, (link) =>

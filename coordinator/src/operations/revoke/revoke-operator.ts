@@ -25,7 +25,7 @@ export async function revokeOperator(cluster: Cluster, operation: Steps): Promis
   const next = await readAdminCredentials(draft);
   await recordCertificates(draft, 'operator', [{ list: 'etcd', pem: next.cert }]);
   await revokePreviousOperatorKeys(draft);
-  // Revoke unconditionally, so that the check below catches a CA that reuses the serial number.
+  // Always revoke the previous certificate, so that the next check fails if the CA has reused its serial number.
   await revokeCertificate(draft, 'etcd', previous.cert);
   await refuseRevoked(draft, 'etcd', next.cert, 'the operator');
 

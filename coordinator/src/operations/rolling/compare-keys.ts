@@ -9,14 +9,19 @@ import { hashMembers } from './hash-members.js';
 import { newestRevision } from './newest-revision.js';
 import { corruptReasons } from './plan/disarm-rules.js';
 
-/** A mismatch is retried, because a compaction may not have been applied on all members yet. */
+/** Maximum number of hash comparisons. Hashes can differ briefly until every member has applied a compaction. */
 const comparisonsMax = 5;
 const againMs = 1_000;
 
-/** At 1 to 2 s per gigabyte, hashing this much delays etcd's writes by about 0.1 s. */
+/**
+ * The largest database that is hashed after a routine restart. Hashing takes 1 to 2 s per gigabyte, so this size delays
+ * writes by about 0.1 s.
+ */
 export const quickHashBytesMax = 64 * 1024 ** 2;
 
-/** Throws Failure if the keys differ. Databases above `bytesMax` are not compared. */
+/**
+ * Throws Failure if the members have different keys. The check is skipped if any database is larger than `bytesMax`.
+ */
 export async function requireConsistentData(
   { members }: ClusterState,
   credentials: AdminCredentials,

@@ -25,7 +25,10 @@ export async function readRolloutCheckpoint({ cluster, record }: Maintenance): P
   return { cluster, record, text: (await cluster.state.text('cluster.yaml'))! };
 }
 
-/** Throws Failure if a connected agent does not accept the new generation. */
+/**
+ * Records the members' new settings and addresses and sends them to the agents. Throws Failure if a connected agent
+ * does not accept the update.
+ */
 export async function beginMemberUpdate(
   before: RolloutCheckpoint,
   members: readonly MemberState[],
@@ -60,7 +63,7 @@ export async function completeMemberUpdate(
     await saveClusterRecord(cluster.state, { ...record, ...withoutPendingMoves(record, nodes) }, 'next');
 }
 
-/** Restores the stored state and the specs after a member has rejected the change. */
+/** Reverts the state directory and the agents' configuration after a change has failed on a member. */
 export async function rollBackMemberUpdate(
   { cluster, record: { members, moving, rollout }, text }: RolloutCheckpoint,
   reached: Reached,

@@ -1,4 +1,4 @@
-/** Gathers the facts for `checkRestarts`. */
+/** Collects the member and agent state that `checkRestarts` needs. */
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { agentLevels } from '../../cluster/core/agent-level.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
@@ -14,8 +14,8 @@ import { fullRatio } from './plan/disarm-rules.js';
 const settleMsMax = 5_000;
 
 /**
- * Waits briefly for the cluster to settle. A recent start or election causes transient inconsistencies that should not
- * fail the command.
+ * Observes the members and agents, retrying briefly until their state is consistent. A recent start or election can
+ * cause transient inconsistencies that should not fail the command.
  */
 export async function observeRestarts(
   maintenance: Maintenance,
@@ -47,7 +47,7 @@ async function observeOnce(
   return { state, levels, silent, agents };
 }
 
-/** Observes the members in just enough detail to check this quota. */
+/** Reads the members' state, fetching only the details needed to check their databases against the given quota. */
 export function observeForQuota(
   { nodeAddresses, credentials }: Maintenance,
   quotaBytes: number,

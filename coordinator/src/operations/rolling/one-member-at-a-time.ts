@@ -25,7 +25,7 @@ export interface RollingChange {
   readonly cancellation: Pick<Cancellation, 'requested'>;
   /** The name of the operation, such as "defragment". */
   readonly verb: string;
-  /** `state` is the cluster state immediately before the change. */
+  /** Performs the operation on one member. `state` is the cluster state immediately beforehand. */
   readonly changeMember: (member: MemberState, state: ClusterState) => Promise<unknown>;
   /** Additional blocking conditions, checked before each member. */
   readonly moreBlockers: (state: ClusterState) => readonly string[];
@@ -33,7 +33,9 @@ export interface RollingChange {
   readonly resume: (remaining: readonly string[]) => string;
 }
 
-/** Throws Failure at the first problem and leaves the remaining members untouched. */
+/**
+ * Applies the change to each member in turn. Throws Failure at the first problem, leaving the remaining members as is.
+ */
 export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
   const { operation, connect, observe, clock, verb, changeMember } = parts;
   let remaining = [...parts.nodes];
@@ -83,7 +85,7 @@ function interruptedBefore(
   });
 }
 
-/** The first check must pass immediately. Later checks wait for the cluster to recover. */
+/** Returns the cluster state once it is safe to stop a member. Unless `mayWait` is set, fails instead of waiting. */
 async function waitUntilUnblocked(
   parts: RollingChange,
   remaining: readonly string[],

@@ -7,19 +7,19 @@ import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ClusterState } from '../../cluster/core/plan/member-states.js';
 import { type RestartMember, requestMemberRestart, waitUntilServing } from './restart-member.js';
 
-/** Physical servers can spend minutes on memory tests before booting. */
+/** How long to wait for the host to come back. Physical servers can spend minutes on memory tests before booting. */
 const bootMsMax = 20 * 60_000;
-/** During shutdown, systemd waits up to 90 seconds for a process that does not exit. */
+/** How long to wait for the host to shut down. systemd waits up to 90 seconds for a process that does not exit. */
 const downMsMax = 3 * 60_000;
 const againMs = 2_000;
 
-/** Returns the cluster state once the member is serving again. */
+/** Reboots the member's host, and returns the cluster state once the member is serving again. */
 export async function rebootHost(cluster: Cluster, order: RestartMember): Promise<ClusterState> {
   const { link, member, observe, clock } = order;
   const { nodeAddress } = link;
   /**
-   * Detects the reboot from the agent's start time, which unlike the boot time also works in containers. Opens a new
-   * connection, because the reboot closes the existing one.
+   * Reads the agent's start time over a new connection. A changed start time indicates that the host has rebooted. The
+   * kernel's boot time is not used because it does not change when a container restarts.
    */
   const agentStart = () =>
     withAgents(cluster, [nodeAddress], async ({ links: [found] }) =>
@@ -34,7 +34,7 @@ export async function rebootHost(cluster: Cluster, order: RestartMember): Promis
 }
 
 export interface RebootWaitOptions extends Pick<RestartMember, 'member' | 'observe' | 'clock'> {
-  /** Returns undefined while the agent is unreachable. */
+  /** Returns the agent's start time, or undefined while the agent is unreachable. */
   readonly agentStart: () => Promise<string | undefined>;
   /** The agent's start time before the reboot. */
   readonly before: string | undefined;

@@ -13,18 +13,20 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { operatorName } from '../../store/audit/operator.js';
 
-/** Allows for stopping and starting etcd, and for verifying its data against the other agents' records. */
+/** Timeout for a restart request, during which the agent stops etcd, verifies its data and starts it again. */
 const restartMsMax = 90_000;
-/** Allows for WAL replay at startup. */
+/** How long to wait for a restarted member to become healthy, including the time to replay its WAL. */
 const readyMsMax = 120_000;
-/** Long enough for an agent restart, but not for a host reboot. */
+/** How long the agent may be unreachable. This is enough for an agent restart, but not for a host reboot. */
 const agentSilentMsMax = 20_000;
 const againMs = 50;
-/** Time for the agent to roll back, and for the report of an earlier crash to clear. */
+/**
+ * How long to tolerate reports that etcd is crashing. The report may be stale, or the agent may be about to roll back.
+ */
 const crashingMsMax = 10_000;
-/** Three times the lease duration of the cluster lock. */
+/** How long to wait for the cluster lock. This is three times the lock's lease duration. */
 const lockedMsMax = 30_000;
-/** Time for an agent to reconnect to a restarted member. It retries after one second, then backs off. */
+/** How long to retry a failed quorum check, because the agent may not have reconnected to a restarted member yet. */
 const unseenMsMax = 8_000;
 const lockedAgainMs = 250;
 
@@ -34,19 +36,19 @@ export interface RestartMember {
   readonly generation: number;
   readonly observe: () => Promise<ClusterState>;
   readonly clock: Clock;
-  /** The restart causes an outage, and the operator has confirmed it. */
+  /** Whether the operator has accepted that this restart will cause an outage. */
   readonly stopsService: boolean;
   /** The etcd binary to switch to, which must already be on the host: the SHA-256 of its file, or `package`. */
   readonly program?: string | undefined;
-  /** The member is down, so the restart needs no quorum. */
+  /** Whether the member is already down, in which case the restart does not require a quorum. */
   readonly repair?: boolean;
-  /** Waits for the client port, which is far cheaper than observing the cluster repeatedly. */
+  /** Waits for etcd's client port to open, which is much cheaper than polling the whole cluster. */
   readonly waitForPort?: () => Promise<unknown>;
 }
 
 /**
- * The change has definitely failed on this member: the agent refused the restart or rolled it back, or etcd keeps
- * exiting.
+ * Thrown when a change has definitely failed on a member: the agent refused the restart or rolled it back, or etcd
+ * keeps exiting.
  */
 export class RestartRejected extends Failure {}
 
@@ -73,7 +75,7 @@ export async function requestMemberRestart(
       });
       return { ...answer, against: answer.guards.filter(({ ok }) => !ok) };
     },
-    // Retry, because a crashed agent holds the cluster lock until its lease expires.
+    // Retry while the cluster lock is held, because a crashed agent keeps it until its lease expires.
     (answer) =>
       answer.restarted ||
       !answer.against.every(
@@ -90,14 +92,14 @@ export async function requestMemberRestart(
     });
 }
 
-/** Returns the cluster state once the member is serving. */
+/** Restarts etcd on one member, and returns the cluster state once the member is serving again. */
 export async function restartMember(order: RestartMember): Promise<ClusterState> {
   await requestMemberRestart(order);
   await order.waitForPort?.();
   return waitUntilServing(order);
 }
 
-/** Waits until the member is healthy and its agent has confirmed the new configuration with a write. */
+/** Waits until the member is healthy and its agent has verified the new configuration with a test write. */
 export async function waitUntilServing({
   link,
   member: { node, fileBytes = 0 },

@@ -1,6 +1,7 @@
 /**
- * Restarts members one at a time, the leader last. Members that are down go first and together, since a quorum may need all of them.
- * A canary precedes the other healthy members, and the cluster must stay healthy for its soak time.
+ * Restarts members one at a time, ending with the leader. Members that are already down are restarted together first,
+ * because all of them may be needed for a quorum. The canary, if any, is next, and the cluster must then stay healthy
+ * for the soak period before the rest are restarted.
  */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
@@ -44,8 +45,8 @@ export interface RestartMembers {
   readonly maintenance: Maintenance;
   readonly reached: Reached;
   /**
-   * Each member receives its settings and address from this topology just before it restarts. The caller stores the
-   * topology afterwards.
+   * The new topology. Each member receives its new settings and address just before it restarts. The caller must store
+   * the topology afterward.
    */
   readonly topology?: Topology | undefined;
   /** The nodes that may be restarted while they are down. Defaults to all. */
@@ -60,7 +61,10 @@ export interface RestartMembers {
   readonly resume: (remaining: readonly string[]) => string;
 }
 
-/** Stops and throws Failure at the first problem. Every agent must already have the recorded generation. */
+/**
+ * Performs the rolling restart, and throws Failure at the first problem. All agents must already be up to date with the
+ * cluster record.
+ */
 export async function restartMembers(context: CommandContext, order: RestartMembers): Promise<void> {
   const { nodes, repairs = nodes, canary, operation, resume, maintenance } = order;
   const rollout = new Rollout(context, order, await openMaintenance(context.stateDir));
@@ -127,8 +131,8 @@ class Rollout {
         this.refuseNewAlarms(before);
         const after = await this.takeTurn(members, before);
         this.refuseNewAlarms(after);
-        // A different etcd version may read the data differently. If the version is unchanged, leave large databases to
-        // the agents' own consistency check.
+        // Compare large databases only during a version change, when members might interpret the data differently.
+        // Otherwise, rely on the agents' own consistency check.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
         const bytesMax = versions.size > 1 ? comparedBytesMax : quickHashBytesMax;
         await requireConsistentData(after, this.stored.credentials, systemClock, bytesMax);
@@ -147,7 +151,7 @@ class Rollout {
       await this.updateRevocations(members.map(({ node }) => node));
       isRequested = true;
       const [after] = await Promise.all(members.map((member) => this.restartOne(member)));
-      // Without a quorum, the member list could not be updated beforehand.
+      // Update the peer URLs again, in case there was no quorum to do so before the restart.
       await this.updateEntries(members, after!);
       if (topology !== undefined)
         await completeMemberUpdate(
@@ -193,14 +197,16 @@ class Rollout {
     };
     if (hosts === true) return rebootHost(cluster, order);
     if ((await agentLevel(link)) >= 3) return restartMember({ ...order, repair: !member.healthy });
-    // Older agents start a stopped member automatically and do not support rollback.
+    // Older agents cannot roll back, so do that here. They also start a stopped member without being asked.
     if (program === undefined) return member.healthy ? restartMember(order) : waitUntilServing(order);
     return restartMember(order).catch((error: unknown) =>
       revertProgram(error, { ...order, program: program.former.get(member.node) }),
     );
   }
 
-  /** If the update fails, the member restarts with its existing revocation lists. */
+  /**
+   * Updates the nodes' revocation lists. A failure only causes a warning, and the member restarts with its old lists.
+   */
   private async updateRevocations(nodes: readonly string[]): Promise<void> {
     const links = this.order.reached.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
     for (const { nodeAddress, failure } of await syncRevocations(this.stored.cluster.state, links, nodes))
@@ -233,7 +239,7 @@ class Rollout {
   }
 }
 
-/** Gives up after a second, so that the caller notices an etcd that has exited. */
+/** Waits for etcd's client port to open. Times out after one second, so that the caller notices if etcd has exited. */
 function waitForPort({ address, clientPort }: NodeAddress): Promise<boolean> {
   const limits = { clock: systemClock, everyMs: 10, untilMs: systemClock.monotonicMs() + 1_000 };
   return observeUntil(() => acceptsConnections(address, clientPort, 1_000), Boolean, limits);
@@ -242,7 +248,7 @@ function waitForPort({ address, clientPort }: NodeAddress): Promise<boolean> {
 async function revertProgram(error: unknown, order: RestartMember): Promise<never> {
   if (!(error instanceof Failure) || error.parts.exit === 'refused') throw error;
   const { members } = await order.observe();
-  // Once no other member runs the previous minor version, etcd may have raised the cluster version.
+  // Do not roll back if all other members run the new minor version, because etcd may have raised the cluster version.
   const others = members.filter(({ node }) => node !== order.member.node);
   if (others.length > 0 && others.every(({ version }) => isUpgrade({ etcd: version }, order.member.version)))
     throw error;

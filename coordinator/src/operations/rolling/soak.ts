@@ -7,10 +7,12 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { blockers } from './plan/next-member.js';
 
 const everyMs = 2_000;
-/** A problem must persist this long to count, because a member may be slow for a moment. */
+/** How long a problem must persist before the canary is considered failed. This tolerates briefly slow members. */
 const troubleMsMax = 10_000;
 
-/** Returns the check for `soak`. A crash counts even if etcd is back within a second. */
+/**
+ * Returns a health check to run during the soak period. It reports a canary crash even if etcd restarts immediately.
+ */
 export async function watchCanary(
   link: NodeLink,
   observe: () => Promise<ClusterState>,
@@ -31,7 +33,7 @@ export async function watchCanary(
   };
 }
 
-/** Throws Failure if a problem persists. */
+/** Monitors the cluster for `ms` milliseconds, and throws Failure if a problem persists. */
 export async function soak(
   ms: number,
   problems: () => Promise<readonly string[]>,

@@ -8,7 +8,10 @@ import type { ClusterState } from '../../cluster/core/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Call before the restart, because the leader sends raft snapshots to the address in the member list. */
+/**
+ * Updates a member's peer URL. Call this before restarting the member, because the leader sends raft snapshots to the
+ * address in the member list.
+ */
 export async function updateMemberPeerURL(
   state: ClusterState,
   after: NodeAddress,
@@ -16,7 +19,7 @@ export async function updateMemberPeerURL(
 ): Promise<void> {
   const entry = findMemberEntry(after, state.listed);
   if (entry === undefined || entry.peerURLs.join() === after.peerURL) return;
-  // Before 3.5.31 and 3.6.12, an update turns a learner into a voter.
+  // Skip learners, because in etcd before 3.5.31 and 3.6.12 a member update turns a learner into a voter.
   if (entry.role === 'learner') return;
   const admin = await connectEtcd({
     endpoint: healthyMember(state).endpoint,

@@ -4,17 +4,19 @@ import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation, OperationPlan } from '../../store/audit/operation.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Any phase can refuse the change by throwing a Failure. Only `execute` may modify the cluster or the state directory. */
+/**
+ * A cluster change, split into phases. Any phase can refuse the change by throwing a Failure, but only `execute` may
+ * modify the cluster or the state directory.
+ */
 export interface Change<Observed, Plan, Result> {
   /** The command without its arguments, such as `member remove`. */
   readonly action: string;
   /**
-   * Marks an emergency request to the agents, which skips the state lock and proceeds even if the audit log cannot be
-   * written.
+   * Marks an emergency change. It runs without locking the state directory, even if the audit log cannot be written.
    */
   readonly urgent?: boolean;
   observe(scope: Scope): Promise<Observed>;
-  /** Validates the whole request. Must be pure. */
+  /** Validates the request and builds the plan. Must have no side effects. */
   plan(observed: Observed): Plan;
   /** Summarizes the plan for the prompt and the audit log. Must be pure. */
   outline(plan: Plan, observed: Observed): Outline;
@@ -23,11 +25,14 @@ export interface Change<Observed, Plan, Result> {
    * is nothing to test.
    */
   rehearse?(plan: Plan, observed: Observed): Promise<readonly string[]> | undefined;
-  /** Every write must happen inside `operation.step`, which the runner uses to track whether anything has changed. */
+  /**
+   * Carries out the plan. Make every write inside `operation.step`, so that the runner can tell if anything has
+   * changed.
+   */
   execute(plan: Plan, observed: Observed, operation: Steps): Promise<Result>;
   /** Checks the cluster after the last step. */
   verify?(result: Result, observed: Observed): Promise<void>;
-  /** The closing entry in the audit log. The outcome defaults to `ok`. */
+  /** Returns the details for the final audit log entry. The outcome defaults to `ok`. */
   audit?(result: Result): {
     readonly outcome?: 'ok' | 'refused' | 'failed';
     readonly after: Readonly<Record<string, unknown>>;
@@ -38,26 +43,30 @@ export type Steps = Pick<Operation, 'id' | 'step'>;
 
 /** Resources that the runner releases when the command finishes. */
 export interface Scope {
-  /** Connects to the agents of these nodes. `mayBeExpired` accepts expired agent certificates, in order to replace them. */
+  /**
+   * Connects to the agents on these nodes. Set `mayBeExpired` to accept expired agent certificates when renewing them.
+   */
   agents(cluster: Cluster, nodeAddresses: readonly NodeAddress[], mayBeExpired?: boolean): Promise<Reached>;
   defer(release: () => void): void;
 }
 
 export interface Outline extends Omit<OperationPlan, 'action' | 'plan'> {
   /**
-   * One sentence per step; empty if there is nothing to execute. The steps and the question must be identical after
-   * replanning, so they must omit volatile values such as sizes and the current leader.
+   * A one-sentence description of each step, or an empty list if there is nothing to do. The steps and the prompt must
+   * not change when the plan is recomputed, so omit volatile values such as sizes and the current leader.
    */
   readonly steps: readonly string[];
-  /** Omitted if the change needs no confirmation. */
+  /** The confirmation prompt. Omitted if the change needs no confirmation. */
   readonly confirmation?: Confirmation | undefined;
-  /** The reason why there are no steps, for a refusal that the command reports in its output rather than as a Failure. */
+  /**
+   * Why the change was refused. Set this if the command reports the refusal in its output instead of throwing Failure.
+   */
   readonly refusal?: string | undefined;
 }
 
 export interface Confirmation {
   readonly question: string;
-  /** The cluster name, if the operator has to type it. */
+  /** The cluster name that the operator must type to confirm. Omitted for a yes/no prompt. */
   readonly name?: string;
 }
 
@@ -67,7 +76,7 @@ export interface RunOptions<Observed = never, Plan = never> {
   readonly yes?: boolean;
   /** The value of `--confirm`. */
   readonly confirm?: string | undefined;
-  /** Renders the plan above the question. Defaults to the numbered steps. */
+  /** Renders the plan that is shown before the confirmation prompt. Defaults to a numbered list of the steps. */
   readonly preview?: (plan: Plan, observed: Observed) => string;
 }
 

@@ -7,8 +7,8 @@ import type { Confirmation, RunOptions } from './change.js';
 type Consent = Pick<RunOptions, 'yes' | 'confirm'>;
 
 /**
- * Whether the flags confirm the change. A typed confirmation requires `--yes --confirm NAME`, because operators often
- * pass `--yes` out of habit.
+ * Whether the command-line flags confirm the change. Destructive changes require `--confirm NAME` in addition to
+ * `--yes`, because operators often pass `--yes` out of habit.
  */
 export function isConfirmed({ name }: Confirmation, { yes = false, confirm }: Consent): boolean {
   if (name === undefined) return yes;
@@ -21,7 +21,10 @@ export function isConfirmed({ name }: Confirmation, { yes = false, confirm }: Co
   });
 }
 
-/** Returns false if the operator declines. Throws Failure if there is no terminal or the name is wrong. */
+/**
+ * Prompts for confirmation and returns false if the operator declines. Throws Failure if there is no terminal or the
+ * operator types the wrong cluster name.
+ */
 export async function promptFor({ question, name }: Confirmation, { ask }: Terminal): Promise<boolean> {
   if (ask === undefined)
     throw new Failure({

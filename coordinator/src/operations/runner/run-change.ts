@@ -38,12 +38,15 @@ export async function runChange<O, P, R>(
   }
 }
 
-/** The Failure for a declined prompt. Used by commands that have no other output in that case. */
+/** Returns the error to report when the operator declines the prompt and the command has nothing else to print. */
 export function declined(): Failure {
   return new Failure({ exit: 'failed', what: unchanged, ...refusals.declined() });
 }
 
-/** The result of a change that always has steps and no dry run. Throws Failure if the operator declined. */
+/**
+ * Returns the result of a change, or throws Failure if the operator declined it. Use this only for changes that always
+ * have steps and do not support a dry run.
+ */
 export function resultOfChange<R>(outcome: Outcome<unknown, unknown, R>): R {
   if (outcome.kind !== 'done') throw declined();
   return outcome.result;

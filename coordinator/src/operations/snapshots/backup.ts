@@ -37,7 +37,7 @@ export async function backUp(
     },
     ({ file, node, revision, keys, bytes, sha256 }) => ({ file, node, revision, keys, bytes, sha256 }),
   ).catch((error: unknown) => {
-    // The audit log shares a disk with the state directory. If it cannot be written, still return the saved snapshot.
+    // Return the saved snapshot even if the audit log cannot be written, for example because its disk is full.
     if (whole === undefined || request.verify || !(error instanceof FileError)) throw error;
     return { ...whole, unlisted: error.message };
   });

@@ -29,7 +29,9 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
   throw nobody(endpoints);
 }
 
-/** Accepts the operator's choice even if that member is cut off from the cluster, and flags this in `role`. */
+/**
+ * Uses the member that the operator chose as the snapshot source, even if it is isolated. `role` indicates that case.
+ */
 function named({ name, endpoint, health, status }: EndpointView): Source {
   if (status === undefined)
     throw new Failure({

@@ -1,4 +1,7 @@
-/** Deletes superseded snapshots that this coordinator saved or sent to agents. Agents prune their scheduled snapshots themselves. */
+/**
+ * Deletes superseded snapshots that this coordinator saved or sent to agents. Agents prune their scheduled snapshots
+ * themselves.
+ */
 import { unlink } from 'node:fs/promises';
 import { type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
@@ -30,7 +33,7 @@ export type PrunedSnapshot =
 interface Observed
   extends Answers<{ readonly link: NodeLink; readonly snapshots: readonly StoredSnapshot[] }> {
   readonly state: StateDir;
-  /** Only files that still exist. */
+  /** The snapshots saved by this coordinator whose files still exist. */
   readonly saved: readonly SavedSnapshotEntry[];
   readonly nowMs: number;
 }
@@ -44,7 +47,7 @@ export function pruneChange(
     async observe(scope) {
       const cluster = await openCluster(stateDir);
       const { state, nodeAddresses } = cluster;
-      // An interrupted restore needs its snapshot in order to resume.
+      // Do not prune during an unfinished restore, because it needs its snapshot in order to resume.
       refuseDuringRestore(await readClusterRecord(state));
       const answers = await askAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
         link,
@@ -57,7 +60,7 @@ export function pruneChange(
     plan: ({ saved, answered, nowMs }) => [
       ...snapshotsToPrune(saved, request, nowMs).map((note) => ({ where: 'here' as const, ...note })),
       ...answered.flatMap(({ nodeAddress, value }) =>
-        // Scheduled snapshots can supersede older snapshots, but are never deleted here.
+        // Scheduled snapshots count toward the number to keep, but only uploaded snapshots are deleted.
         snapshotsToPrune(value.snapshots, request, nowMs)
           .filter(({ origin }) => origin === 'received')
           .map((snapshot) => ({ where: nodeAddress.name, file: snapshot.name, ...snapshot })),

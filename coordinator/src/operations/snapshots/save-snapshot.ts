@@ -10,7 +10,7 @@ import { Failure } from '../../base/failure.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import { backendOf } from './snapshot-file.js';
 
-/** If no data arrives for this long, the member is hung or the connection is dead. */
+/** Abort the download if no data arrives for this long, which indicates a hung member or a dead connection. */
 const stallMsMax = 30_000;
 const callMsMax = 10_000;
 
@@ -36,7 +36,7 @@ export interface SavedSnapshot {
   readonly at: string;
 }
 
-/** Also works without quorum, in which case it saves the member's local data. Throws Failure on error. */
+/** Saves a snapshot of one member's local data, which works even without a quorum. Throws Failure on error. */
 export async function saveSnapshot(order: SaveSnapshotRequest): Promise<SavedSnapshot> {
   const { endpoint, node, credentials, directory } = order;
   const at = new Date().toISOString();
@@ -84,7 +84,7 @@ async function receive(
 
 const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted; the partial file was removed' });
 
-/** The first chunk gives the total size, so fail early instead of filling a disk that other programs need. */
+/** Throws Failure if the snapshot will not fit, so that the download does not fill a disk that other programs need. */
 async function assertFreeSpace(directory: string, bytes: number): Promise<void> {
   const free = await linuxFiles.freeBytes(directory);
   if (free > bytes) return;

@@ -21,7 +21,7 @@ export interface SnapshotFile {
   readonly path: string;
   readonly bytes: number;
   readonly sha256: string;
-  /** `none` means a raw copy of a member's `db` file, which has no checksum. */
+  /** The checksum status. `none` means that the file is a raw copy of a member's database, which has no checksum. */
   readonly seal: 'right' | 'none';
   readonly backend: Backend;
 }
@@ -58,12 +58,12 @@ export async function checkSnapshotFile(
   return { path, ...sum, seal, backend: await backendOf(path) };
 }
 
-/** Reads only a few pages. Throws Failure if the file is not an etcd database. */
+/** Reads a snapshot's metadata without scanning the whole file. Throws Failure if the file is not an etcd database. */
 export function backendOf(path: string): Promise<Backend> {
   return readSnapshot(path, readBackend);
 }
 
-/** Throws Failure if `read` detects corruption. */
+/** Opens a snapshot file and gives `read` random access to it. Throws Failure if the database is corrupt. */
 export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Promise<T>): Promise<T> {
   const handle = await open(path, 'r');
   try {

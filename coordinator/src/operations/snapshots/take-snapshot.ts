@@ -31,7 +31,7 @@ export interface TakenSnapshot extends SavedSnapshotEntry {
   readonly unlisted?: string;
 }
 
-/** On error, removes the partial file and throws Failure. */
+/** Saves a snapshot and records it in the state directory. On error, removes the partial file and throws Failure. */
 export async function takeSnapshot(
   cluster: Cluster,
   what: TakeSnapshotRequest,
@@ -85,7 +85,7 @@ async function note(
   return unlisted === undefined ? {} : { unlisted };
 }
 
-/** Throws Failure if the file already exists or its directory is missing. */
+/** Determines where to save the snapshot. Throws Failure if the file already exists or its directory is missing. */
 export async function snapshotTarget(
   { topology }: Cluster,
   { file, directory }: TakeSnapshotRequest,

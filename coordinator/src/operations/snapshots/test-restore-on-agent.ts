@@ -16,7 +16,7 @@ import { openLocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
 import { checkSnapshotFile, isTooOldFor, refuseNewerSnapshot, type SnapshotFile } from './snapshot-file.js';
 
-/** Excludes the upload. This is generous: restoring and starting etcd takes seconds on a typical disk. */
+/** Time allowed per GiB for a test restore, excluding the upload. On a typical disk, the test takes only seconds. */
 const testRestoreMsPerGb = 10 * 60_000;
 const testRestoreMsMin = 10 * 60_000;
 const percentStep = 10;
@@ -28,13 +28,13 @@ export interface TestedFile extends SnapshotFile {
 }
 
 export interface TestRestoreTarget {
-  /** Use only this node. */
+  /** If set, run the test restore only on this node. */
   readonly on?: string | undefined;
   /** The node to try first, normally a follower. */
   readonly rather?: string | undefined;
 }
 
-/** Checks the file locally, then runs a test restore on the first agent that is able to. Throws Failure on error. */
+/** Checks the file locally, then tries each agent until one completes a test restore. Throws Failure on error. */
 export async function testRestoreFromFile(
   cluster: Cluster,
   path: string,

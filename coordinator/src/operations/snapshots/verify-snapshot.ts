@@ -8,7 +8,10 @@ import { tryUpdateSnapshotIndex } from '../../store/state/saved-snapshots.js';
 import { findSource } from './find-source.js';
 import { testRestoreFromFile, verifyStored } from './test-restore-on-agent.js';
 
-/** `unlisted` is the reason why the result could not be recorded in the state. */
+/**
+ * Runs a test restore of a local snapshot file and records the result in the state directory. If the result cannot be
+ * recorded, the reason is returned in `unlisted`.
+ */
 export async function verifySnapshotFile(
   cluster: Cluster,
   path: string,

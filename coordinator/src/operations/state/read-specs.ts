@@ -1,4 +1,7 @@
-/** Collects the member specs of all agents, including those that were added, moved or re-enrolled after this state was copied. */
+/**
+ * Collects the member specs from all agents, including agents that were added, moved or re-enrolled after this state
+ * directory was copied.
+ */
 import { readCertificate } from '@etcd-agent/pki';
 import type { MemberSpec, Revocations } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
@@ -19,14 +22,14 @@ interface Answer {
 
 export interface AgentSpecs {
   readonly newest: MemberSpec | undefined;
-  /** Keyed by node name. */
+  /** Each agent's response, keyed by node name. */
   readonly answers: ReadonlyMap<string, Answer>;
   readonly silent: readonly FailedAgent[];
 }
 
 /**
- * Initially trusts only the agents whose keys are in the state directory. Any other agent must present a certificate
- * that is signed by the agent CA and pinned in the newest spec.
+ * Reads each agent's member spec, starting with the agents whose keys are in the state directory. Any other agent must
+ * present a certificate that is signed by the agent CA and pinned in the newest spec.
  */
 export async function readSpecs(cluster: Cluster, start: readonly NodeAddress[]): Promise<AgentSpecs> {
   const credentials = await credentialsOf(cluster);

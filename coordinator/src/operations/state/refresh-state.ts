@@ -1,4 +1,4 @@
-/** Brings a stale state up to date from the agents' member specs. Only the state directory changes. */
+/** Updates a stale state directory from the agents' member specs. The cluster itself is not modified. */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
@@ -101,7 +101,7 @@ async function observe(stateDir: string, file: string | undefined) {
   return { cluster, stored, agents, revoked, update: await updateOf(cluster, stored, agents) };
 }
 
-/** Returns undefined if the state is up to date. */
+/** Computes the changes that the state directory needs, or returns undefined if it is up to date. */
 async function updateOf(
   { state, topology }: Cluster,
   stored: ClusterRecord | undefined,
@@ -143,13 +143,16 @@ function changesOf(cluster: Cluster, { stored, newest, topology, enrolled, unide
   ];
 }
 
-/** Writes the record last, so that the state is still recognized as stale after an interruption. */
+/**
+ * Writes the update to the state directory. The cluster record is written last, so that the directory is still
+ * recognized as stale if this is interrupted.
+ */
 async function store({ state }: Cluster, update: Update, record: ClusterRecord): Promise<void> {
   for (const node of update.enrolled) {
     await deleteJoinToken(state, node.name);
     await saveNodeRecord(state, node);
   }
-  // Publishing a superseded certificate would make the agents trust it again.
+  // Delete outdated agent certificates, because publishing them would make the other agents trust them again.
   for (const name of update.unidentified) await state.remove('nodes', `${name}.json`);
   await state.write(update.text, 'cluster.yaml');
   await saveClusterRecord(state, record, update.stored?.bootstrapId === record.bootstrapId ? 'next' : 'new');

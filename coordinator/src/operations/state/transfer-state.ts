@@ -1,4 +1,4 @@
-/** Moves the state, CA keys included, to another host in an encrypted file. */
+/** Exports and imports the state directory, including the CA keys, as an encrypted file. */
 import { open, readFile } from 'node:fs/promises';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -10,7 +10,7 @@ import { StateDir } from '../../store/state/state-dir.js';
 
 const folders = ['ca', 'admin', 'link', 'nodes', 'tokens', 'cfssl'] as const;
 
-/** Returns the name of the cluster. */
+/** Exports the state directory to an encrypted file, and returns the cluster name. */
 export async function writeExport(
   { stateDir, progress }: CommandContext,
   file: string,
@@ -67,7 +67,9 @@ async function collect(state: StateDir): Promise<StateFiles> {
   return files;
 }
 
-/** Writes the topology last, because its presence marks the state directory as complete. */
+/**
+ * Writes the imported files. The topology is written last, because its presence marks the state directory as complete.
+ */
 async function restore(state: StateDir, files: StateFiles): Promise<void> {
   const names = Object.keys(files).sort(
     (a, b) => Number(a === 'cluster.yaml') - Number(b === 'cluster.yaml'),

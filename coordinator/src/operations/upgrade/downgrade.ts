@@ -20,7 +20,10 @@ import { runningVersions } from '../../cluster/core/plan/versions.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 
 const deadlineMs = 10_000;
-/** The leader checks member versions every 4 seconds, and the format then changes within 3 seconds. */
+/**
+ * How long to wait for the members to convert their data. The leader checks member versions every 4 seconds, and the
+ * conversion then takes up to 3 seconds.
+ */
 const convertedMsMax = 60_000;
 const pollMs = 500;
 
@@ -33,13 +36,13 @@ export async function downgradeTarget(
   return endpoint && (await withClient(endpoint, credentials, (member) => member.state())).target;
 }
 
-/** Does nothing if downgrade mode is disabled. */
+/** Disables etcd's downgrade mode if it is enabled. */
 export async function disableDowngrade({ observe, credentials }: Maintenance): Promise<void> {
   const [endpoint] = capableEndpoints(await observe());
   if (endpoint !== undefined) await cancelDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
 }
 
-/** Returns once every member's storage version is `minor`. */
+/** Enables downgrade mode and waits until every member has converted its data to the given minor version's format. */
 export async function enableDowngrade(
   maintenance: Maintenance,
   minor: string,
@@ -67,12 +70,12 @@ export async function enableDowngrade(
 async function convert({ observe, credentials }: Maintenance, minor: string): Promise<string[]> {
   const state = await observe();
   const [endpoint] = capableEndpoints(state);
-  // If any member runs the older version, the cluster version is already at the target.
+  // Skip this if a member already runs the older version, because the cluster version is then already at the target.
   if (endpoint !== undefined && !runningVersions(state.members).map(minorOf).includes(minor))
     await withClient(endpoint, credentials, async (member) => {
       const { target } = await member.state();
       if (target === minor) return;
-      // Downgrade mode stays enabled for a few seconds after a downgrade completes.
+      // Cancel any previous downgrade first, because the mode stays enabled for a few seconds after one completes.
       if (target !== undefined) await member.cancel();
       await member.enable(minor);
     });

@@ -31,7 +31,10 @@ export interface ObservedUpgrade extends UpgradeFacts {
   readonly reached: Reached;
 }
 
-/** `known` is the target of an earlier observation in this run; its file is not sent again. */
+/**
+ * Collects the inputs for the upgrade planner. Pass the target from an earlier call as `known` to avoid uploading the
+ * etcd file again.
+ */
 export async function observeUpgrade(
   context: CommandContext,
   scope: Scope,
@@ -84,8 +87,8 @@ export async function readMembers({
 }
 
 /**
- * The version can only be determined by running the binary, so an archive is first unpacked on the hosts, alongside the
- * active etcd.
+ * Determines the etcd version to upgrade to. An archive is first unpacked on the hosts, alongside the active etcd,
+ * because its version can only be found by running the binary.
  */
 async function findTarget(
   { progress }: CommandContext,
@@ -154,7 +157,10 @@ async function readMember(
   };
 }
 
-/** Asks the agent, because the coordinator may merely be unable to reach the member. */
+/**
+ * Whether the member is down but still has its data. This queries the agent, because a member that the coordinator
+ * cannot reach may still be running.
+ */
 async function isDownWithData(link: NodeLink): Promise<boolean> {
   const [{ dataDir, etcd }, { repair }] = await Promise.all([
     link.call('node.observe', {}),

@@ -15,7 +15,7 @@ import { combineNodeFailures } from '../../cluster/link/connect.js';
 import type { Operation } from '../../store/audit/operation.js';
 import { inParallel } from '../install/in-parallel.js';
 
-/** etcd's default up to 3.5. */
+/** The default value of `--snapshot-count` in etcd 3.5 and earlier. */
 const snapshotCountDefault = 100_000;
 const writesAtOnce = 200;
 /** Number of writes between checks. Each check makes the agents read the raft logs. */

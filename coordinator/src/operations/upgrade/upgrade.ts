@@ -68,7 +68,8 @@ export function upgradeChange(
     },
     async execute({ members, steps }, observed, operation) {
       const { downgradeTarget, target } = observed;
-      // This step is not part of the plan, because etcd can disable downgrade mode on its own at any time.
+      // Cancel any leftover downgrade. The plan omits this step because etcd may leave downgrade mode on its own at any
+      // time.
       if (members.length > 0 && downgradeTarget !== undefined && downgradeTarget !== minorOf(target.version))
         await executeStep(context, request, observed, operation, { kind: 'cancelDowngrade' });
       for (const step of steps) await executeStep(context, request, observed, operation, step);
@@ -85,7 +86,7 @@ async function executeStep(
 ): Promise<unknown> {
   const { progress } = context;
   const { reached, target, members } = observed;
-  // Earlier steps may have advanced the generation.
+  // Reload the cluster record, because earlier steps may have updated it.
   const maintenance = await openMaintenance(context.stateDir);
   const { cluster, record } = maintenance;
   const audited = (act: () => Promise<unknown>) => operation.step(describeStep(step, target), act);

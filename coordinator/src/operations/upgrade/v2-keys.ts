@@ -11,7 +11,9 @@ interface V2Node {
   readonly nodes?: readonly V2Node[];
 }
 
-/** Returns undefined for versions after 3.3. Throws Failure if the request fails. */
+/**
+ * Counts the v2 keys on an etcd 3.3 member. Returns undefined for later versions. Throws Failure if the request fails.
+ */
 export async function servedV2Keys(
   endpoint: string,
   version: EtcdVersion,
@@ -34,7 +36,7 @@ export async function servedV2Keys(
   return countAll(node?.nodes);
 }
 
-/** Empty directories count too, because they also prevent etcd 3.6 from starting. */
+/** Counts v2 keys recursively. Empty directories are included, because they also prevent etcd 3.6 from starting. */
 function countAll(nodes: readonly V2Node[] = []): number {
   return nodes.reduce((sum, each) => sum + Math.max(1, countAll(each.nodes)), 0);
 }

@@ -15,8 +15,8 @@ export interface ApplyRequest {
   readonly noRestart: boolean;
   readonly canary: Canary | undefined;
   /**
-   * Also restart members with a restart pending from an earlier change. False for unattended runs without `--yes`,
-   * which would fail at the prompt.
+   * Whether to also perform restarts that are still pending from an earlier change. This is false for unattended runs
+   * without `--yes`, because the restart confirmation prompt would make them fail.
    */
   readonly restartsPending: boolean;
 }
@@ -25,7 +25,7 @@ export interface ApplyFacts {
   readonly cluster: Pick<Cluster, 'topology' | 'nodeAddresses'>;
   readonly record: ClusterRecord | undefined;
   readonly target: Topology;
-  /** Undefined until bootstrap has completed. The agents are contacted at their target addresses. */
+  /** State of the running cluster, read from the agents at their new addresses. Undefined until bootstrap completes. */
   readonly live: LiveFacts | undefined;
 }
 
@@ -38,15 +38,15 @@ export type ApplyPlan = {
   readonly changes: readonly Difference[];
 } /** Only store the topology; bootstrap distributes it later. */ & (
   | { readonly kind: 'store' }
-  /** Peer URLs change, and there is no quorum to update the member list. */
+  /** The cluster must be rebuilt, because peer URLs are changing and there is no quorum to update the member list. */
   | { readonly kind: 'readdress' }
   | LivePlan
 );
 
-/** Fields are listed in execution order. */
+/** The plan for changing a running cluster. Its fields are listed in execution order. */
 export interface LivePlan {
   readonly kind: 'live';
-  /** Members that are down and are removed first, because they block all restarts while they count as voters. */
+  /** Failed members to remove first. While they count as voters, no other member can safely restart. */
   readonly removeFirst: readonly string[];
   /** Nodes that need certificates for new names or addresses. */
   readonly certify: readonly Move[];

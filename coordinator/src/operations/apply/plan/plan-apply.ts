@@ -22,7 +22,8 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const { file, canary } = request;
   if (canary !== undefined && !cluster.nodeAddresses.some(({ name }) => name === canary.node))
     throw unknownNode('--canary', canary.node, cluster.nodeAddresses);
-  // Checked here rather than in the parser, because a stored topology with this mistake must still load.
+  // Validate the compaction settings here rather than in the parser, so that a stored topology with invalid settings
+  // can still be loaded.
   const where = checkCompaction(target.etcd);
   if (where.length > 0)
     throw new Failure({
@@ -62,7 +63,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const waiting = staying.filter((node) => differing.includes(node) || isUnfinished(node, record, live));
   const mayRestart =
     !request.noRestart && added.length === 0 && (differing.length > 0 || request.restartsPending);
-  // Without a quorum, an unreachable host must not block the repair of the others.
+  // If quorum is lost, restart only the reachable members, so that an unreachable host does not block recovery.
   const isRescue =
     !live.state.members.some(({ healthy }) => healthy) && waiting.some((node) => live.agents.has(node));
   const restarts = mayRestart ? waiting.filter((node) => !isRescue || live.agents.has(node)) : [];
@@ -124,8 +125,8 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
 }
 
 /**
- * Whether the node's spec has settings that its etcd has not picked up yet. A pending binary change is left to
- * `upgrade`.
+ * Whether etcd on this node still needs a restart to pick up its configured settings. A pending change of the etcd
+ * binary is ignored, because `upgrade` handles that.
  */
 function isUnfinished(name: string, { rollout = [] }: ClusterRecord, { agents }: LiveFacts): boolean {
   const { pending, isRolledBack = false, isDown = false } = agents.get(name) ?? {};

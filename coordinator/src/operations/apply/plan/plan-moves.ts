@@ -20,7 +20,7 @@ import type { ApplyFacts, ApplyRequest, LiveFacts, LivePlan } from './apply-fact
 interface Moves extends Pick<LivePlan, 'certify' | 'rebuilt'> {
   /** Members that restart with a new address or port. */
   readonly moving: readonly string[];
-  /** Nodes that were never enrolled. */
+  /** Nodes whose address was edited before they were enrolled. */
   readonly corrected: readonly string[];
   /** True if peer URLs change while the cluster has no quorum. */
   readonly needsRebuild: boolean;
@@ -36,7 +36,7 @@ export function planMoves(
   const all = movesOf(cluster.nodeAddresses, nodeAddressesOf(target));
 
   const hasQuorum = state.members.some(({ healthy }) => healthy);
-  // A rebuild stops all members first, so they may swap addresses.
+  // Without a quorum, members may swap addresses, because rebuilding the cluster stops all of them first.
   if (hasQuorum) refusePlaces(cluster.nodeAddresses, all);
   const ofMembers = all.filter(
     ({ after: { name } }) => !absent.includes(name) && !record.unwanted.includes(name),
@@ -74,7 +74,8 @@ export function planMoves(
       what: `${learner} is a learner and cannot change its address`,
       ...refusals.learnerMoves({ node: learner }),
     });
-  // Reverting an unfinished move needs no rebuild, because the other members still have their original addresses.
+  // Reverting an interrupted address change does not require rebuilding the cluster, because the other members still
+  // have their original addresses.
   const needsRebuild =
     !hasQuorum &&
     [...agents.values()].every(({ isDown }) => isDown) &&
@@ -116,8 +117,8 @@ function refusePlaces(nodeAddresses: readonly NodeAddress[], moves: readonly Mov
 }
 
 /**
- * etcd 3.5.0 to 3.5.19 do not persist member updates in the database. etcd 3.6 reads the member list from there, so it
- * would use the old addresses after an upgrade.
+ * Refuses peer URL changes on etcd 3.5.0 to 3.5.19, which do not write member updates to the database. etcd 3.6 reads
+ * the member list from the database, so it would revert to the old addresses after an upgrade.
  */
 function refuseForgetful({ members }: ClusterState, moving: readonly Move[]): void {
   if (moving.every(({ before, after }) => before.peerURL === after.peerURL)) return;

@@ -18,7 +18,7 @@ export type BootstrapStep =
   | { readonly kind: 'install'; readonly nodes: readonly string[] }
   | { readonly kind: 'preflight'; readonly nodes: readonly string[] }
   | { readonly kind: 'certify'; readonly nodes: readonly string[] }
-  /** `new` generates a cluster token and IDs; `next` keeps them and increments the generation. */
+  /** Saves the cluster record. `new` generates a cluster token and IDs; `next` only increments the generation. */
   | { readonly kind: 'record'; readonly what: 'new' | 'next' }
   | { readonly kind: 'configure'; readonly nodes: readonly string[] }
   | { readonly kind: 'start'; readonly nodes: readonly string[] }
@@ -45,8 +45,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
     nodes: names(nodes.filter(({ kind }) => kind === 'toEnrol')),
   };
   const verify: BootstrapStep = { kind: 'verify', nodes: all };
-  // Install before the preflight checks, which compare versions. Unenrolled nodes are included because they cannot be
-  // inspected yet.
+  // Install etcd before the preflight checks, because they compare etcd versions. Unenrolled nodes are always included,
+  // since they cannot be inspected yet.
   const install = (of: readonly NodeSituation[]): BootstrapStep => ({
     kind: 'install',
     nodes: names(
@@ -73,8 +73,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   }
   const toStart = names(nodes.filter((node) => !isRunning(node) && !isAwaitingRejoin(node, record)));
   const toRejoin = names(nodes.filter((node) => isAwaitingRejoin(node, record)));
-  // A running etcd reads the new files on its next connection, so no restart is needed.
-  // A re-added host may already be running etcd with certificates that are revoked or predate a CA rotation.
+  // Issue certificates to joining hosts even if etcd is already running there, because their current ones may be
+  // revoked or predate a CA rotation. etcd picks up the new files without a restart.
   const isJoining = ({ nodeAddress }: NodeSituation) =>
     record.replaces.some(({ node }) => node === nodeAddress.name);
   const toCertify = names(
@@ -99,7 +99,9 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   ];
 }
 
-/** Whether the node has server and peer certificates and keys, and neither certificate has expired by the node's clock. */
+/**
+ * Whether the node has server and peer certificates and keys, and neither certificate has expired by the node's clock.
+ */
 function hasCertificates(node: NodeSituation): boolean {
   if (node.kind !== 'linked') return false;
   const { certificates, files, observedAt } = node.snapshot;

@@ -33,13 +33,16 @@ export function refusalsOf({
   }
   return [
     ...topologyChanged(nodes, record),
-    // On a running cluster, settings change only through `apply`, which updates all agents.
+    // Compare settings only during the initial bootstrap. Later changes go through `apply`, which updates all agents.
     ...(settingsDiffer && record.completedAt === undefined ? settingsChanged(nodes, record) : []),
     ...nodes.flatMap((node) => notResumable(node, record, everStarted, dataIsLost(nodes, record))),
   ];
 }
 
-/** If a node has a spec but there is no cluster record, it was bootstrapped from another state directory. */
+/**
+ * Checks a node when there is no cluster record yet. Refuses the node if it has unmanaged data or was already
+ * bootstrapped from another state directory.
+ */
 function strangerToThisState(node: NodeSituation): Refusal[] {
   if (node.kind !== 'linked') return [];
   const { dataDir } = node.snapshot;
@@ -54,7 +57,9 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
   ];
 }
 
-/** The peer URLs must match the record, because the member IDs and the cluster ID are derived from them. */
+/**
+ * Refuses changes to the recorded members or peer URLs, because the member IDs and cluster ID are derived from them.
+ */
 function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   const now = nodes.map(({ nodeAddress }) => `${nodeAddress.name} ${nodeAddress.peerURL}`).sort();
   const then = record.members.map(({ name, peerURLs }) => `${name} ${peerURLs.join(',')}`).sort();
@@ -69,8 +74,8 @@ function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord)
 }
 
 /**
- * A started etcd would ignore new settings until its next restart, and would then not find its data if the data
- * directory had changed.
+ * Refuses settings changes once any member has started. etcd would ignore the new settings until its next restart, and
+ * would then fail to find its data if the data directory had changed.
  */
 function settingsChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   if (!nodes.some(hasData)) return [];

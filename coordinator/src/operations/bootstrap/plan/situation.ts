@@ -16,11 +16,11 @@ export interface Situation {
   readonly record: ClusterRecord | undefined;
   /** Discard the recorded bootstrap and start over. */
   readonly reset: boolean;
-  /** The specs derived from the topology and the record differ from those of the recorded generation. */
+  /** Whether the member specs have changed since the cluster record was last saved. */
   readonly specsDiffer: boolean;
-  /** The specs differ for a reason other than a re-enrolled node. */
+  /** Whether the member specs have changed in any way other than a node being re-enrolled. */
   readonly settingsDiffer: boolean;
-  /** A quorum of members responds. Checked only for a reset. */
+  /** Whether a quorum of members is responding. This is checked only when `reset` is set. */
   readonly quorumAnswers: boolean;
   /** Names of the members that have started at least once, according to the running members. */
   readonly everStarted: readonly string[];
@@ -35,7 +35,7 @@ export interface Refusal {
   readonly next: string;
 }
 
-/** Excludes nodes whose member was deliberately removed by an operator. */
+/** Returns all nodes except those whose member was deliberately removed by an operator. */
 export function wantedNodes({
   nodes,
   record,

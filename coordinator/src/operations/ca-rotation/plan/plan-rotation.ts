@@ -8,7 +8,7 @@ import type { RotationRecord } from '../../../store/state/records.js';
 
 export interface RotationRequest {
   readonly action: 'rotate' | 'finish' | 'abort';
-  /** An empty list selects every CA that can be rotated. */
+  /** The CAs to rotate. An empty list selects every CA that can be rotated. */
   readonly authorities: readonly AuthorityName[];
   readonly stolen: boolean;
 }
@@ -28,7 +28,7 @@ export interface CurrentAuthority {
 export interface RotationFacts {
   readonly startedAt: string;
   readonly stored: RotationRecord | undefined;
-  /** The CAs whose previous keys are stored. */
+  /** The CAs that can be rolled back because their previous keys are still stored. */
   readonly restorable: readonly string[];
   readonly authorities: Readonly<Record<AuthorityName, CurrentAuthority>>;
 }
@@ -104,7 +104,8 @@ function begin(request: RotationRequest, { authorities, startedAt }: RotationFac
     former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
     stolen: request.stolen || undefined,
   };
-  // Chains are not rehearsed against a compromised CA, so rely on cross-signing only if both CAs are generated.
+  // When a CA is compromised, the cross-signed chains are not tested. If a user-supplied CA is involved, do not rely on
+  // those chains: make the members trust the new CA first.
   const involvesOwn = names.some(
     (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
   );
@@ -116,7 +117,7 @@ function isRotated(
   { target, isRoot, hasKey, obstacle }: CurrentAuthority,
   { stolen, authorities }: RotationRequest,
 ): boolean {
-  // A compromised intermediate can be revoked, so its root can be kept.
+  // A new CA under the same root is accepted only to replace a compromised intermediate, which can be revoked.
   const hasSuccessor = target === 'sameRoot' ? stolen && !isRoot : target !== 'same';
   if (!hasSuccessor) {
     if (authorities.length === 0 && !(stolen && hasKey)) return false;

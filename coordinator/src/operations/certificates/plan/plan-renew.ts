@@ -6,7 +6,7 @@ import type { AuthorityName, Renewal, RenewalFacts } from '../../../store/ca/pla
 import { nodesAhead, planRenewal } from '../../../store/ca/plan/renewal.js';
 
 export interface RenewalRequest {
-  /** Empty means all nodes. */
+  /** The nodes whose certificates should be renewed. An empty list selects all nodes. */
   readonly nodes: readonly string[];
   /** Renew only certificates that are past two thirds of their lifetime. */
   readonly due: boolean;
@@ -39,7 +39,7 @@ export function planRenew(
     });
   const plan = planRenewal(facts, !request.due, now);
   const isRequested = (node: string) => request.nodes.length === 0 || request.nodes.includes(node);
-  // A node gets its first certificates from bootstrap.
+  // Skip nodes that have no certificates yet, because bootstrap issues their first ones.
   const isCertified = (name: string) =>
     facts.nodes.some(({ node, etcd }) => node === name && etcd !== undefined);
   const agents = facts.isBootstrapped ? plan.agents.filter(isRequested) : [];

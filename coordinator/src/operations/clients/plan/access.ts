@@ -6,9 +6,9 @@ import type { Issued } from '../../../store/ca/issued.js';
 import { type Program, programs } from './settings.js';
 
 export interface Application {
-  /** Also used as the etcd user name. */
+  /** The application name, which is also its etcd user name. */
   readonly name: string;
-  /** Without a common name, the application logs in with a password. */
+  /** Whether the client certificate has a common name. If not, the application must log in with a password. */
   readonly hasCN: boolean;
   readonly program: Program | undefined;
 }
@@ -17,7 +17,7 @@ export interface LockedOut extends LockedOutApplication {
   readonly application: string;
 }
 
-/** Excludes Prometheus, because scraping metrics does not require an etcd user. */
+/** Returns the applications that need an etcd user. Prometheus is excluded because it only scrapes metrics. */
 export function applicationsOf(issued: readonly Issued[]): Application[] {
   return issued
     .filter(({ program }) => program !== 'prometheus')
@@ -45,7 +45,7 @@ function missing(
   roles: readonly string[] | undefined,
 ): LockedOutApplication['lacks'] | undefined {
   if (program === (hasCN ? 'patroni' : 'kube-apiserver')) return 'certificate';
-  // `auth enable` creates this user.
+  // Never report the root user as missing, because `auth enable` creates it.
   if (name === 'root') return undefined;
   if (roles === undefined) return 'user';
   const suffices = program === 'kube-apiserver' ? roles.includes('root') : roles.length > 0;

@@ -4,7 +4,10 @@ import { shellWord } from '../../../base/advice/shell-word.js';
 import type { Issued } from '../../../store/ca/issued.js';
 import { directories, type Program } from './settings.js';
 
-/** How each program loads the files. A program that keeps the previous CA in memory fails only at its next connection, possibly days later. */
+/**
+ * Instructions for making each program load its new TLS files. If this step is skipped, the program keeps the previous
+ * CA in memory and fails when it next reconnects, possibly days later.
+ */
 const activation: Readonly<Record<Program, string>> = {
   'kube-apiserver': 'restart every kube-apiserver, one at a time: it reads ca.pem only at startup',
   patroni: 'reload Patroni on every host: systemctl reload patroni',
@@ -20,7 +23,7 @@ export function reissueCommand({ name, keyElsewhere }: Issued): string {
   return `${coordinator()} certs client ${name}${keyElsewhere === true ? ' --csr FILE' : ''}`;
 }
 
-/** The steps that follow `certs client`. */
+/** Returns instructions for deploying the files that `certs client` has written. */
 export function deploySteps({ name, program, directory = name }: Issued): string[] {
   const target = program === undefined ? '' : `${directories[program]} on `;
   return [

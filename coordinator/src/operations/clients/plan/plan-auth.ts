@@ -1,4 +1,4 @@
-/** Plans `auth enable` and `auth disable`. Authentication is enabled only if no known client loses access. Pure. */
+/** Plans `auth enable` and `auth disable`. Authentication is enabled only if no known client would lose access. */
 import { minorOf } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -14,9 +14,9 @@ export interface AuthFacts {
   readonly applications: readonly Application[];
   readonly members: ClusterState;
   readonly topology: AuthTopology;
-  /** A restore may have changed the settings. */
+  /** Whether the operator still has to confirm the authentication settings, which a restore may have changed. */
   readonly unconfirmed: boolean;
-  /** Observed only if authentication is about to be enabled. */
+  /** Information from the agents, collected only if authentication is about to be enabled. */
   readonly agents?: {
     readonly failure: Failure | undefined;
     readonly withoutCertificate: readonly string[];

@@ -1,4 +1,4 @@
-/** Plans `certs client`. A renewal inherits every option that the request omits. Pure. */
+/** Plans `certs client`. On renewal, any omitted option defaults to the value used for the previous certificate. */
 import { PkiError, parseExpiry, readCertificate } from '@etcd-agent/pki';
 import { nameSchema } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -11,7 +11,7 @@ export interface ClientRequest {
   readonly out?: string | undefined;
   /** The path of a certificate signing request. */
   readonly csr?: string | undefined;
-  /** Whether the name is also the common name, which etcd uses as the user name. */
+  /** Whether to use the application name as the certificate's common name, which etcd treats as the user name. */
   readonly cn?: boolean | undefined;
   readonly expiry?: string | undefined;
   readonly program?: Program | undefined;
@@ -20,10 +20,10 @@ export interface ClientRequest {
 export interface ClientFacts {
   /** The certificates of all applications, oldest first. */
   readonly issued: readonly Issued[];
-  /** Advice on how to continue a rotation whose new CA is not issuing certificates yet. */
+  /** Set if an unfinished CA rotation prevents issuing certificates. Contains advice on resuming the rotation. */
   readonly blockingRotation: { readonly next: string } | undefined;
   readonly directory: string;
-  /** The directory has files that were not written for this application. */
+  /** Whether the output directory contains files that do not belong to this application. */
   readonly isForeign: boolean;
   /** Hash of the public key from `--csr`, or otherwise of the key in the directory. */
   readonly publicKeySha256: string | undefined;
@@ -36,7 +36,7 @@ export interface ClientPlan {
   readonly program: Program | undefined;
 }
 
-/** CAs backdate certificates by up to this much. */
+/** Tolerance when comparing certificate lifetimes, because CAs may backdate the start of the validity period. */
 const backdateMsMax = 15 * 60_000;
 
 export function planClient(request: ClientRequest, facts: ClientFacts): ClientPlan {
@@ -87,7 +87,10 @@ export function clientWarnings({ certificate, expiry }: Issued, hasSigner: boole
   return warnings;
 }
 
-/** Revoking only a replaced certificate is routine, and does not mark its key as compromised. */
+/**
+ * Whether an application's latest certificate for this key was revoked. Older certificates are ignored, because they
+ * are routinely revoked after a renewal even though the key is not compromised.
+ */
 function isKeyRevoked({ issued, publicKeySha256 }: ClientFacts): boolean {
   const withKey = issued.filter(
     ({ certificate }) => readCertificate(certificate).publicKeySha256 === publicKeySha256,

@@ -1,4 +1,6 @@
-/** Generates configuration snippets for etcd clients, with all member endpoints and the TLS file paths. Performs no I/O. */
+/**
+ * Generates configuration snippets for etcd clients, with all member endpoints and the TLS file paths. Performs no I/O.
+ */
 
 export const programs = ['kube-apiserver', 'patroni', 'prometheus'] as const;
 export type Program = (typeof programs)[number];
@@ -18,7 +20,7 @@ export const directories: Readonly<Record<Program, string>> = {
   prometheus: '/etc/prometheus/etcd',
 };
 
-/** `name` is the application name, and `endpoints` are the client URLs of all members. */
+/** Returns a program's etcd configuration snippet, given the application name and the client URLs of all members. */
 export function settingsFor(program: Program, name: string, endpoints: readonly string[]): string {
   const at = (name: string) => `${directories[program]}/${name}`;
   const { ca, certificate, key } = fileNames;

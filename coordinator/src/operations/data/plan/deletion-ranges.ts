@@ -1,4 +1,4 @@
-/** Validates the prefixes to delete and converts them to key ranges, before etcd is contacted. Pure. */
+/** Validates the prefixes to delete and converts them to key ranges, without contacting etcd. */
 import {
   applicationKeyRanges,
   compareKeys,
@@ -7,7 +7,7 @@ import {
   prefixRange,
 } from '@etcd-agent/etcd';
 
-/** The prefixes to delete in order to reset an OpenShift cluster (as in the runbook) or a Kubernetes cluster. */
+/** The key prefixes to delete in order to reset an OpenShift or Kubernetes cluster. */
 export const presets = {
   openshift: ['/openshift.io', '/kubernetes.io'],
   kubernetes: ['/registry/'],

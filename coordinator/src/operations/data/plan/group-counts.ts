@@ -1,10 +1,15 @@
 /** Counts keys by their leading path segments, using bounded memory. Performs no I/O. */
 
-/** Bounds memory use: a group takes a few hundred bytes, and every key without a slash forms its own group. */
+/**
+ * Maximum number of groups. This limits memory use, because each group takes a few hundred bytes and every key without
+ * a slash forms its own group.
+ */
 const groupsMax = 10_000;
 const slash = 0x2f;
 
-/** Returns the first `depth` segments, or the whole key if it is no deeper. A leading slash is not a separator. */
+/**
+ * Returns the key's first `depth` path segments, or the whole key if it has fewer. A leading slash is not a separator.
+ */
 export function groupOf(key: Uint8Array, depth: number): Uint8Array {
   let at = key[0] === slash ? 1 : 0;
   for (let segment = 0; segment < depth; segment += 1) {
@@ -42,7 +47,7 @@ export class GroupCounts {
     else this.counts.set(group, (before ?? 0) + 1);
   }
 
-  /** Sorted by group, in byte order. */
+  /** The key count for each group, sorted by group name in byte order. */
   get groups(): readonly GroupCount[] {
     return [...this.counts]
       .map(([group, keys]) => ({ group: Buffer.from(group, 'latin1'), keys }))

@@ -1,6 +1,6 @@
 /**
  * Chooses the batch size and delay for the next delete transaction. A transaction blocks other writes on every member
- * while etcd applies it, so the delay lets other clients make progress. Pure.
+ * while etcd applies it, so the delay lets other clients make progress.
  */
 
 /** Caps the batch size even on a fast cluster, to limit how long other clients are blocked. */
@@ -16,7 +16,7 @@ export interface Pace {
   readonly pauseMs: number;
 }
 
-/** Computes the next pace from the previous transaction's batch size and round-trip time. */
+/** Computes the next batch size and delay from the previous transaction's batch size and round-trip time. */
 export function paceAfter({ keys }: Pick<Pace, 'keys'>, tookMs: number): Pace {
   const next = tookMs > longMs ? keys / 2 : tookMs < longMs / 2 ? keys * 2 : keys;
   return {

@@ -1,4 +1,4 @@
-/** Selects the member to send key requests to. Pure. */
+/** Selects the member to send key requests to. */
 
 interface Endpoint {
   readonly name: string;

@@ -1,7 +1,7 @@
 /**
- * Narrows the key range of each page request. To return one page, etcd scans the index for the entire requested range
- * and blocks writers meanwhile, about 100 ms for a million keys. Each request therefore covers a window of only a few
- * pages, estimated from the density of the previous keys. A bad estimate costs time but never skips a key. Pure.
+ * Narrows the key range of each page request. To return one page, etcd scans the index for the entire requested range,
+ * which blocks writes for about 100 ms per million keys. Each request therefore covers a window of only a few pages,
+ * estimated from the density of the previous keys. A bad estimate costs time but never skips a key.
  */
 import { compareKeys, type KeyRange } from '@etcd-agent/etcd';
 
@@ -12,7 +12,7 @@ export interface Stride {
   readonly times: bigint;
 }
 
-/** A window that holds more pages than this is too wide. */
+/** The key window is narrowed if it contains more than this many pages. */
 const pagesMax = 8;
 const timesAtFirst = 4n;
 

@@ -5,20 +5,20 @@
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 
-/** Mirrors `etcd.install` in the topology. */
+/** Where to install etcd from. Corresponds to `etcd.install` in the topology. */
 export type Source =
   | { readonly from: 'package' }
   | { readonly from: 'file'; readonly file: string; readonly sha256: string };
 
 /**
- * `present` means that no installation is needed. `held` means that installation is blocked because the host has a
- * running member or member data.
+ * The action to take on one node. `present` means that etcd is already installed. `held` means that installation is
+ * blocked because the host has a running member or member data.
  */
 export type InstallDecision = { readonly node: string } & (
   | { readonly kind: 'present'; readonly why: string }
   | { readonly kind: 'package'; readonly manager: string; readonly packages: readonly string[] }
   | { readonly kind: 'send'; readonly directory: string; readonly instead: string | undefined }
-  /** Decided once the node is enrolled. */
+  /** The node must be enrolled before its etcd installation can be inspected. */
   | { readonly kind: 'enrol' }
   | { readonly kind: 'held'; readonly why: string }
   | { readonly kind: 'refused'; readonly why: string; readonly next: string }
@@ -28,7 +28,7 @@ export function decideInstall(node: string, source: Source, look: EtcdInstallati
   return source.from === 'package' ? byPackage(node, look) : byFile(node, source.sha256, look);
 }
 
-/** Installs a package only on hosts without etcd. The distribution determines the version. */
+/** Plans a package installation, but only if the host has no etcd yet. The distribution determines the version. */
 function byPackage(
   node: string,
   { etcd, held, installPackage: choice, unfinished, directory }: EtcdInstallation,
@@ -44,7 +44,7 @@ function byPackage(
   return { node, kind: 'package', manager: choice.manager, packages: choice.packages };
 }
 
-/** The file is installed on every host, even if the host already has a different etcd. */
+/** Plans an installation from the given file, even if the host already has a different etcd binary. */
 function byFile(
   node: string,
   sha256: string,

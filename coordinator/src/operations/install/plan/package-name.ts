@@ -4,7 +4,7 @@ export type PackageKind = 'deb' | 'rpm';
 
 export interface PackageName {
   readonly kind: PackageKind;
-  /** In the package manager's format: `0.1.0` or `0.1.0-1` for a .deb, `0.1.0-1.el8` for an .rpm. */
+  /** The version in the package manager's format, such as `0.1.0-1` for a .deb or `0.1.0-1.el8` for an .rpm. */
   readonly version: string;
   /** The architecture in `uname -m` format. Undefined for an architecture-independent package. */
   readonly machine: string | undefined;
@@ -12,7 +12,7 @@ export interface PackageName {
 
 const machines: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' };
 
-/** Returns undefined if the file name is not that of an etcd-agent package. */
+/** Parses the file name of an etcd-agent package. Returns undefined for any other file name. */
 export function readPackageName(fileName: string): PackageName | undefined {
   const deb = /^etcd-agent_(\d[A-Za-z0-9.+~-]*)_([a-z0-9]+)\.deb$/.exec(fileName);
   if (deb !== null) return { kind: 'deb', version: deb[1]!, machine: machineOf(deb[2]!) };

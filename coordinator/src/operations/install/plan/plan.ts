@@ -23,15 +23,17 @@ export interface LocalPackage extends PackageName {
 export interface DesiredState {
   readonly cluster: string;
   readonly node: string;
-  /** Package files to choose from, or the host's configured repositories. */
+  /** Where to get the agent package: from local files, or from the host's configured repositories. */
   readonly source:
     | { readonly kind: 'files'; readonly files: readonly LocalPackage[] }
     | { readonly kind: 'repository' };
-  /** This coordinator has issued an identity to the node. */
+  /** Whether this coordinator has issued an agent certificate to the node. */
   readonly enrolled: boolean;
   /** An outstanding, unexpired join token. `bound` means that it has already been used to certify a key. */
   readonly tokenOut: { readonly expiresAt: string; readonly bound: boolean } | undefined;
-  /** Bootstrap has completed, so a host that lost its identity has to replace its previous member. */
+  /**
+   * Whether bootstrap has completed. If so, a host that has lost its agent credentials must rejoin as a replacement.
+   */
   readonly bootstrapped: boolean;
 }
 
@@ -39,7 +41,7 @@ export type InstallStep =
   | { readonly kind: 'copy'; readonly file: LocalPackage }
   | { readonly kind: 'install'; readonly by: Installer; readonly file: LocalPackage }
   | { readonly kind: 'installFromRepository'; readonly by: Installer }
-  /** `out` reuses the outstanding token; `new` creates one. */
+  /** Installs a join token on the host. `out` reuses the outstanding token, and `new` creates one. */
   | { readonly kind: 'token'; readonly which: 'out' | 'new' }
   | { readonly kind: 'enable' }
   | { readonly kind: 'answer' };
@@ -52,10 +54,10 @@ interface InstallRefusal {
 
 export type InstallPlan =
   | InstallRefusal
-  /** `kept` describes the parts that are already in place. */
+  /** The steps to run. `kept` describes the parts of the installation that are already complete. */
   | { readonly kind: 'steps'; readonly steps: readonly InstallStep[]; readonly kept: readonly string[] };
 
-/** Set `packageDone` if this run has already installed the package. */
+/** Plans the installation on one host. Set `packageDone` if this run has already installed the package. */
 export function planInstall(probe: HostProbe, wish: DesiredState, packageDone = false): InstallPlan {
   const refusal = unfitHost(probe) ?? foreignAgent(probe, wish);
   if (refusal !== undefined) return refusal;
@@ -198,7 +200,8 @@ function noneFits(
 function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, node }: DesiredState): Part {
   const known = status.kind === 'known' ? status : undefined;
   const has = known?.identity !== undefined;
-  // A token for an enrolled node requests a new identity. If the token is bound, the node already has that identity.
+  // Install an outstanding token even on an enrolled node, because it means that the operator wants to re-enrol it.
+  // Skip this if the node has already used the token.
   if (tokenOut !== undefined && !(has && tokenOut.bound)) {
     const there = known?.joinToken?.node === node && known.joinToken.expiresAt === tokenOut.expiresAt;
     return there
@@ -206,7 +209,7 @@ function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, n
       : { kind: 'steps', steps: [{ kind: 'token', which: 'out' }], kept: [] };
   }
   if (has && enrolled) return keptOnly(['enrolled']);
-  // Only an installed agent can report whether an identity remains in /var/lib/etcd-agent.
+  // Refuse only once the agent is installed, because until then we cannot tell whether its credentials still exist.
   if (bootstrapped && enrolled && known !== undefined) {
     return refuse(
       `${node} has lost its agent credentials but is still a member of the cluster`,

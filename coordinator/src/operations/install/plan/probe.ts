@@ -4,7 +4,7 @@
 type RootAccess =
   | { readonly kind: 'root' }
   | { readonly kind: 'sudo' }
-  /** `said` is sudo's error message, or empty if sudo is not installed. */
+  /** The account has no root access. `said` is sudo's error message, or empty if sudo is not installed. */
   | { readonly kind: 'none'; readonly user: string; readonly said: string };
 
 /** The result of `etcd-agent status` on the host. */
@@ -21,7 +21,7 @@ export interface HostProbe {
   readonly os: { readonly id: string; readonly like: readonly string[]; readonly name: string };
   /** The output of `uname -m`. */
   readonly machine: string;
-  /** Undefined if the host uses a different C library. */
+  /** The glibc version, or undefined if the host uses a different C library. */
   readonly glibc: string | undefined;
   /** The systemd version, or undefined if PID 1 is not systemd. */
   readonly systemd: number | undefined;
@@ -85,7 +85,10 @@ function rootAccess(user: string, text: string): RootAccess {
   return { kind: 'none', user, said: text.replace(/^no ?/, '') };
 }
 
-/** Parses `0.1.0 install ok installed`. Any other status means that the package is partially installed or removed. */
+/**
+ * Extracts the version from dpkg output such as `0.1.0 install ok installed`. Returns undefined if the package is only
+ * partially installed or has been removed.
+ */
 function debVersion(text: string | undefined): string | undefined {
   return /^(\S+) \S+ ok installed$/.exec(text ?? '')?.[1];
 }

@@ -1,8 +1,8 @@
 /** Compares package versions. Matches both dpkg and rpm for the version formats that our packages use. */
 
 /**
- * Returns a negative number if `a` is older. Digits compare numerically and letters as text; `~` sorts first, so
- * 1.0~rc1 < 1.0.
+ * Compares two versions and returns a negative number if `a` is older. Digits are compared numerically and letters as
+ * text. `~` sorts first, so 1.0~rc1 < 1.0.
  */
 export function compareVersions(a: string, b: string): number {
   const [left, right] = [partsOf(a), partsOf(b)];

@@ -1,11 +1,11 @@
-/** Safety checks for defragmentation, in addition to the general checks for taking a member out of service. Pure. */
+/** Safety checks for defragmentation, in addition to the general checks for taking a member out of service. */
 import { isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 
 /**
- * If etcd 3.5.0 to 3.5.5 crashes during defragmentation, it reapplies entries on restart and its revision diverges from
- * the other members (etcd pull request 14730). `force` means that the operator accepts this risk.
+ * Reports members that run etcd 3.5.0 to 3.5.5, unless `force` is set. If these versions crash during defragmentation,
+ * they reapply entries on restart and end up at a different revision than the other members (etcd pull request 14730).
  */
 export function versionBlockers(members: readonly MemberState[], force: boolean): string[] {
   if (force) return [];

@@ -1,4 +1,4 @@
-/** Selects the members to defragment, and refuses if the cluster cannot spare one. */
+/** Selects the members to defragment. Refuses if it is unsafe to take a member out of service. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { ClusterState } from '../../../cluster/core/plan/member-states.js';
@@ -6,11 +6,14 @@ import { blockers, withoutNodes } from '../../rolling/plan/next-member.js';
 import { versionBlockers } from './defrag-rules.js';
 
 export interface DefragRequest {
-  /** An empty list selects all members. */
+  /** The members to defragment. An empty list selects all members. */
   readonly nodes: readonly string[];
   /** Proceed even if the etcd version has a known defragmentation bug. */
   readonly force: boolean;
-  /** Skip members that are down, unless they are named in `nodes`. Writes may then stop briefly. */
+  /**
+   * Proceed even if some members are down, which may briefly block writes. Those members are skipped unless they are
+   * named in `nodes`.
+   */
   readonly yes: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Selects the alarms to disarm, and refuses while their cause persists. */
+/** Selects the alarms to disarm. Refuses to disarm an alarm whose cause has not been resolved. */
 import type { Alarm } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -10,11 +10,11 @@ export interface DisarmInputs {
   readonly state: ClusterState;
   /** The backend quota configured in the topology. */
   readonly quotaBytes: number | undefined;
-  /** Empty unless a CORRUPT alarm is active. */
+  /** Each member's key hash. The hashes are collected only if a CORRUPT alarm is active. */
   readonly hashes: readonly MemberHash[];
 }
 
-/** The returned alarms all have the same type. */
+/** Returns the alarms to disarm, all of which have the same type. */
 export function planDisarm(inputs: DisarmInputs, type: string | undefined): readonly Alarm[] {
   const alarms = chosen(inputs.state.alarms, type);
   const kind = alarms[0]?.type;
@@ -29,7 +29,7 @@ export function planDisarm(inputs: DisarmInputs, type: string | undefined): read
   });
 }
 
-/** Only one alarm type is disarmed at a time, because each type has a different cause. */
+/** Selects the alarms of a single type. Types are disarmed separately because each has a different cause. */
 function chosen(alarms: readonly Alarm[], type: string | undefined): readonly Alarm[] {
   const types = [...new Set(alarms.map((alarm) => alarm.type))];
   if (type !== undefined) return alarms.filter((alarm) => alarm.type === type);

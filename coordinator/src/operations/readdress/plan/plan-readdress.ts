@@ -1,5 +1,5 @@
 /**
- * Decides whether a cluster without quorum can be rebuilt at new addresses without losing an acknowledged write. Pure.
+ * Decides whether a cluster without quorum can be rebuilt at new addresses without losing an acknowledged write.
  *
  * Preconditions:
  * - Only addresses, ports and names change.
@@ -32,13 +32,13 @@ export interface ReaddressFacts {
 export interface ReaddressPlan {
   /** The initial members of the rebuilt cluster. */
   readonly nodes: readonly string[];
-  /** The voters with intact data, of which `quorum` are required. */
+  /** The voters whose data is intact. At least `quorum` of them must be available. */
   readonly sources: readonly string[];
   readonly quorum: number;
   readonly steps: readonly string[];
 }
 
-/** The snapshot and its test restore each need disk space in addition to the quarantined data. */
+/** Number of extra database copies that must fit on disk: one for the snapshot and one for its test restore. */
 const databaseCopies = 2;
 
 export function planReaddress({ changes, moves, disks, restore, installed }: ReaddressFacts): ReaddressPlan {

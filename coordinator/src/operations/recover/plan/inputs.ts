@@ -10,7 +10,7 @@ export type ObservedNode = { readonly name: string } & (
 
 export interface RecoveryInputs {
   readonly cluster: { readonly name: string; readonly clusterId: string };
-  /** The nodes that the cluster should have. */
+  /** The observed state of every node that is expected to be a member. */
   readonly nodes: readonly ObservedNode[];
   /** Nodes that served a linearizable read to this coordinator. */
   readonly reads: readonly string[];
@@ -18,6 +18,6 @@ export interface RecoveryInputs {
   readonly contacts?: readonly Contact[];
   /** Unreachable nodes that the operator passed to `--give-up`. Their data is ignored. */
   readonly givenUp: readonly string[];
-  /** The survivor that the operator chose instead of the recommended one. */
+  /** The surviving member to recover from, if the operator overrode the recommendation with `--from`. */
   readonly from: string | undefined;
 }

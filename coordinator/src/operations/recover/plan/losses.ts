@@ -10,7 +10,10 @@ import type { ObservedNode } from './inputs.js';
 import { compareNumbers, type Survivor } from './survivors.js';
 
 export interface Losses {
-  /** The time (on this node's clock) up to which all acknowledged writes are kept, or the reason it is unknown. */
+  /**
+   * The recovery point according to this node's clock, or the reason it is unknown. All writes acknowledged before this
+   * time are preserved.
+   */
   readonly kept: { readonly before: string } | { readonly notKnown: string };
   /** Entries that a member is known to have applied but this survivor lacks. This is a lower bound on the loss. */
   readonly missing:
@@ -37,7 +40,8 @@ function keptOf({ node, memberId, committed, report: { served } }: Survivor): Lo
     return {
       notKnown: `the last read recorded by the agent on ${node} was served by its previous member ${served.memberId}`,
     };
-  // The data predates that read: the disk was rolled back, or etcd stopped before persisting its progress.
+  // The member's data is older than its last recorded read. Either the disk was rolled back, or etcd stopped before
+  // persisting its commit index.
   if (compareNumbers(committed, served.index) < 0)
     return {
       notKnown: `the member had reached raft index ${served.index} at ${served.at}, but its commit index is now only ${committed}`,

@@ -20,7 +20,7 @@ export interface Candidate {
   readonly losses: Losses;
 }
 
-/** The fields shared by all outcomes that print the disk table. */
+/** Summary of the data found on each node, which is shown to the operator as a table. */
 export interface ObservedDisks {
   readonly candidates: readonly Candidate[];
   /** Reachable nodes that have no usable data, with the reason. */
@@ -44,7 +44,7 @@ export type RecoverPlan =
       readonly enough: boolean;
     } & ObservedDisks)
   | { readonly kind: 'notSilent'; readonly nodes: readonly string[] }
-  /** `aside` lists each node's latest quarantined data for this cluster, newest first. */
+  /** No node has usable data. `aside` lists each node's latest quarantined data for this cluster, newest first. */
   | ({ readonly kind: 'noData'; readonly aside: readonly QuarantinedData[] } & ObservedDisks)
   | { readonly kind: 'noSuchSurvivor'; readonly from: string; readonly survivors: readonly string[] }
   | ({
@@ -55,7 +55,9 @@ export type RecoverPlan =
       /** The initial members of the new cluster. */
       readonly takePart: readonly string[];
       readonly givenUp: readonly string[];
-      /** The abandoned nodes could form their own quorum if they can still reach each other. */
+      /**
+       * Whether the abandoned nodes are numerous enough to form their own quorum if they can still reach each other.
+       */
       readonly mayGoOn: boolean;
     } & ObservedDisks);
 
@@ -164,7 +166,7 @@ function readsGoThrough({ etcd }: DiskReport): boolean {
   return etcd.kind === 'answers' && etcd.healthy;
 }
 
-/** True for a reinstalled and re-enrolled host, which bootstrap cannot configure without quorum. */
+/** Whether the agent has no member spec. This happens when a host is reinstalled while the cluster has no quorum. */
 function isUnconfigured({ spec }: DiskReport): boolean {
   return spec.kind === 'none';
 }

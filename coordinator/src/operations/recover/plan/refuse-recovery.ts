@@ -1,4 +1,4 @@
-/** Refuses a recovery in the cases that have no disk table to print. Pure. */
+/** Refuses a recovery if it is unnecessary, its options are invalid, or the confirmed plan is out of date. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { RecoveryInputs } from './inputs.js';
@@ -32,7 +32,7 @@ export function requireReport(cluster: string, plan: RecoverPlan): RecoveryRepor
   }
 }
 
-/** Returns the current plan. Throws Failure if the quorum is back, or if the confirmed survivor is no longer the right one. */
+/** Recomputes the recovery plan. Throws Failure if quorum has returned or the confirmed plan is no longer valid. */
 export function requireUnchanged(before: Recovery, inputs: RecoveryInputs): Recovery {
   const now = planRecover({ ...inputs, from: before.chosen.survivor.node });
   if (now.kind === 'recover' && isStillValid(before, now, inputs.from !== undefined)) return now;

@@ -12,8 +12,8 @@ export interface Survivor {
   readonly node: string;
   readonly memberId: string;
   /**
-   * `runs` means that etcd responds; otherwise the values come from its files. `silent` means that etcd is running but
-   * not serving, as happens when it starts without quorum. It has then applied its committed entries to the database.
+   * The state of etcd on this node. Unless it is `runs` (responding), the other fields are read from disk. `silent`
+   * means that etcd has applied its committed entries but is not serving, as happens when it starts without quorum.
    */
   readonly etcd: 'runs' | 'silent' | 'stopped';
   /** The store revision. If etcd does not respond, this is read from the database and may lag behind the log. */
@@ -144,7 +144,7 @@ function furtherFirst(a: Survivor, b: Survivor): number {
   return readiness.indexOf(a.etcd) - readiness.indexOf(b.etcd) || (a.node < b.node ? -1 : 1);
 }
 
-/** Ordered by how easily a snapshot can be taken, easiest first. */
+/** etcd states, ordered from easiest to hardest to take a snapshot in. */
 const readiness: readonly Survivor['etcd'][] = ['runs', 'silent', 'stopped'];
 
 /** Explains to the operator why `first` is recommended over `second`. */

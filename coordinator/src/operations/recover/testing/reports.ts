@@ -12,11 +12,11 @@ export function memberIdOf(at: number): string {
 export interface Disk {
   readonly etcd?: 'runs' | 'stopped';
   readonly healthy?: boolean;
-  /** The commit index. The log has `more` uncommitted entries after it. */
+  /** The commit index. The `more` field sets the number of uncommitted entries that follow it. */
   readonly committed?: number;
   readonly more?: number;
   readonly term?: number;
-  /** The log index that the agent has recorded for each member. All entries use this disk's term. */
+  /** The last log index that the agent observed for each member. The raft term is taken from `term`. */
   readonly remembers?: Readonly<Record<number, number>>;
   readonly servedIndex?: number;
   readonly paused?: boolean;

@@ -11,7 +11,7 @@ import { checkRestarts } from '../../rolling/plan/check-restarts.js';
 import type { Canary } from '../../rolling/restart-members.js';
 
 export interface RestartRequest {
-  /** An empty list selects all nodes. */
+  /** The nodes to restart. An empty list selects all nodes. */
   readonly nodes: readonly string[];
   /** Restart only members with pending configuration changes. */
   readonly pending: boolean;
@@ -55,7 +55,7 @@ export function planRestart(request: RestartRequest, observed: RestartObserved):
     });
   const waits = (node: string) => {
     const { pending, runs } = agents.get(node)!;
-    // If the agent does not report pending changes, assume that a running member has some.
+    // If the agent cannot report pending changes, assume that a running member needs a restart.
     return pending === undefined ? runs : isPending(pending);
   };
   const nodes = request.pending ? named.filter(waits) : named;

@@ -1,8 +1,11 @@
-/** Warns about how a restore will change the authentication settings. Pure. */
+/** Warns about how a restore will change the authentication settings. */
 import { type AuthSettings, divergesWithAuth, type EtcdVersion } from '@etcd-agent/etcd';
 import { authChanges, divergenceText, type KnownAuth } from '../../../cluster/core/plan/authentication.js';
 
-/** `before` is undefined if the cluster is unreachable and the state directory has no record of the settings. */
+/**
+ * Returns warnings about differences between the current authentication settings and those in the snapshot. `before` is
+ * undefined if neither the cluster nor the state directory can provide the current settings.
+ */
 export function authWarnings(
   before: KnownAuth | undefined,
   snapshot: AuthSettings,

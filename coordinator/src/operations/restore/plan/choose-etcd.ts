@@ -1,4 +1,4 @@
-/** Decides which etcd version a restored cluster runs. Pure. */
+/** Decides which etcd version a restored cluster runs. */
 import { checkVersionSupport, compareVersions, type EtcdVersion, isOlderMinor } from '@etcd-agent/etcd';
 import { oldestOf } from '../../../cluster/core/plan/versions.js';
 import type { EtcdPrograms } from '../../../store/state/records.js';
@@ -12,13 +12,13 @@ export interface EtcdBinary {
 export interface RestoreEtcd {
   /** The oldest version in the restored cluster. */
   readonly version: EtcdVersion;
-  /** Omitted if the nodes keep their installed etcd version. */
+  /** The etcd version change to make during the restore. Omitted if the nodes keep their installed version. */
   readonly change?: { readonly program: string; readonly from: EtcdPrograms; readonly to: EtcdPrograms };
 }
 
 /**
- * A restore switches to the topology's etcd version only to downgrade to a supported minor version. Any other version
- * change must go through the checks in `upgrade`.
+ * Chooses the etcd version for a restore. The installed version is kept unless the topology specifies an older,
+ * supported minor version. Any other version change must go through `upgrade`.
  */
 export function chooseEtcd(
   installed: readonly (EtcdBinary & { readonly node: string })[],

@@ -1,6 +1,6 @@
 /**
  * Plans a restore: checks its preconditions and lists the expected data loss and the steps. The plan is printed before
- * the confirmation prompt. Pure.
+ * the confirmation prompt.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
@@ -16,7 +16,7 @@ export type NodeFacts = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
       readonly kind: 'linked';
-      /** 0 if the agent is enrolled but has never received a member spec. */
+      /** The agent's configuration generation, or 0 if it is enrolled but has never received a member spec. */
       readonly generation: number;
       readonly dataDir: string;
       readonly data:
@@ -46,14 +46,14 @@ export interface RestoreFacts {
   };
   /** Accept a raw database copy, which has no checksum to verify. */
   readonly allowNoChecksum: boolean;
-  /** The amount to raise the revision by. Defaults to enough to exceed the highest revision that any member has reached. */
+  /** How much to raise the revision by. The default takes it above the highest revision that any member has reached. */
   readonly bumpRevision: number | undefined;
   readonly revisions: Revisions;
   /** Whether the cluster's etcd version can raise the revision during a restore. */
   readonly canBump: boolean;
   /** The etcd version to which the nodes switch, if any. */
   readonly switchesTo?: string | undefined;
-  /** Omitted if the data comes from the members themselves. */
+  /** The backend quota that the snapshot must fit within. Omitted when restoring the members' own data. */
   readonly quotaBytes?: number;
 }
 
@@ -80,9 +80,9 @@ export function requireRestorable(facts: RestoreFacts, what: string): RestorePla
 export interface RestorePlan {
   readonly nodes: readonly string[];
   readonly bumpRevision: number;
-  /** The restored revision is no higher than one that clients have seen, so watchers must be stopped first. */
+  /** Whether the restore reuses revisions that clients have already seen. If so, watchers must be stopped first. */
   readonly goesBack: boolean;
-  /** Sentences that compare the current data with the snapshot. */
+  /** Messages that describe which current data will be lost by restoring the snapshot. */
   readonly losses: readonly string[];
   readonly warnings: readonly string[];
   readonly steps: readonly string[];
@@ -100,7 +100,8 @@ export function planRestore(
   const wanted = facts.nodes.filter(({ name }) => !left.includes(name));
   const refusals = [...wanted.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(wanted, facts)];
   const overQuota = quotaProblems(facts);
-  // Refuse only if all members are up. `quota set` needs every member, so a damaged cluster must be restored first.
+  // Refuse an over-quota snapshot only if all members are up. Raising the quota requires every member, so a damaged
+  // cluster must be restored first.
   if (
     wanted.every((node) => node.kind === 'linked' && node.revision !== undefined) &&
     facts.without.length === 0
@@ -112,7 +113,8 @@ export function planRestore(
   const revision = facts.snapshot.content?.revision ?? highest;
   const bumpRevision = facts.bumpRevision ?? (facts.canBump ? requiredRevisionBump(highest, revision) : 0);
   const goesBack = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
-  // The computed amount grows with every write, and the steps must not change while the operator reads them.
+  // Leave the computed revision bump out of the step text. It grows with every write, and the steps must stay the same
+  // while the operator confirms them.
   const raised =
     facts.bumpRevision === undefined ? 'above any revision that clients have seen' : `by ${bumpRevision}`;
   return {

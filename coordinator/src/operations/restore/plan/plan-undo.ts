@@ -1,6 +1,6 @@
 /**
  * Plans how to undo a restore. The data that the restore moved aside must still exist on a quorum of nodes, not
- * counting nodes with an unfinished repair. Pure.
+ * counting nodes with an unfinished repair.
  */
 import { comparePositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
 import { refusals as advice } from '../../../base/advice/refusals.js';
@@ -17,7 +17,9 @@ export type UndoNode = { readonly name: string } & (
       readonly log?: RaftPosition | undefined;
       /** The cluster ID in the current data directory, or null if it is missing or unreadable. */
       readonly data: string | null;
-      /** The previous member had an unfinished repair, so it has data but may not be a voter. */
+      /**
+       * Whether this member was being repaired when the restore began. If so, it may have data without being a voter.
+       */
       readonly repairing: boolean;
       readonly fileSystem: 'same' | 'other' | 'neverSeen';
       /** The revision reported by etcd, or undefined if etcd does not respond. */
@@ -33,15 +35,18 @@ export interface UndoFacts {
     readonly members: readonly string[];
     readonly unwanted: readonly string[];
   };
-  /** The restore or its undo is still in progress. */
+  /** Whether the restore, or an attempt to undo it, is still in progress. */
   readonly unfinished: boolean;
-  /** An earlier undo has already started moving the data back. */
+  /** Whether an earlier undo attempt has already started moving the data back. */
   readonly begun: boolean;
   /** Whether the installed etcd version can raise the revision during a restore. */
   readonly canBump: boolean;
-  /** The previous etcd version, if the restore changed it. In that case the installed etcd cannot open the old data. */
+  /**
+   * The etcd version to switch back to, if the restore downgraded etcd. The downgraded version cannot open the old
+   * data.
+   */
   readonly switchesTo?: string | undefined;
-  /** Peer URLs have changed, so the member list in the old data is unusable. */
+  /** Whether any peer URL has changed, which makes the member list in the pre-restore data unusable. */
   readonly moved?: boolean;
 }
 
@@ -53,11 +58,12 @@ export type UndoPlan =
       readonly nodes: readonly string[];
       readonly dataNodes: readonly string[];
       /**
-       * The node whose previous data is restored on all nodes with a raised revision. If undefined, each node moves its
-       * own data back unchanged, because clients never saw the restored cluster or etcd cannot raise the revision.
+       * The node whose pre-restore data is restored on all nodes, with a raised revision. If undefined, each node
+       * simply moves its own data back. That happens if clients never used the restored cluster or etcd cannot raise
+       * the revision.
        */
       readonly source: string | undefined;
-      /** Revisions that clients have already seen will be reused, so watchers must be stopped first. */
+      /** Whether the undo reuses revisions that clients have already seen. If so, watchers must be stopped first. */
       readonly goesBack: boolean;
       readonly losses: readonly string[];
       readonly steps: readonly string[];
@@ -123,7 +129,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   };
 }
 
-/** Whether clients may have used the restored cluster, which starts once every node has the restored data. */
+/** Whether clients may have used the restored cluster. This is possible as soon as every node has the restored data. */
 function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFacts): boolean {
   return (
     !unfinished ||
@@ -131,7 +137,10 @@ function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFact
   );
 }
 
-/** In any majority, the most up-to-date log contains every acknowledged write. */
+/**
+ * Returns the node with the most up-to-date raft log. A majority of the logs must be readable, because only then is
+ * that node guaranteed to have every acknowledged write.
+ */
 function furthest(dataNodes: readonly UndoNode[], needed: number): string | undefined {
   const logs = dataNodes.flatMap((node) =>
     node.kind === 'linked' && !node.repairing && node.log !== undefined

@@ -1,11 +1,11 @@
 /**
  * Tracks revisions across restores. Clients that watch or cache keys assume that revisions only increase. A client at
  * revision 900 requests only later changes, so it would not notice that the earlier history was replaced. Restored data
- * therefore starts above the highest revision that any member has reached. Pure.
+ * therefore starts above the highest revision that any member has reached.
  */
 import { bumpRevisionMax } from '@etcd-agent/protocol';
 
-/** A restore raised a snapshot's revision from `from` to `to`. */
+/** A revision bump performed by a restore, with the revision before and after it. */
 interface Raise {
   readonly from: string;
   readonly to: string;
@@ -15,26 +15,33 @@ interface Raise {
 export interface Revisions {
   /** The highest revision that any member has reached, including before earlier restores. */
   readonly highest: string;
-  /** All revision bumps, oldest first. Old entries are kept because the next snapshot may predate earlier restores. */
+  /** All revision bumps, oldest first. Old entries are kept in case a snapshot from before those bumps is restored. */
   readonly raises: readonly Raise[];
-  /** The current data started at a revision that clients had already seen with different data. */
+  /** Whether the last restore reused revision numbers that clients had already seen. */
   readonly repeated?: boolean;
-  /** Some restores predate revision tracking. Each raised the revision by either one billion or zero. */
+  /**
+   * Whether the cluster was restored before bumps were tracked. Each such restore added one billion or zero revisions.
+   */
   readonly unnoted?: boolean;
 }
 
-/** The amount recommended by the etcd documentation. It also covers writes made before the members stop. */
+/**
+ * The default revision bump, as recommended by etcd. It is large enough to cover writes made before the members stop.
+ */
 const raiseBy = 1_000_000_000n;
 const raisesMax = 50;
 
-/** `seen` holds the members' current revisions. `formerClusters` is the number of previous clusters in the record. */
+/**
+ * Combines the recorded revision history with the members' current revisions (`seen`). If there is no history, assumes
+ * one default bump for each earlier restore (`formerClusters`).
+ */
 export function revisionsNow(
   seen: readonly string[],
   remembered: Revisions | undefined,
   formerClusters: number,
 ): Revisions {
   let highest = BigInt(remembered?.highest ?? '0');
-  // Even if all members have lost their data, clients have seen the starting revision of the last restore.
+  // Include the revision at which the last restore started. Clients have seen it even if no member can report it now.
   const began = remembered?.raises.slice(-1).map(({ to }) => to) ?? [];
   for (const revision of [...seen, ...began].map(BigInt)) if (revision > highest) highest = revision;
   if (remembered !== undefined) return { highest: String(highest), raises: remembered.raises };
@@ -49,7 +56,7 @@ export function requiredRevisionBump(highest: string, revision: string): number 
   return Number(raise > BigInt(bumpRevisionMax) ? BigInt(bumpRevisionMax) : raise);
 }
 
-/** Counts the changes between the snapshot revision `file` and revision `now`, excluding revisions skipped by restores. */
+/** Counts the changes between the snapshot's revision (`file`) and the current one (`now`), ignoring revision bumps. */
 export function changesSince(now: string, file: string, { raises, unnoted }: Revisions): bigint {
   const wanted = BigInt(file);
   let at = BigInt(now);
@@ -67,7 +74,7 @@ export function changesSince(now: string, file: string, { raises, unnoted }: Rev
 export function revisionsAfter({ highest, raises }: Revisions, from: string, bump: number): Revisions {
   const began = BigInt(from) + BigInt(bump);
   const repeated = began <= BigInt(highest);
-  // Reused revisions are ambiguous, so drop the bumps that came after the snapshot.
+  // If revision numbers are being reused, forget the bumps made after the snapshot, because they no longer apply.
   const known = repeated ? raises.filter(({ to }) => BigInt(to) <= BigInt(from)) : raises;
   const next = bump === 0 ? known : [...known, { from, to: String(began) }];
   return { highest, raises: next.slice(-raisesMax), repeated };
@@ -77,5 +84,5 @@ export function revisionsAfter({ highest, raises }: Revisions, from: string, bum
 export const watchingClients =
   'Kubernetes API servers, Patroni, and any other clients that watch or cache keys';
 
-/** Prepended to the confirmation prompt. */
+/** Warning shown before the confirmation prompt if the revision will move backward. */
 export const stopWatchersFirst = `The revision will move backward. First stop ${watchingClients}.\n`;

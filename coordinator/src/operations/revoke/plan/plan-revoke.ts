@@ -1,8 +1,11 @@
-/** Decides which certificates `certs revoke` revokes. Throws Failure if that would lock out another client, or have no effect. */
+/**
+ * Decides which certificates `certs revoke` revokes. Throws Failure if that would lock out another client, or have no
+ * effect.
+ */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 
-/** `which` is an application name, or at least six leading digits of a serial number. */
+/** The certificates to revoke. `which` is an application name, or at least the first six digits of a serial number. */
 export type RevokeTarget =
   | { readonly kind: 'application'; readonly which: string }
   | { readonly kind: 'operator' };
@@ -10,7 +13,7 @@ export type RevokeTarget =
 interface Presented {
   readonly name: string;
   readonly serial: string;
-  /** The serial numbers of the CA certificates in its chain. */
+  /** The serial numbers of the CAs in this certificate's chain. */
   readonly chain: readonly string[];
   readonly isRevoked: boolean;
 }
@@ -59,7 +62,7 @@ export function planRevoke(target: RevokeTarget, facts: RevokeFacts): RevokePlan
   return plan;
 }
 
-/** A name takes precedence, because it may look like a serial number. */
+/** Finds certificates by application name or serial number. If the input could be either, the name takes precedence. */
 function matching(all: readonly Presented[], which: string): readonly Presented[] {
   const named = all.filter(({ name }) => name === which);
   if (named.length > 0) return named;

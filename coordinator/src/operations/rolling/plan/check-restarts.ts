@@ -11,7 +11,7 @@ import { refuseQuota } from './quota-rules.js';
 
 export interface RestartFacts {
   readonly state: ClusterState;
-  /** Keyed by node name. Contains only the agents that responded. */
+  /** Information from each agent that responded, keyed by node name. */
   readonly agents: ReadonlyMap<string, AgentFacts>;
   readonly levels: ReadonlyMap<string, number>;
   readonly silent: readonly FailedAgent[];
@@ -20,21 +20,23 @@ export interface RestartFacts {
 export interface AgentFacts {
   readonly runs: boolean;
   /**
-   * The agent confirms that its member is not serving. A failed check from the coordinator could be just a network
-   * problem.
+   * Whether the agent reports that its member is not serving. The coordinator's own health check is not sufficient,
+   * because it can also fail due to a network problem.
    */
   readonly isDown: boolean;
   readonly hasData: boolean;
   readonly isRolledBack: boolean;
-  /** Undefined if etcd is not running or the agent does not report pending changes. */
+  /** The changes that are waiting for a restart. Undefined if etcd is not running or the agent does not report them. */
   readonly pending: PendingRestart | undefined;
-  /** The version that the next start uses, if it may differ from the running one. */
+  /**
+   * The installed etcd version, which the next restart will use. Set only if it may differ from the running version.
+   */
   readonly installed: string | undefined;
 }
 
 interface Restarts {
   readonly nodes: readonly string[];
-  /** The nodes whose configuration changes, so that a restart may repair them. */
+  /** The nodes whose configuration is changing. They may be restarted while down, because the change might fix them. */
   readonly changed?: readonly string[];
   readonly quotaBytes: number;
   /** The first line of the error message. */
@@ -42,8 +44,9 @@ interface Restarts {
 }
 
 /**
- * Returns the members that are down and must restart first, or throws Failure. The health of the others is checked only
- * if a serving member will be stopped, so that the checks never block a change that repairs the cluster.
+ * Throws Failure if the restarts are unsafe. Otherwise returns the members that are down and must be restarted first.
+ * Cluster health is checked only if a healthy member will be stopped, so a change that repairs the cluster is never
+ * blocked.
  */
 export function checkRestarts(
   { state, agents, levels, silent }: RestartFacts,
@@ -76,7 +79,7 @@ export function checkRestarts(
       .map((node) => `${node}: the member's data is missing or unreadable`),
     refusals.onlyWhenHealthy(),
   );
-  // A restart uses the installed binary, so a different minor version would start an unchecked upgrade.
+  // Refuse if a different minor version is installed, because restarting would upgrade etcd without any safety checks.
   refuse(
     members.flatMap(({ node, version }) => {
       const etcd = agents.get(node)?.installed;
@@ -89,7 +92,10 @@ export function checkRestarts(
   return repairs;
 }
 
-/** False if a member started, caught up or was elected between the requests of one observation. */
+/**
+ * Whether the observed state is consistent. It may not be if a member started, caught up or became leader while the
+ * state was being collected.
+ */
 export function isSettled({ state: { members }, agents }: Pick<RestartFacts, 'state' | 'agents'>): boolean {
   if (members.some(({ node, healthy }) => !healthy && agents.get(node)?.isDown === false)) return false;
   const serving = members.filter(({ healthy }) => healthy);
@@ -101,7 +107,7 @@ export function isSettled({ state: { members }, agents }: Pick<RestartFacts, 'st
   );
 }
 
-/** The warning that precedes a confirmation; empty if the cluster keeps serving during a restart. */
+/** Returns a downtime warning for the confirmation prompt, or an empty string if restarts cause no downtime. */
 export function outageText(members: { readonly length: number }): string {
   if (members.length >= 3) return '';
   return `The cluster has only ${members.length === 1 ? 'one member' : 'two members'}, so each restart causes a few seconds of downtime. `;

@@ -5,7 +5,9 @@
 import { effectiveQuota, featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 
-/** A database this close to its quota would reach it again within minutes. */
+/**
+ * The fraction of the quota at which a database counts as full, because the remaining space would last only minutes.
+ */
 export const fullRatio = 0.95;
 
 /**
@@ -38,13 +40,15 @@ export interface MemberHash {
   readonly node: string;
   /** The etcd version. Different versions may hash the same keys differently. */
   readonly version: string | undefined;
-  /** Undefined if the request failed. */
+  /** The member's keyspace hash, or undefined if the request failed. */
   readonly hash: number | undefined;
   readonly compactRevision: string | undefined;
   readonly why: string;
 }
 
-/** Compares keyspace hashes taken at the same revision, and returns the reasons why the data may still be inconsistent. */
+/**
+ * Compares keyspace hashes taken at the same revision, and returns the reasons why the data may still be inconsistent.
+ */
 export function corruptReasons(hashes: readonly MemberHash[]): string[] {
   const silent = hashes
     .filter(({ hash }) => hash === undefined)

@@ -77,7 +77,10 @@ export function leaderLast(members: readonly MemberState[], nodes: readonly stri
     .sort((a, b) => Number(a.isLeader === true) - Number(b.isLeader === true));
 }
 
-/** Ignores members older than etcd 3.4, which do not report their applied index. */
+/**
+ * Reports members that lag behind the others. Versions before etcd 3.4 are skipped because they report no applied
+ * index.
+ */
 export function lagging(members: readonly MemberState[]): string[] {
   const placed = members.flatMap(({ node, appliedIndex = '0' }) =>
     appliedIndex === '0' ? [] : [{ node, applied: BigInt(appliedIndex) }],

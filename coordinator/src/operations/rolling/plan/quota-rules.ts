@@ -5,7 +5,7 @@ import { Failure } from '../../../base/failure.js';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 import { fullRatio } from './disarm-rules.js';
 
-/** Returns a reason for each member that would stop accepting writes. A member's current quota is always allowed. */
+/** Reports the members whose database is too large for this quota, ignoring members that already use this quota. */
 function quotaBlockers(members: readonly MemberState[], bytes: number): string[] {
   return members.flatMap(({ node, fileBytes = 0, quotaBytes }) =>
     fileBytes >= bytes * fullRatio && quotaBytes !== bytes

@@ -1,17 +1,19 @@
-/** Selects the member to take a snapshot from. Avoids the leader, because reading the whole database is expensive. Pure. */
+/** Selects the member to take a snapshot from. Avoids the leader, because reading the whole database is expensive. */
 import type { EndpointView } from '../../../cluster/core/probe-members.js';
 
 export interface Source {
   readonly name: string;
   readonly endpoint: string;
-  /** `out of touch` means that the operator chose a member that cannot serve a linearizable read. */
+  /**
+   * The member's role. `out of touch` means that it cannot serve linearizable reads but the operator chose it anyway.
+   */
   readonly role: 'follower' | 'leader' | 'alone' | 'out of touch';
   /** The number of entries that the member had not yet applied when it was queried. */
   readonly behind: number;
   readonly version: string;
 }
 
-/** Display names for the roles, whose values must stay stable in JSON output. */
+/** Display names for the roles. The role values themselves appear in JSON output and must not change. */
 export const sourceRoleLabels: Readonly<Record<Source['role'], string>> = {
   follower: 'follower',
   leader: 'leader',
@@ -42,7 +44,7 @@ export function pickSource(endpoints: readonly EndpointView[]): Source | undefin
     behind: Math.max(0, newest - appliedBy(status)),
   }));
   const followers = sources.filter(({ role, behind }) => role === 'follower' && behind <= behindMax);
-  // A difference of a few entries is just timing noise.
+  // Sort by lag, ignoring differences of fewer than ten entries, which are just timing noise.
   followers.sort((a, b) => Math.trunc((a.behind - b.behind) / 10) || a.tookMs - b.tookMs);
   const best = followers[0] ?? sources.find(({ role }) => role !== 'follower');
   if (best === undefined) return undefined;
@@ -57,7 +59,7 @@ function roleOf({ leader, memberId }: Status, members: number): Source['role'] {
   return leader === memberId ? 'leader' : 'follower';
 }
 
-/** etcd versions before 3.4 do not report their applied index. */
+/** Returns the member's applied index. Falls back to the raft index for etcd before 3.4, which does not report it. */
 function appliedBy({ raftAppliedIndex, raftIndex }: Status): number {
   return Number(raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex);
 }

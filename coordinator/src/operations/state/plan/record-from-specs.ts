@@ -1,10 +1,13 @@
-/** Rebuilds the cluster record from the member specs that the agents hold. Pure. */
+/** Rebuilds the cluster record from the member specs stored on the agents. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import { deviatingSettings } from '../../../store/topology/from-specs.js';
 import type { Topology } from '../../../store/topology/read.js';
 
-/** Matches no specs, so the next change publishes a new generation. Until then, a refresh can be repeated. */
+/**
+ * A placeholder digest that never matches, which forces the next change to send new specs to the agents. Until then,
+ * `state refresh` can be run again.
+ */
 export const unknownDigest = '0'.repeat(64);
 
 export interface SpecFacts {
@@ -16,7 +19,7 @@ export interface SpecFacts {
   readonly specs: readonly MemberSpec[];
   /** Nodes whose current certificate is neither stored nor available from their agent. */
   readonly unidentified: readonly string[];
-  /** If any node has data, the bootstrap counts as complete, so that no member starts empty again. */
+  /** Whether any node has data. If so, bootstrap is marked complete to prevent members from starting without data. */
   readonly hasData: boolean;
   readonly now: string;
 }
@@ -24,7 +27,7 @@ export interface SpecFacts {
 export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
   const { stored, topology, newest, specs, unidentified, hasData, now } = facts;
   const { bootstrapId, token, clusterId, previous = [] } = newest.cluster;
-  // After a restore, the stored record describes the previous incarnation.
+  // Ignore the stored record if the cluster has been restored since it was written.
   const same = stored?.bootstrapId === bootstrapId ? stored : undefined;
   const members = newest.initialCluster.filter(({ name }) =>
     topology.nodes.some((node) => node.name === name),
@@ -33,7 +36,7 @@ export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
     const spec = specs.find(({ node, cluster }) => node === name && cluster.bootstrapId === bootstrapId);
     if (spec !== undefined)
       return spec.replaces === undefined ? [] : [{ node: name, memberId: spec.replaces }];
-    // Specs can be published without a node's certificate only while that node is waiting to join.
+    // Treat a node with an unknown certificate as still joining, because otherwise no specs could be published.
     if (unidentified.includes(name) && !newest.unwanted.includes(name)) return [{ node: name, memberId }];
     return same?.replaces.filter(({ node }) => node === name) ?? [];
   });

@@ -11,13 +11,13 @@ export interface UpgradeFacts {
   readonly options: Readonly<Record<string, string>>;
   /** The quota that the members restart with. */
   readonly quotaBytes: number;
-  /** Undefined unless authentication affects this upgrade. */
+  /** Whether etcd authentication is enabled. Undefined if that is irrelevant to this upgrade. */
   readonly authEnabled: boolean | undefined;
   /** The target minor version, if etcd's downgrade mode is enabled. */
   readonly downgradeTarget: string | undefined;
-  /** The version in the cluster record. */
+  /** The etcd version stored in the cluster record. */
   readonly recorded: string;
-  /** `--snapshot` names an existing file. */
+  /** Whether the file given with `--snapshot` already exists. */
   readonly snapshotExists: boolean;
 }
 
@@ -29,11 +29,11 @@ export interface Target {
 
 export interface MemberFacts {
   readonly node: string;
-  /** If the member is down, this is the installed version. */
+  /** The etcd version that the member is running, or the installed version if the member is down. */
   readonly running: EtcdVersion;
   /** The installed binary: the SHA-256 of a file, or `package`. */
   readonly program: string;
-  /** etcd is not responding, although it has its data and is not being repaired. */
+  /** Whether etcd is unresponsive even though it has its data and is not being repaired. */
   readonly isDown: boolean;
   readonly fileBytes: number;
   readonly freeBytes: number;

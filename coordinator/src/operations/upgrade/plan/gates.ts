@@ -22,17 +22,20 @@ import { crosses, type MemberFacts, type MemberRow, remainingMembers, type Upgra
 
 interface Blocker {
   readonly why: string;
-  /** Defaults to a link to the documentation. */
+  /** Advice on how to fix the problem. Defaults to a link to the documentation. */
   readonly next?: string;
 }
 
 /** For each minor version, the oldest release that safely handles all data written by the previous minor version. */
 const firstSafe: typeof upgradeFloors = { '3.6': '3.6.4', '3.7': '3.7.4' };
 
-/** Allows disk space for etcd's snapshot and for the database as rewritten by the new version. */
+/**
+ * Required free disk space as a multiple of the database size: one copy for a snapshot and one for the rewritten
+ * database.
+ */
 const freeFactor = 2;
 
-/** Throws one Failure that lists every failed check. */
+/** Checks all upgrade preconditions, and throws a single Failure that lists those that are not met. */
 export function checkGates(facts: UpgradeFacts): void {
   const { version } = facts.target;
   const judgement = checkVersionSupport(version);
@@ -56,7 +59,10 @@ export function checkGates(facts: UpgradeFacts): void {
   });
 }
 
-/** Applies only before the first member is upgraded. Once versions are mixed, the upgrade must be allowed to finish. */
+/**
+ * Blocks upgrades that are unsafe with authentication enabled. An upgrade that has already started is allowed to
+ * finish.
+ */
 function authGate({ members, target, authEnabled }: UpgradeFacts): Blocker[] {
   const { version } = target;
   const hasBegun = members.some(({ running }) => compareVersions(running, version) === 0);
@@ -77,7 +83,7 @@ function pathGate(
     return {
       why: `cannot skip a minor version: upgrade from etcd ${oldest.text} to ${oldest.major}.${oldest.minor + 1} first`,
     };
-  // While one member runs the older minor version, the cluster version has not been raised.
+  // Rolling back is safe while any member still runs the older minor version, because the cluster version is unchanged.
   if (!isOlderMinor(to, oldest) || (isAtLeast(from, '3.6.0') && !skipsMinor(to, from))) return undefined;
   return {
     why: `cannot downgrade from etcd ${from.text} to ${minorOf(to)}: online downgrades require 3.6 or later and are limited to one minor version`,
@@ -125,7 +131,8 @@ function memberListGate(
   if (fingerprint(storedMembers.rows) === fingerprint(state.listed)) return undefined;
   return {
     why: "the member list in the node's etcd database is wrong, and etcd 3.6 relies on that list at startup",
-    // Older releases cannot correct the list; `floorGate` already requires a patch upgrade for them.
+    // Suggest a fix only if this etcd release can correct the list. For older ones, `floorGate` asks for a patch
+    // upgrade.
     ...(isAtLeast(running, upgradeFloors['3.5']!) ? refusals.storedMembersWrong() : {}),
   };
 }
@@ -141,7 +148,7 @@ function v2Gate(
   { running: from, v2Keys, v2Requests }: MemberFacts,
   { target: { version: to } }: UpgradeFacts,
 ): Blocker | undefined {
-  // The key count is stale while the log contains v2 requests. It is checked again after the log is truncated.
+  // The v2 key count is unreliable while the raft log contains v2 requests, so defer this check until it is truncated.
   const reaches36 = crosses(from, to, '3.6.0') && v2Requests === 0;
   if (v2Keys === 0 || !(reaches36 || crosses(from, to, '3.4.0'))) return undefined;
   if (v2Keys === null) return { why: 'cannot count the keys in the etcd v2 API' };

@@ -29,11 +29,11 @@ interface Canary {
 export type UpgradeStep =
   | { readonly kind: 'enableDowngrade' | 'cancelDowngrade' | 'snapshot' | 'shortenLogs' | 'record' }
   | {
-      /** `start` is for members that are down. */
+      /** Members that are down use `start`, and running members use `restart`. */
       readonly kind: 'start' | 'restart';
       readonly nodes: readonly string[];
       readonly canary?: Canary | undefined;
-      /** Upgrading the last member in this step raises the cluster version, and etcd cannot downgrade from that version. */
+      /** Whether completing this step raises the cluster to a version that etcd cannot downgrade from. */
       readonly irreversible: boolean;
     };
 
@@ -44,7 +44,7 @@ export interface UpgradePlan {
   readonly warnings: readonly string[];
 }
 
-/** Throws Failure if any part of the request cannot be carried out. */
+/** Plans the upgrade steps. Throws Failure if any part of the request cannot be carried out. */
 export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): UpgradePlan {
   const { state, target, agentLevels, options } = facts;
   if (canary !== undefined && !facts.members.some(({ node }) => node === canary.node))
@@ -81,8 +81,8 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running))
   )
     steps.push({ kind: 'enableDowngrade' });
-  // A member may have picked up a new package after a crash, so mixed versions do not prove that an earlier run saved a
-  // snapshot. The file must exist too.
+  // When resuming, skip the snapshot only if its file exists. Mixed versions alone do not prove that an earlier run
+  // saved one, because a member may have picked up a new package after a crash.
   if (hasQuorum && !(isResumed && facts.snapshotExists)) steps.push({ kind: 'snapshot' });
   if (down.length > 0)
     steps.push({ kind: 'start', nodes: down, irreversible: irreversible && up.length === 0 });
@@ -130,7 +130,8 @@ function strandedMembers(
   remaining: readonly MemberFacts[],
 ): string[] {
   const done = members.filter((member) => !remaining.includes(member));
-  // Only a running member of the older version proves that the cluster version has not been raised.
+  // Allow a rollback only if a member is still running the older version, which proves that the cluster version has not
+  // been raised.
   const canGoBack = state.members.some(
     ({ node, answers }) => answers && done.some((each) => each.node === node),
   );
@@ -155,14 +156,14 @@ function requireHealthy({ state }: UpgradeFacts): void {
 /** Returns the steps that may remain from an interrupted run even though every member is at the target version. */
 function leftovers({ downgradeTarget, recorded, target: { version } }: UpgradeFacts): UpgradeStep[] {
   const steps: UpgradeStep[] = [];
-  // etcd disables downgrade mode automatically once a downgrade completes.
+  // Cancel only an abandoned downgrade. After a completed one, etcd disables downgrade mode automatically.
   if (downgradeTarget !== undefined && downgradeTarget !== minorOf(version))
     steps.push({ kind: 'cancelDowngrade' });
   if (compareVersions(parseEtcdVersion(recorded)!, version) !== 0) steps.push({ kind: 'record' });
   return steps;
 }
 
-/** etcd 3.6 does not start while its log contains v2 requests, however old. */
+/** Whether the member's raft log may contain v2 requests, which would prevent it from starting with etcd 3.6. */
 function hasV2Requests({ running, v2Requests }: MemberFacts, { version }: Target): boolean {
   return crosses(running, version, '3.6.0') && v2Requests !== 0;
 }
