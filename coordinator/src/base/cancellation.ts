@@ -35,8 +35,8 @@ export class Cancellation {
   }
 
   /**
-   * Marks the start of the final step. Cancellation requests are ignored from here on, because the command could no
-   * longer be resumed by rerunning it.
+   * Marks the start of the final step. Ctrl-C is ignored from here on, because a command that is interrupted during
+   * this step cannot be resumed.
    */
   beginLastStep(): void {
     this.isLastStep = true;

@@ -1,6 +1,6 @@
 /**
- * `coordinator etcd install [NODE...]`: installs the topology's etcd version on hosts that lack it, without starting
- * it.
+ * `coordinator etcd install [NODE...]`: installs the etcd version specified in the topology on hosts that do not have
+ * it yet. Does not start etcd.
  */
 import { resolve } from 'node:path';
 import type { CommandContext } from '../../base/context.js';

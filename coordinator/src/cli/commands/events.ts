@@ -28,8 +28,8 @@ export async function events({ stateDir }: CommandContext, query: EventQuery): P
 }
 
 /**
- * Returns advice if the node's latest event says that its agent is waiting. The agent's current status must confirm
- * this, because no event is logged when the agent stops waiting.
+ * Returns advice if both the node's latest event and its current status show that the agent is waiting. The event alone
+ * is not enough, because nothing is logged when the agent stops waiting.
  */
 export function waitingNotes(
   node: string,

@@ -33,8 +33,8 @@ export async function memberList({ stateDir }: CommandContext): Promise<View> {
 }
 
 /**
- * Reports the health of each endpoint in etcdctl's format. The exit code is 0, 3, 4 or 5, depending on how many
- * endpoints are healthy. It is 3 (degraded) if an alarm is the only problem.
+ * Reports the health of each endpoint in etcdctl's format. The exit code is 0 (healthy), 3 (degraded), 4 (no quorum), 5
+ * (unreachable) or 7 (TLS error). An otherwise healthy cluster with an active alarm counts as degraded.
  */
 export async function health({ stateDir }: CommandContext): Promise<View> {
   const { judged, exit } = await readHealth(stateDir);

@@ -1,4 +1,4 @@
-/** Commands that work on the state directory without contacting the cluster, except in the case of `token --replace`. */
+/** Commands that operate on the state directory. Only `token --replace` contacts the cluster. */
 export { env } from './env.js';
 export { init } from './init.js';
 export { token } from './token.js';

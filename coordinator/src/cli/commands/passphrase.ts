@@ -1,4 +1,7 @@
-/** Reads the export passphrase from a file or a hidden prompt. It is never passed as an argument, which ps would expose. */
+/**
+ * Reads the export passphrase from a file, or prompts for it without echoing. The passphrase is never passed on the
+ * command line, where it would be visible in `ps`.
+ */
 import { readFile } from 'node:fs/promises';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';

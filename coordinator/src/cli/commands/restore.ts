@@ -57,7 +57,7 @@ export async function restore(context: CommandContext, name: string, flags: Rest
   };
 }
 
-/** Resumes an interrupted restore. If there is nothing to resume, the output suggests the `begin` command instead. */
+/** Resumes an interrupted restore. If there is nothing to resume, suggests the command passed in `begin`. */
 export async function resumeRestore(
   context: CommandContext,
   timeoutMs: number,

@@ -1,4 +1,7 @@
-/** Renews certificates that are due after another command succeeds. This covers installations without a renewal timer. */
+/**
+ * After a command succeeds, renews any certificates that are due for renewal. This covers installations that have no
+ * renewal timer.
+ */
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';

@@ -1,4 +1,4 @@
-/** Formats the audit log as a table of operations, or one operation with its steps. */
+/** Formats audit log output: either a table of operations or the steps of a single operation. */
 import type { AuditRecord } from '../../store/audit/audit-log.js';
 import { table } from './table.js';
 

@@ -25,7 +25,7 @@ export interface ExplainInputs {
   readonly views: readonly PeerView[];
   /** True if the cluster record marks the node as removed. */
   readonly isUnwanted: boolean;
-  /** Commands that fix a TLS failure. Set only if that failure is the reason the agent cannot detect a quorum. */
+  /** Commands that fix a TLS failure. Set only if a TLS failure is preventing the agent from detecting a quorum. */
   readonly tlsRemedy?: readonly string[] | undefined;
   readonly now: Date;
 }

@@ -1,4 +1,7 @@
-/** Lists the applications that cannot use etcd with authentication enabled, and the commands that grant them access. */
+/**
+ * Lists the applications that are locked out of etcd when authentication is enabled, along with the commands to grant
+ * them access.
+ */
 import { refusals } from '../../base/advice/refusals.js';
 import { type LockedOut, lockedOutText } from '../../operations/clients/plan/access.js';
 

@@ -1,4 +1,4 @@
-/** Formats database sizes, quotas, alarms and the steps to clear them. */
+/** Formats database sizes, quotas and alarms, including the steps to clear an alarm. */
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';

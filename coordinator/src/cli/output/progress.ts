@@ -1,14 +1,14 @@
-/** Progress on stderr: a spinner per phase on a terminal, plain lines otherwise. */
+/** Reports progress on stderr. Shows a spinner for each phase if stderr is a terminal, and plain lines otherwise. */
 import type { Progress } from '../../base/progress.js';
 
 /** The minimum terminal width for spinners. On a narrower terminal their lines would wrap. */
 const columnsMin = 40;
 
-/** Uses spinners if stderr is a capable terminal, and plain lines otherwise. */
+/** Uses spinners if stderr is a terminal that supports them, and plain lines otherwise. */
 export function chooseProgress(environment: NodeJS.ProcessEnv = process.env): Progress {
   const { isTTY, columns } = process.stderr;
-  // Also use plain output if the terminal does not report its width (such as a serial console or script(1)), because
-  // the spinner would print one character per line.
+  // Some terminals, such as serial consoles and script(1), do not report their width. Use plain output for those too,
+  // because the spinner would print one character per line.
   const plain =
     !isTTY || !(columns >= columnsMin) || environment.NO_COLOR !== undefined || environment.TERM === 'dumb';
   return plain ? plainProgress : spinnerProgress;

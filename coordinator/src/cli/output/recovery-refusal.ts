@@ -1,4 +1,4 @@
-/** Formats the output of a refused `recover`, and the machine-readable recovery plan. */
+/** Explains why `recover` refused to run. Also formats the recovery plan for JSON and YAML output. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { View } from '../../base/view.js';
 import { lossSentences } from '../../operations/recover/plan/losses.js';

@@ -129,8 +129,8 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   if (status.trust.stateOutdated) return remedy;
   if (status.stale !== undefined) return [`next: ${refusals.stateStale().next}`];
   if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
-  // If TLS is failing, omit the other advice, since those problems are only symptoms. Still mention unreachable agents,
-  // which block the TLS fix, and any unfinished change, which may have caused the failure.
+  // If TLS is failing, most other problems are only symptoms, so omit the advice about them. There are two exceptions:
+  // unreachable agents block the TLS fix, and an unfinished change may have caused the TLS failure.
   if (verdict === 'identity')
     return [
       ...new Set([
@@ -195,8 +195,8 @@ function underWayText(
 }
 
 /**
- * Reports an unfinished upgrade if the members have different etcd versions. Members that are down are assumed to have
- * the recorded version, because they may be crashing on data sent by an upgraded member.
+ * Reports an unfinished upgrade if the members have different etcd versions. A member that is down still counts,
+ * because it may be crashing on data from an upgraded member. Its version is taken from the cluster record.
  */
 function versionLines({ members, record }: ClusterStatus): readonly string[] {
   const versions = runningVersions(

@@ -17,8 +17,8 @@ export function processTerminal(): Terminal {
 /** Prompts for an answer, then closes the terminal. Throws Failure if interrupted. */
 export async function promptOnTerminal(terminal: Interface, question: string): Promise<string> {
   const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted' });
-  // Treat `close` as an interruption. It is the only event that a disconnected terminal emits, so the prompt would
-  // otherwise hang forever.
+  // Treat `close` as an interruption. A disconnected terminal emits no other event, so without this the prompt would
+  // hang forever.
   const closed = new Promise<never>((_, reject) => terminal.once('close', () => reject(interrupted)));
   closed.catch(() => {});
   try {

@@ -1,6 +1,6 @@
 /**
  * Waits for pending repairs when a playground restarts. If a member lost its data before the playground stopped,
- * bootstrap refuses to run until the agent has repaired it.
+ * bootstrap refuses to run until that member has been repaired.
  */
 import { join } from 'node:path';
 import { linuxFiles, systemClock } from '@etcd-agent/platform';

@@ -1,6 +1,6 @@
 /**
- * Injects one of five faults into a playground member. To avoid harming an unrelated etcd, it first checks that the
- * process uses the node's data directory and that this directory is inside the playground.
+ * Injects one of five faults into a playground member. Two checks protect unrelated etcd processes: the target process
+ * must be using the node's data directory, and that directory must be inside the playground.
  */
 import { open, readFile } from 'node:fs/promises';
 import { join, sep } from 'node:path';
@@ -55,8 +55,8 @@ export interface Victim {
 
 const removeCallMsMax = 5_000;
 /**
- * How long to retry a member removal. etcd rejects removals until all members have been connected for five seconds,
- * which may not be the case just after another fault.
+ * How long to retry a member removal. etcd rejects removals until all members have been connected for five seconds, so
+ * the first attempts may fail if another fault was just injected.
  */
 const removeMsMax = 10_000;
 const removeRetryMs = 500;

@@ -74,7 +74,8 @@ export async function demo(
     await print(shown);
     exit = shown.exit ?? 'ok';
   } finally {
-    // Let pending work settle, so that every started process gets stopped and nothing writes during the removal.
+    // Wait for pending work to finish first. Otherwise it could start a process that the cleanup misses, or write files
+    // while the directory is being deleted.
     await settled(running);
     await down(dir, progress, { remove: true });
     await settled(running);

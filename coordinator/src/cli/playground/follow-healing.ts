@@ -86,7 +86,7 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
           return { healMs, memberId };
         }
       } catch (error) {
-        // Keep retrying, because an agent resumes the repair after a brief outage.
+        // Keep retrying. The agent may be down only briefly, and it resumes the repair when it comes back.
         last = (error as Error).message;
         link?.close();
         link = undefined;

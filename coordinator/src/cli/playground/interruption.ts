@@ -6,8 +6,8 @@ import { systemClock } from '@etcd-agent/platform';
 import type { Progress } from '../../base/progress.js';
 
 /**
- * How long to wait for an interrupted startup phase to finish. Only the last phase can exceed this limit, which is
- * harmless because it writes no files.
+ * How long to wait for an interrupted startup phase to finish. Only the last phase can take longer. That phase writes
+ * no files, so it is safe to stop waiting for it.
  */
 const settleMsMax = 3_000;
 
@@ -17,7 +17,7 @@ export interface Interruption {
   readonly happened: Promise<void>;
 }
 
-/** Intercepts SIGINT and SIGTERM once. A repeated signal terminates the process as usual. */
+/** Installs one-time handlers for SIGINT and SIGTERM. Sending the same signal again terminates the process as usual. */
 export function onInterruption(): Interruption {
   const controller = new AbortController();
   const happened = new Promise<void>((resolve) => {

@@ -39,8 +39,8 @@ export function layout(dir: string) {
 export type Layout = ReturnType<typeof layout>;
 
 /**
- * Reads the marker file. Returns undefined if the directory is missing or empty, and throws Failure if it is not a
- * playground.
+ * Reads the marker file. Returns undefined if the directory is missing or empty. Throws Failure if the directory is not
+ * a playground.
  */
 export async function readPlaygroundMarker({ dir, mark }: Layout): Promise<PlaygroundMarker | undefined> {
   const status = await linuxFiles.stat(dir);

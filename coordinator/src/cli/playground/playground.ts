@@ -1,6 +1,6 @@
 /**
- * Runs a local cluster with the production agent and bootstrap code, using one process per agent. It uses only a single
- * directory and free loopback ports.
+ * Runs a local cluster using the production agent and bootstrap code. Each agent is a separate process. The cluster
+ * needs only one directory and some free loopback ports.
  */
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
@@ -36,14 +36,17 @@ import {
 } from './layout.js';
 import { freePorts } from './ports.js';
 
-/** Timeout for an agent to start listening. This normally takes about half a second, but much longer on a busy machine. */
+/**
+ * Timeout for an agent to start listening. Startup normally takes about half a second, but can take much longer on a
+ * busy machine.
+ */
 const agentStartMsMax = 30_000;
 /** Timeout for one connection attempt to the agent's loopback port. */
 const agentAcceptMsMax = 1_000;
 const agentStopMsMax = 10_000;
 /**
- * How long etcd is given to shut down gracefully, unless its data is about to be deleted anyway. The leader first tries
- * to transfer leadership, which takes seconds if the other members are stopping too.
+ * Timeout for a graceful etcd shutdown. The leader first tries to transfer leadership, which takes several seconds if
+ * the other members are also stopping. There is no grace period if the data is about to be deleted.
  */
 const etcdStopMsMax = 15_000;
 const tokenMs = 10 * 60 * 1000;

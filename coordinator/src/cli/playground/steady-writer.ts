@@ -111,8 +111,8 @@ class Writer implements SteadyWriter {
 }
 
 /**
- * Reads every acknowledged key linearizably through one member. Returns the keys that are missing or have the wrong
- * value.
+ * Reads back every acknowledged write from one member, using linearizable reads. Returns the keys that are missing or
+ * have the wrong value.
  */
 export async function findMissingWrites(
   acknowledged: ReadonlyMap<string, string>,

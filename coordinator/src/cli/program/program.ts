@@ -40,8 +40,8 @@ Try a local cluster: coordinator playground up`,
   });
 
 /**
- * Returns the exit code for the error that commander throws after printing help, the version or a usage error. Rethrows
- * other errors.
+ * Maps a commander error to an exit code. Commander throws after it prints help, the version or a usage error. Any
+ * other error is rethrown.
  */
 export function exitCodeOf(error: unknown): number {
   const { code, exitCode } = error as { code?: string; exitCode?: number };
@@ -144,7 +144,7 @@ export function wholeNumber(text: string): number {
   return Number(text);
 }
 
-/** How long to monitor the cluster by default after restarting or upgrading the canary member. */
+/** The default soak time: how long to monitor the cluster after the canary member is restarted or upgraded. */
 export const soakMsDefault = 10 * 60_000;
 
 /** Parses a duration such as `90s`, `30m` or `24h` into milliseconds. */

@@ -1,7 +1,7 @@
 /**
- * Detects authentication changes caused by a restore. etcd stores these settings with its data, so a restore replaces
- * them too. The previous settings are remembered until the cluster matches them again, or until the operator confirms
- * the new ones with `auth enable` or `auth disable`.
+ * Detects authentication changes caused by a restore. etcd stores its authentication settings in the database, so a
+ * restore overwrites them. The coordinator keeps a copy of the previous settings until the cluster matches them again,
+ * or until the operator confirms the new settings with `auth enable` or `auth disable`.
  */
 import * as z from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
@@ -16,7 +16,7 @@ const file = ['admin', 'auth.json'] as const;
 const authRecordSchema = z.strictObject({
   enabled: z.boolean(),
   users: z.array(z.strictObject({ name: z.string(), roles: z.array(z.string()) })).optional(),
-  /** Set if a restore may have changed the cluster's authentication settings and they have not been confirmed since. */
+  /** Set if a restore may have changed the authentication settings. Cleared once the settings are confirmed. */
   unconfirmed: z.literal(true).optional(),
 });
 
@@ -34,8 +34,9 @@ export function confirmAuth(state: StateDir, enabled: boolean): Promise<void> {
 }
 
 /**
- * Returns the authentication settings that the cluster should have after a restore. These are the current settings or,
- * if an earlier restore's changes are still unconfirmed, the settings from before that restore.
+ * Returns the authentication settings that the cluster should have after a restore. These are normally the current
+ * settings. If an earlier restore made changes that are still unconfirmed, returns the settings from before that
+ * restore.
  */
 export async function expectedAuth(cluster: Cluster, record: ClusterRecord): Promise<KnownAuth | undefined> {
   const stored = await readAuthRecord(cluster.state);

@@ -4,8 +4,8 @@ import { refusals } from '../../base/advice/refusals.js';
 import { type ExitName, Failure } from '../../base/failure.js';
 
 /**
- * Wraps an etcd error in a Failure. `what` is the message, such as "cannot list keys". `next` is suggested if there is
- * no specific advice for this kind of error.
+ * Wraps an etcd error in a Failure. `what` is the message, such as "cannot list keys". `next` is the fallback
+ * suggestion for errors that have no specific advice.
  */
 export function etcdFailure(error: EtcdError, what: string, { next }: { next: string }): Failure {
   const told = words()[error.kind];
@@ -42,7 +42,10 @@ const words = (): Partial<Record<EtcdErrorKind, Words>> => ({
   tls: { exit: 'identity', cause: 'certificate verification failed' },
 });
 
-/** Returns a rejection handler that rethrows an EtcdError as a Failure, and any other error unchanged. */
+/**
+ * Returns a rejection handler that converts an EtcdError to a Failure and throws it. Other errors are rethrown
+ * unchanged.
+ */
 export function asEtcdFailure(
   what: string,
   advice: Parameters<typeof etcdFailure>[2],

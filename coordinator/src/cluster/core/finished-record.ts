@@ -17,7 +17,10 @@ export async function requireBootstrappedRecord({ state, topology }: Cluster): P
   });
 }
 
-/** Throws Failure if a restore is unfinished. It must be resumed or rolled back before any other change to the cluster. */
+/**
+ * Throws Failure if there is an unfinished restore. The operator must resume or roll back the restore before making any
+ * other change to the cluster.
+ */
 export function refuseDuringRestore(record: Pick<ClusterRecord, 'underWay' | 'undoes'> | undefined): void {
   if (record?.underWay === undefined) return;
   const { id, kind, command, nodes } = record.underWay;

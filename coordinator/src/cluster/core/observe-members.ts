@@ -61,8 +61,8 @@ export async function observeMembers(
   const healthy = members.find((member) => member.healthy);
   const listed = view.members ?? [];
   if (healthy === undefined) return { members, listed, alarms: [] };
-  // Skip the alarm request, which has to go through raft, if the status has no errors. Since etcd 3.4, that means that
-  // no alarm is active.
+  // In etcd 3.4 and later, active alarms appear as errors in the member status. If there are no errors, skip the alarm
+  // request, because it has to go through raft.
   const { status } = view.endpoints.find(({ name }) => name === healthy.node)!;
   if (status?.errors.length === 0 && status.raftAppliedIndex !== '0') return { members, listed, alarms: [] };
   try {

@@ -26,7 +26,7 @@ export async function openCluster(path: string): Promise<Cluster> {
   return { state, topology, nodeAddresses };
 }
 
-/** Parses the stored topology, reading any files that it references from their copies in the state directory. */
+/** Parses the stored topology. If it references other files, the copies in the state directory are used. */
 export async function parseStoredTopology(state: StateDir, text: string): Promise<Topology> {
   const named = new Map<string, string>();
   for (const name of await state.names('cfssl')) named.set(name, (await state.text('cfssl', name)) ?? '');
@@ -42,7 +42,7 @@ export async function parseStoredTopology(state: StateDir, text: string): Promis
   return topology;
 }
 
-/** Converts the path of a cfssl file to a file name that cannot escape its directory. */
+/** Sanitizes the path of a cfssl file into a plain file name, to prevent path traversal. */
 export function storedName(name: string): string {
   return name.replace(/[^A-Za-z0-9._-]/g, '_').replace(/^\.+/, '_');
 }

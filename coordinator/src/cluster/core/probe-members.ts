@@ -35,8 +35,8 @@ export interface ClusterView {
 }
 
 /**
- * Timeout for a member's previous address, which is also probed during an address change. It is short because that
- * address may no longer exist.
+ * Timeout for probing a member's previous address during an address change. The timeout is short because that address
+ * may no longer exist.
  */
 const formerMsMax = 1_000;
 
@@ -103,8 +103,8 @@ async function writeErrorOf(probe: Promise<void>): Promise<EtcdError | undefined
     return undefined;
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // Two errors do not count as failed writes: a permission error, which etcd returns only after committing the
-    // request, and an active alarm, which is reported separately.
+    // Permission errors and alarms do not count as write failures. etcd returns a permission error only after it has
+    // committed the request, and alarms are reported separately.
     return error.kind === 'permissionDenied' || error.kind === 'alarmed' ? undefined : error;
   }
 }
@@ -142,7 +142,8 @@ async function healthOf(admin: EtcdReader): Promise<EndpointView['health']> {
   }
 }
 
-// Reads the member list, linearizably if there is a quorum and otherwise from one member's local copy.
+// Reads the member list. Uses a linearizable read if the cluster has quorum, and falls back to one member's local copy
+// otherwise.
 async function memberList(
   views: readonly EndpointView[],
   admins: readonly EtcdReader[],

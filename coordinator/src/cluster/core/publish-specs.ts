@@ -24,11 +24,11 @@ export interface Published {
 }
 
 /**
- * Saves the cluster record `given` to disk, then sends the resulting specs to the agents. The record's etcd version is
- * updated to match the running members, unless an operation is in progress.
+ * Saves the cluster record to disk, then generates the member specs and sends them to the agents. Unless an operation
+ * is in progress, the recorded etcd version is updated to match the running members.
  *
- * The `keep` callback runs first and should save the topology, so that a rerun after an interruption can detect the
- * unsent changes. Nothing is written if the state directory is stale.
+ * The `keep` callback runs first and should save the topology. If the command is then interrupted, a rerun can detect
+ * the unsent changes. Nothing is written if the state directory is stale.
  */
 export async function publish(
   cluster: Cluster,

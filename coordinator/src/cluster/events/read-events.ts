@@ -26,7 +26,8 @@ export async function readNewestEvents(
     const page = (await readPage(agent, after)).filter(({ seq }) => seq <= above);
     found.unshift(...page);
     const [first] = page;
-    // Stop on reaching events older than `sinceMs`, or on an empty page, which means that older events were discarded.
+    // Stop if the page is empty or contains events older than `sinceMs`. An empty page means that the agent has
+    // discarded the earlier events.
     if (first === undefined || (sinceMs !== undefined && Date.parse(first.at) < sinceMs)) break;
     above = after;
   }

@@ -4,10 +4,7 @@ import { ageText } from '../../base/durations.js';
 import type { FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/**
- * The smallest clock skew that can cause a certificate to be rejected, since certificates are backdated by five
- * minutes.
- */
+/** Certificates are backdated by five minutes, so a smaller clock skew cannot cause them to be rejected. */
 const offMsMax = 5 * 60_000;
 
 /**

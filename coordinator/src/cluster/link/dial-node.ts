@@ -38,10 +38,10 @@ type Pin = Pick<MemberSpec['agents'][number], 'certificateSha256' | 'publicKeySh
 
 /**
  * Connects and calls `agent.hello`.
- * @param current the node's latest enrolment certificate or its pin, if known. Renewed certificates also match, because
- * they keep the key.
- * @param mayBeExpired accept an expired certificate so that it can be renewed. The pinned key still authenticates the
- * agent.
+ * @param current the node's latest enrolment certificate or its pin, if known. A renewed certificate also matches,
+ * because renewal does not change the key.
+ * @param mayBeExpired accept an expired certificate so that it can be renewed. The agent is still authenticated by its
+ * pinned key.
  */
 export async function dialNode(
   nodeAddress: NodeAddress,

@@ -1,7 +1,7 @@
 /**
  * The coordinator's side of enrolment. The coordinator and the agent each prove that they know the join token. The
- * coordinator then signs the agent's certificate, saves it and sends it. A retry with the same token gets the same
- * certificate if the key is unchanged, and is rejected otherwise.
+ * coordinator then issues a certificate, saves it and sends it to the agent. A retry with the same token and key
+ * returns the same certificate. Reusing the token with a different key is rejected.
  */
 import { certificateSha256, readRequest } from '@etcd-agent/pki';
 import { dialLink } from '@etcd-agent/platform';
@@ -37,8 +37,8 @@ import { saveNodeRecord } from './node-records.js';
 const answerMsMax = limits.enrolmentRefusalDelayMs + 10_000;
 
 /**
- * Enrols a node with its pending join token, and passes the agent's clock offset, if known, to `onClock`. Throws
- * DialError, Fault, LinkError or Failure. Every rejection is written to the audit log.
+ * Enrols a node using its pending join token. Calls `onClock` with the agent's clock offset if the offset is known.
+ * Throws DialError, Fault, LinkError or Failure. Every rejection is written to the audit log.
  */
 export async function enrolNode(
   state: StateDir,

@@ -1,6 +1,6 @@
 /**
- * Determines which side of a rejected connection missed an agent CA rotation. The result is used only for advice, never
- * for trust decisions.
+ * When a connection is rejected, determines whether the coordinator or the agent missed a rotation of the agent CA. The
+ * result is used only for advice, never for trust decisions.
  */
 import { PkiError, readCertificate } from '@etcd-agent/pki';
 import { DialError, probeTls } from '@etcd-agent/platform';
@@ -13,8 +13,8 @@ import { isForeignCa } from './dial-error.js';
 import type { ReachOptions } from './reach-node.js';
 
 /**
- * The error for a state directory that predates a rotation of the agent CA. It cannot be refreshed from the agents,
- * because the new CA keys exist only in a newer copy of the directory.
+ * Thrown if the state directory predates a rotation of the agent CA. Refreshing the state from the agents cannot fix
+ * this, because the new CA keys exist only in a newer copy of the directory.
  */
 export class OutdatedCa extends Failure {
   constructor(node: string) {

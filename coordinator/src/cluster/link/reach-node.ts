@@ -1,6 +1,6 @@
 /**
- * Connects to a node, enrolling it first if it has a pending token. The certificate bound to the token is tried first,
- * in case an earlier enrolment succeeded but its confirmation was lost.
+ * Connects to a node, enrolling it if it has a pending token. If a certificate was already issued for that token, a
+ * normal connection is tried first: the earlier enrolment may have succeeded even though its confirmation was lost.
  */
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';

@@ -8,7 +8,7 @@ import type { LocalFile } from './local-file.js';
 /** Timeout for one chunk. It allows enough time to send 1 MiB at 1 Mbit/s or to write it to a slow disk. */
 const pieceMsMax = 60_000;
 /**
- * How many chunks in a row may fail to advance the upload before it is aborted. Such a stall suggests that another
+ * Abort the upload if it makes no progress for this many consecutive chunks. A stall like this suggests that another
  * process is modifying or deleting the file.
  */
 const standstillsMax = 3;

@@ -127,8 +127,9 @@ export function keyComparisonFindings(
 export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
   const { unit: found } = service;
   const message = found.detail === '' ? found.style : `${service.manager}: ${found.detail}`;
-  // Fail if an unmanaged etcd is already running, as it is after the Debian package is installed. It would keep running
-  // as etcd.service with its own data and configuration, so this cluster's member would never start.
+  // Fail if an unmanaged etcd is already running, for example because the Debian package started it on installation.
+  // That instance would keep running as etcd.service with its own data and configuration, so this cluster's member
+  // would never start.
   const runs = ['active', 'activating', 'restarting'].includes(service.state.kind);
   if (service.manager === 'systemd' && found.style !== 'ours' && runs) {
     return finding(
@@ -165,7 +166,7 @@ export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
   }
 }
 
-/** Reports any environment variables on the host that the agent overrides, or proxy settings that etcd will not use. */
+/** Reports host environment variables that the agent overrides, and proxy settings that etcd will not use. */
 export function environment({ nodeAddress, facts: { environment: found } }: NodeReport): Finding[] {
   const check = 'environment';
   const { proxies = [], overridden = [] } = found ?? {};

@@ -7,11 +7,11 @@ import { type Finding, finding, type NodeReport } from './findings.js';
 const clockWarnMs = 1_000;
 const clockFailMs = 5_000;
 /**
- * The minimum free disk space. etcd preallocates two 64 MB WAL segments by default, and would fail within hours with
- * less than this minimum.
+ * The minimum free disk space. With less than this, etcd would fail within hours. By default, it preallocates two 64 MB
+ * WAL segments.
  */
 const freeFailBytes = 256 * 1024 ** 2;
-/** The recommended free disk space, which fits a full database at etcd's default 2 GiB quota plus one copy. */
+/** The recommended free disk space: enough for two copies of a database that has reached etcd's default 2 GiB quota. */
 const freeWarnBytes = 4 * 1024 ** 3;
 /** Warning threshold for fsync latency, based on etcd's recommendation of a p99 below 10 ms for WAL writes. */
 const fsyncWarnMs = 10;
@@ -100,8 +100,8 @@ export function memory({ nodeAddress, facts: { memory: found } }: NodeReport): F
 }
 
 /**
- * Warns if the agent cannot take snapshots. This does not block a bootstrap, but it could otherwise go unnoticed until
- * a restore is needed.
+ * Warns if the agent cannot take snapshots. The problem does not block a bootstrap, but without a warning it could go
+ * unnoticed until a restore is needed.
  */
 export function snapshots({ nodeAddress, facts: { snapshots: found } }: NodeReport): Finding[] {
   if (found === undefined) return [];

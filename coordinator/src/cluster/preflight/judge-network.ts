@@ -88,7 +88,8 @@ export function reach({ nodeAddress, probes }: NodeReport): Finding[] {
   });
 }
 
-// Checks that the node connects to its peers from an address in its certificate, because etcd rejects it otherwise.
+// Checks that the node's certificate includes the source address of its peer connections. etcd rejects those
+// connections otherwise.
 export function sourceAddress({ nodeAddress, probes }: NodeReport): Finding {
   const certified = [nodeAddress.address, ...nodeAddress.ips].map(canonicalAddress);
   const seen = probes.flatMap(({ target, outcome }) =>

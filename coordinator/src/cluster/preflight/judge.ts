@@ -8,8 +8,8 @@ import { clock, disk, memory, snapshots } from './judge-host.js';
 import { address, port, reach, sourceAddress } from './judge-network.js';
 
 /**
- * Returns the results of all preflight checks. `toInstall` lists the nodes on which bootstrap will install etcd, so
- * their existing etcd binary is not checked.
+ * Returns the results of all preflight checks. The etcd binary is not checked on the nodes in `toInstall`, because
+ * bootstrap will install etcd there.
  */
 export function judge(
   reports: readonly NodeReport[],
@@ -43,7 +43,8 @@ export function judge(
     dataDir(report, expected),
     ...disk(report),
     ...memory(report),
-    // Skip the snapshot check if etcd is still to be installed, because it needs the restore tool that comes with etcd.
+    // Skip the snapshot check if bootstrap has yet to install etcd. The check needs the restore tool that ships with
+    // etcd.
     ...(stays.includes(report) ? snapshots(report) : []),
     ...reach(report),
     sourceAddress(report),

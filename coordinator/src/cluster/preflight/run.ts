@@ -1,6 +1,6 @@
 /**
- * Runs the preflight. Gathers facts from all nodes in parallel, has each node probe the agent, client and peer ports of
- * the others, and then closes the temporary listeners.
+ * Runs the preflight checks. Facts are gathered from all nodes in parallel. Each node then probes the other nodes'
+ * agent, client and peer ports. Finally, the temporary listeners used for the probes are closed.
  */
 import { randomBytes } from 'node:crypto';
 import type { KeyRequest } from '@etcd-agent/pki';
@@ -68,8 +68,8 @@ export async function runPreflight(
 }
 
 /**
- * Adds to the report any previous addresses that remain in the node's certificate. After an address change, the member
- * may still legitimately connect from one of them.
+ * If the node's certificate still lists previous addresses, adds them to the report. After an address change, the
+ * member may still legitimately connect from one of them.
  */
 async function withKeptAddresses(
   report: NodeReport,

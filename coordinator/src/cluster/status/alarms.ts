@@ -24,8 +24,8 @@ export function alarmsOf({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRo
 }
 
 /**
- * Maps each healing rule that an agent may be waiting on to the alarm that it implies. Before etcd 3.4, agents poll for
- * alarms only once a minute, so their reports can lag.
+ * Maps healing rules to alarms. If an agent is waiting on one of these rules, the corresponding alarm is active. With
+ * etcd versions before 3.4, agents poll for alarms only once a minute, so their reports can lag.
  */
 const waitingRules: Readonly<Record<string, string>> = {
   noSpace: 'NOSPACE',
@@ -34,8 +34,9 @@ const waitingRules: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns the distinct alarms across all endpoints. Before etcd 3.4, the status response omits alarms and listing them
- * requires a raft write. On those versions, alarms are inferred from the agents' reports and have no member ID.
+ * Returns the distinct alarms across all endpoints. Before etcd 3.4, the status response does not include alarms, and
+ * listing them requires a raft write. On those versions, alarms are inferred from the agents' reports and have no
+ * member ID.
  */
 export function alarmRows(
   endpoints: readonly Pick<EndpointView, 'status'>[],
@@ -64,7 +65,7 @@ export function alarmNotes(alarms: readonly AlarmRow[]): string[] {
   );
 }
 
-/** Marks an endpoint that reports an alarm as unhealthy, with the same message as etcdctl 3.5 and later. */
+/** Marks an endpoint as unhealthy if it reports an alarm. Uses the same message as etcdctl 3.5 and later. */
 export function withAlarmHealth(view: EndpointView): EndpointView {
   const types = [...new Set(alarmsOf(view).map(({ type }) => type))];
   if (view.health.kind === 'unhealthy' || types.length === 0) return view;
@@ -73,6 +74,7 @@ export function withAlarmHealth(view: EndpointView): EndpointView {
 
 function tellsAlarms(version: string): boolean {
   const parsed = parseEtcdVersion(version);
-  // Use learner support as the test, because etcd added alarms to the status response in the same release.
+  // Learner support serves as the version check: etcd 3.4 introduced learners and also added alarms to the status
+  // response.
   return parsed !== undefined && featuresOf(parsed).learners;
 }

@@ -127,8 +127,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 }
 
 /**
- * Drops an agent's report of quorum loss if its member has just served a linearizable read, which proves that there is
- * a quorum. Such reports can be stale after a restart or certificate renewal.
+ * Ignores an agent's report of quorum loss if its member has just served a linearizable read. The read proves that the
+ * cluster has quorum, whereas the report can be stale after a restart or certificate renewal.
  */
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');

@@ -237,7 +237,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
 
 function describeService({ service, waiting }: NodeObservation): string {
   const detail = service.detail === undefined || service.detail === '' ? '' : ` (${service.detail})`;
-  // Show only the reasons for waiting that the advice section does not already cover. `explain` shows all of them.
+  // Omit any wait reasons that the advice section already covers. `explain` shows the full list.
   const others = waiting.filter((wait) => adviceOnWait(wait, { node: '' }) === undefined);
   const waits = others.map(({ reason }) => `; waiting: ${reason}`).join('');
   return `${service.kind}${detail}${waits}`;

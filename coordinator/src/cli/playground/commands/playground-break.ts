@@ -70,7 +70,8 @@ export async function playgroundBreak(
     afterEvent,
     faultAt,
     formerMemberId: losesMember(fault) ? victim.memberId : undefined,
-    // Require the old process to exit only if the fault killed it. For example, the user may resume a hung process.
+    // Wait for the old etcd process to exit only if the fault kills it. It may survive the other faults: for example,
+    // the user can resume a hung process.
     formerEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
     tell: add,
     signal: interruption.signal,

@@ -69,7 +69,7 @@ export async function playgroundUp(
   const isStopped = async () => made === undefined || (await isStoppedSince(layout(dir), made));
   while (!interruption.signal.aborted && !(await isStopped()))
     await systemClock.sleep(stoppedMs, interruption.signal).catch(() => {});
-  // Skip the cleanup if another command stopped the playground, because a new one may be using the directory by now.
+  // Skip the cleanup if another command stopped the playground. A new playground may already be using the directory.
   if (await isStopped())
     return {
       document: undefined,
@@ -77,7 +77,8 @@ export async function playgroundUp(
       notes: ['the playground was stopped by another command'],
     };
   const { table, notes = [] } = await playgroundDown(progress, { dir, keep });
-  // Return the shutdown result as notes only. A command may print just one document, and `up` already did at startup.
+  // Return the shutdown result as notes. A command can print only one document, and `up` already printed one at
+  // startup.
   return {
     document: undefined,
     table: undefined,
@@ -111,7 +112,7 @@ async function stopHalfUp(
   // If there is no marker file, nothing has been started or written.
   if ((await readPlaygroundMarker(layout(dir))) !== undefined) await down(dir, progress, { remove, leave });
   if (remove) {
-    // Wait for the interrupted startup and delete the directory again, in case a slow phase has written more files.
+    // A slow startup phase may still be writing files. Give it time to finish, then delete the directory again.
     await settled(coming);
     await rm(dir, { recursive: true, force: true, maxRetries: 5, retryDelay: 100 });
     return new Failure({ exit: 'interrupted', what: 'interrupted; everything was stopped and removed' });

@@ -9,7 +9,7 @@ import {
 import { refusals } from '../../../base/advice/refusals.js';
 import type { Topology } from '../../../store/topology/read.js';
 
-/** A cluster's authentication settings. `users` is undefined if they could not be read because there was no quorum. */
+/** A cluster's authentication settings. `users` is undefined if the user list could not be read due to quorum loss. */
 export interface KnownAuth {
   readonly enabled: boolean;
   readonly users?: AuthSettings['users'] | undefined;

@@ -1,4 +1,4 @@
-/** Helpers for an agent's report of the changes that will take effect when etcd next restarts. */
+/** Helpers for the pending changes that an agent reports. These changes take effect the next time etcd restarts. */
 import { minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { PendingRestart } from '@etcd-agent/protocol';
 

@@ -8,8 +8,8 @@ type OfNodes = Pick<ClusterRecord, 'members' | 'token' | 'unwanted' | 'replaces'
   Partial<Pick<ClusterRecord, 'moving'>>;
 
 /**
- * Adds nodes to the cluster record. Each one is recorded as replacing a placeholder member, so that its agent joins the
- * cluster by the same procedure as on a reinstalled host.
+ * Adds nodes to the cluster record. Each new node is recorded as the replacement for a placeholder member. This lets it
+ * join the cluster the same way a reinstalled host does.
  */
 export function withNodes<R extends OfNodes>(
   record: R,

@@ -27,8 +27,8 @@ export function versionToRecord(recorded: string, running: readonly (string | un
 type Members = readonly { readonly version?: string | undefined }[];
 
 /**
- * Returns the oldest etcd version among the members, which determines the requests that are safe to send. Unreachable
- * members are assumed to run the recorded version.
+ * Returns the oldest etcd version among the members. That version determines which requests are safe to send.
+ * Unreachable members are assumed to run the recorded version.
  */
 export function oldestRunning(members: Members, recorded: string): EtcdVersion {
   const fallback = parseEtcdVersion(recorded)!;
