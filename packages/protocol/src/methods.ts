@@ -186,9 +186,9 @@ export const agentMethods = defineMethods({
   },
   'snapshot.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
   /**
-   * Verifies the SHA-256 and embedded checksum of an uploaded or stored snapshot, and stores it. With `trial`, also
-   * runs a test restore in a temporary directory and reads the data through etcd, which takes minutes for a large
-   * snapshot. Idempotent.
+   * Verifies a snapshot's SHA-256 and embedded checksum, and stores the snapshot if it was just uploaded. With `trial`,
+   * also runs a test restore in a temporary directory and reads the data back through etcd. The test takes minutes for
+   * a large snapshot. Idempotent.
    */
   'snapshot.verify': {
     roles: ['coordinator'],
@@ -208,7 +208,7 @@ export const agentMethods = defineMethods({
   'snapshot.ofDatabase': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
   /**
    * Stores a snapshot of the data that this operation quarantined, without modifying that data. Starts etcd on a copy
-   * so that the snapshot includes every WAL entry, which takes minutes for a large database.
+   * of the data so that the snapshot includes every WAL entry. Takes minutes for a large database.
    */
   'snapshot.ofOperation': {
     roles: ['coordinator'],
@@ -231,8 +231,8 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ removed: z.boolean() }),
   },
   /**
-   * Returns CSRs for the etcd and peer keys, generating keys of this type if necessary. Private keys never leave the
-   * host.
+   * Returns CSRs for the etcd and peer keys, generating keys of the requested type if necessary. Private keys never
+   * leave the host.
    */
   'pki.request': {
     roles: ['coordinator'],
@@ -301,8 +301,8 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ certificates: nodeCertificatesSchema.nullable() }),
   },
   /**
-   * Installs a renewed agent certificate and its CA, which must be verifiable with the previous CA. Refused if the
-   * certificate does not match the agent's key or that CA.
+   * Installs a renewed agent certificate and its CA. The new CA must have the same key as the current CA or be
+   * cross-signed by it. Refused if the certificate does not match the agent's key or was not issued by the new CA.
    */
   'link.renew': {
     roles: ['coordinator'],
@@ -318,7 +318,10 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ etcd: pieceSchema.shape.data, peer: pieceSchema.shape.data }),
     result: z.strictObject({}),
   },
-  /** Adds serial numbers to the node's revocation lists, and creates the lists if there are none. No method removes an entry. */
+  /**
+   * Adds serial numbers to the node's revocation lists, creating the lists if necessary. There is no method for
+   * removing an entry.
+   */
   'pki.revoke': { roles: ['coordinator'], params: revocationsSchema, result: z.strictObject({}) },
   /** Returns the node's revocation lists, or null if it has none. */
   'pki.revocations': {
@@ -356,11 +359,11 @@ export const agentMethods = defineMethods({
     params: z.strictObject({
       generation: z.int().min(1),
       by: z.string().min(1).max(200),
-      /** Set if the operator accepts downtime, which a restart causes in a cluster with fewer than three members. */
+      /** Set if the operator accepts downtime. A restart causes downtime if the cluster has fewer than three members. */
       stopsService: z.literal(true).optional(),
       /**
-       * Switches to another etcd binary: a file installed with `forLater`, or the distribution's package. In this case
-       * an unresponsive member is restarted too, because the switch may be what recovers it.
+       * Switches to another etcd binary: a file installed with `forLater`, or the distribution's package. If this is
+       * set, the member is restarted even if it is unresponsive, because switching binaries may fix it.
        */
       program: etcdChoiceSchema.optional(),
       /** Set to reboot the whole host. */
@@ -374,8 +377,8 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), restarted: z.boolean() }),
   },
   /**
-   * Reports whether the latest change to etcd's settings or binary has been confirmed by a successful write (`none`),
-   * is still being verified, or was rolled back.
+   * Reports the state of the latest change to etcd's settings or binary: confirmed by a successful write (`none`),
+   * still being verified (`pending`), or rolled back (`rolledBack`).
    */
   'etcd.trial': {
     roles: ['coordinator'],
@@ -423,9 +426,9 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ problems: z.array(z.string().max(500)).max(50) }),
   },
   /**
-   * Tells the agent that a defragmentation is starting, so that it tolerates an unresponsive etcd for `forMs`. Call
-   * again with 0 when it finishes. The grace period is lost if the agent restarts. Returns the free space on the data
-   * directory's disk.
+   * Notifies the agent that a defragmentation is starting, so that it tolerates an unresponsive etcd for `forMs`. Call
+   * again with `forMs: 0` when the defragmentation finishes. The grace period is lost if the agent restarts. Returns
+   * the free space on the data directory's disk.
    */
   'defrag.announce': {
     roles: ['coordinator'],
@@ -462,7 +465,7 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ operation: z.uuid() }),
     result: z.strictObject({ placed: z.boolean() }),
   },
-  /** Quarantines the current data and restores the data that was quarantined by the operation being undone. */
+  /** Undoes an earlier operation by quarantining the current data and moving the previously quarantined data back. */
   'operation.putBack': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
@@ -504,8 +507,8 @@ export const agentMethods = defineMethods({
     }),
   },
   /**
-   * Removes the member of a permanently lost host if the repair safety checks pass. Call it on the agent of a healthy
-   * voter. With `dryRun`, it only reports the results of the checks.
+   * Removes a member whose host is permanently lost, provided that the repair safety checks pass. Call this on a
+   * healthy voter's agent. With `dryRun`, only reports the results of the checks.
    */
   'member.remove': {
     roles: ['coordinator'],
@@ -549,7 +552,10 @@ export const agentMethods = defineMethods({
 
 /** The only methods available before an agent is enrolled. Each can be called once per connection. */
 export const enrolmentMethods = defineMethods({
-  /** Exchanges proofs that both sides know the join token's secret. The agent's response also contains its CSR. */
+  /**
+   * Exchanges proofs so that each side can verify that the other knows the join token's secret. The agent's response
+   * also contains its CSR.
+   */
   'enrolment.prove': {
     roles: ['coordinator'],
     params: z.strictObject({

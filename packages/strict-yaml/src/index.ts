@@ -29,7 +29,7 @@ export const fileBytesMax = 256 * 1024;
 
 /** Parses YAML text and validates it against `schema`. `label` is the file name to show in messages. */
 export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: string): Reading<T> {
-  // Convert each lone CR to LF. It is a valid YAML line break, but the parser does not recognize it.
+  // Convert each lone CR to LF. A lone CR is a valid YAML line break, but the parser does not recognize it.
   const text = written.replace(/\r(?!\n)/g, '\n');
   if (Buffer.byteLength(text) > fileBytesMax) {
     return {

@@ -1,7 +1,10 @@
 /** Converts quoted numbers and booleans if the schema expects those types. The caller must validate the result again. */
 import type { z } from 'zod';
 
-/** Returns a copy of `body` with the strings flagged by `issues` converted, or undefined if none could be converted. */
+/**
+ * Converts the strings flagged by `issues` in a copy of `body`. Returns the copy, or undefined if nothing was
+ * converted.
+ */
 export function unquoted(body: unknown, issues: readonly z.core.$ZodIssue[]): unknown {
   const copy = structuredClone(body);
   let changed = false;
@@ -21,7 +24,7 @@ export function unquoted(body: unknown, issues: readonly z.core.$ZodIssue[]): un
       if (['number', 'int', 'boolean'].includes(issue.expected))
         change(holder, key, (value) => typeof value === type);
     }
-    // A union error does not say which field has the wrong type, so try converting all of them.
+    // A union error does not say which field has the wrong type, so try converting every field.
     if (issue.code === 'invalid_union') {
       const parts = partOf(holder, key);
       if (isContainer(parts)) for (const part of Object.keys(parts)) change(parts, part, () => true);

@@ -1,5 +1,5 @@
 /**
- * Checks whether etcd may start, for service managers other than systemd (whose unit has the same checks). Starting on
+ * Checks whether etcd may start on hosts without systemd. The systemd unit runs the same checks itself. Starting with
  * an empty data directory requires an explicit permit, because etcd would start as a new member. The agent must also
  * have verified the disk, because etcd cannot detect that its data was rolled back.
  */
@@ -89,7 +89,10 @@ async function isSameLog(files: Files, unit: EtcdUnit, mark: WalMark): Promise<b
   return (await dataDirMatchesMark(files, unit, mark)) && (await walChecksumMatches(files, unit, mark));
 }
 
-/** Whether the directory contains a WAL segment. If it is unreadable, returns the error message in parentheses instead. */
+/**
+ * Returns whether the directory contains a WAL segment. If the directory exists but cannot be read, returns the error
+ * message, wrapped in parentheses.
+ */
 async function hasWal(files: Files, walDir: string): Promise<boolean | string> {
   try {
     return (await files.list(walDir)).some((name) => name.endsWith('.wal') && !name.startsWith('.'));

@@ -42,10 +42,10 @@ export async function readStartedWith(files: Files, path: string): Promise<Start
 }
 
 /**
- * Records the configuration that etcd starts with, for service managers that spawn it directly. If this fails, the
- * previous record is removed because it would be stale.
- * @param startedAt when etcd started, if it is already running with the current settings. If the binary has changed
- * since then, the record shows that etcd is running a different one.
+ * Records etcd's startup configuration. Used by service managers that spawn etcd directly. If the record cannot be
+ * written, the previous one is removed because it is now stale.
+ * @param startedAt etcd's start time. Pass it if etcd is already running with the current settings. A binary that was
+ * modified after this time is recorded as `0:0`, so the record does not match the installed binary.
  */
 export async function recordStart(files: Files, unit: EtcdUnit, startedAt?: Date): Promise<void> {
   const { startedWithFile } = unit;

@@ -18,6 +18,6 @@ export interface Throwaway {
   readonly exited: Promise<string>;
   /** Returns the PID of etcd, or of a wrapper process with the same resource limits and capabilities. */
   pid(): Promise<number | undefined>;
-  /** Kills etcd and waits for its exit. */
+  /** Kills etcd and waits for it to exit. */
   stop(): Promise<void>;
 }

@@ -33,7 +33,7 @@ type WalLocation = Pick<EtcdUnit, 'dataDir' | 'walDir'>;
 /** Maximum length of a WAL mark, chosen to fit on one line of `od` output. */
 const markBytesMax = 16;
 /**
- * Size of each read when searching for the end of the WAL. An all-zero page is treated as the end, which at worst
+ * Size of each read when searching for the end of the WAL. An all-zero page is treated as the end. At worst, this
  * places the mark earlier than necessary.
  */
 const pageBytes = 64 * 1024;
@@ -93,9 +93,8 @@ export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark
 }
 
 /**
- * Whether the marked WAL segment is unchanged up to the mark. This check is needed because etcd 3.6 and earlier can
- * mistake corruption in the newest segment for the end of the log. Older segments are not checked, because etcd detects
- * corruption in those itself.
+ * Returns whether the marked WAL segment is unchanged up to the mark. etcd 3.6 and earlier can mistake corruption in
+ * the newest segment for the end of the log. Older segments are not checked, because etcd's own checks cover them.
  */
 export async function walChecksumMatches(
   files: Files,

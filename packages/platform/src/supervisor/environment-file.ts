@@ -1,6 +1,6 @@
 /**
- * Parses an environment file like systemd's EnvironmentFile=, so that etcd.conf has the same meaning under the built-in
- * supervisor. This module does not write such files.
+ * Parses an environment file the same way as systemd's EnvironmentFile=, so that etcd.conf has the same meaning under
+ * the built-in supervisor. This module does not write environment files.
  */
 
 export type EnvironmentParseResult =

@@ -56,8 +56,8 @@ export interface ProcessServicesOptions {
 }
 
 /**
- * How long to wait before searching again for an etcd that the previous agent was spawning when it died. The marker in
- * etcd's environment is not visible until the child process calls exec.
+ * Delay before searching for the etcd process again if the previous agent died while spawning it. The marker in etcd's
+ * environment is not visible until the child process calls exec.
  */
 const execGraceMs = 250;
 /** How much of the etcd log to read. This covers three consecutive crashes with 1,000 goroutine stacks each. */
@@ -260,8 +260,8 @@ class Supervisor implements ServiceManager {
         'resumed supervising a running etcd process',
       );
     } else {
-      // Report an unsupervised exit if a process was recorded or etcd should be running. The latter also covers a
-      // refused start and an exit that an earlier agent already detected.
+      // Report an unsupervised exit if the state file lists a process or says that etcd should be running. The second
+      // condition is also true if a start was refused, or if an earlier agent already detected the exit.
       const ended = this.record.wanted || child.kind !== 'none';
       await this.setStopped(ended ? 'ended while nobody watched' : 'not running');
     }
@@ -316,8 +316,8 @@ class Supervisor implements ServiceManager {
       });
     } catch (error) {
       if (this.phase.kind === 'running') {
-        // etcd started and only saving the state failed, so just log the error. The next agent can still find the
-        // process by the marker that was saved earlier.
+        // The state file could not be saved, but etcd is running, so just log the error. The next agent can still find
+        // the process by the marker that was saved earlier.
         this.logger.error({ err: error }, 'failed to update the process supervisor state file');
       } else {
         this.scheduleRestart({

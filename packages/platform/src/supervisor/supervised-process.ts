@@ -41,8 +41,9 @@ export type SpawnOutcome =
   | { readonly kind: 'ended'; readonly cause: ExitCause };
 
 /**
- * Starts etcd in a new session and appends its output to the log file. Its variables come from the environment file;
- * none are inherited from the agent. Throws a ServiceError if the start cannot be attempted.
+ * Starts etcd in a new session and appends its output to the log file. etcd gets its environment variables from the
+ * environment file and inherits none from the agent. Throws a ServiceError if that file is unusable, or if the user or
+ * group does not exist.
  */
 export async function spawnSupervised(
   files: Files,
@@ -127,7 +128,7 @@ export async function findByMarker(marker: string): Promise<ProcessIdentity | un
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
   for (const pid of pids) {
     const environment = await readFile(`/proc/${pid}/environ`).catch(() => undefined);
-    // Match only the session leader, which is the process that we spawned, because its children inherit the marker.
+    // Child processes inherit the marker, so match only the session leader, which is the process that we spawned.
     if (environment?.includes(wanted) && (await processStat(pid))?.sessionId === pid) {
       const found = await processIdentity(pid);
       if (found.kind === 'running') {

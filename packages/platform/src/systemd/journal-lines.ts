@@ -1,10 +1,10 @@
 /**
  * Parses `journalctl -o json` output and groups a unit's entries by run (systemd invocation).
  *
- * journald stores entries in arrival order, and they come from three sources: systemd's messages about the service, the
- * service's output, and messages that it sends directly to journald (etcd 3.4 uses the last two). The sources can be a
- * few milliseconds apart. That is enough for etcd's last line to appear after "Main process exited" or among the lines
- * of the next start.
+ * Entries come from three sources: systemd's messages about the service, the service's output, and messages that the
+ * service sends directly to journald. etcd 3.4 uses the last two. journald stores entries in arrival order, and one
+ * source can lag behind another by a few milliseconds. As a result, etcd's last line can appear after "Main process
+ * exited" or among the lines of the next run.
  */
 
 export interface JournalEntry {
@@ -46,7 +46,7 @@ export function orderByRun(entries: readonly JournalEntry[]): readonly JournalEn
 function readEntry(line: string): JournalEntry {
   const fields = parse(line);
   const own = fields._SYSTEMD_INVOCATION_ID;
-  // systemd's own messages identify the unit's run in INVOCATION_ID, because PID 1 has no invocation ID itself.
+  // Messages from systemd carry the unit's invocation ID in INVOCATION_ID. PID 1 has no invocation ID of its own.
   const about = fields.INVOCATION_ID;
   const run = typeof about === 'string' ? about : typeof own === 'string' ? own : undefined;
   const sent = fields._TRANSPORT === 'journal' ? 'sent' : 'output';
@@ -62,7 +62,7 @@ function parse(line: string): Readonly<Record<string, unknown>> {
   }
 }
 
-/** Decodes a journal message. journalctl prints a message that is not valid UTF-8 as an array of bytes. */
+/** Decodes a journal message. If a message is not valid UTF-8, journalctl prints it as an array of bytes. */
 function textOf(message: unknown): string {
   if (typeof message === 'string') return message;
   return Array.isArray(message) ? Buffer.from(message as number[]).toString('utf8') : '';

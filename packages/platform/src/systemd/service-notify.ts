@@ -53,7 +53,6 @@ export function notifyArguments(message: NotifyMessage): readonly string[] {
   });
 }
 
-/** Creates a notifier for the socket in these settings. */
 export function systemdNotify(
   { socket }: NotifySettings,
   run: (args: readonly string[], env: Readonly<Record<string, string>>) => Promise<ProgramResult> = runNotify,

@@ -26,7 +26,7 @@ import { UnitJournal } from './unit-journal.js';
 import { readUnit, type UnitReading } from './unit-reading.js';
 
 const pollMs = 100;
-/** A process that has not exited this long after SIGKILL is considered stuck, usually on a failed disk. */
+/** A process that has not exited this long after SIGKILL is considered stuck. The usual cause is a failed disk. */
 const killGraceMs = 10_000;
 
 export interface SystemdOptions {
@@ -84,7 +84,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     if (typeof shown === 'string') {
       return { kind: 'unknown', why: shown };
     }
-    // Use hrtime rather than `clock`, because it reads CLOCK_MONOTONIC, the clock behind systemd's timestamps.
+    // Use hrtime rather than `clock`. hrtime reads CLOCK_MONOTONIC, which systemd also uses for its timestamps.
     const state = stateFromProperties(shown, clock.now(), Number(process.hrtime.bigint() / 1_000_000n));
     const looked = state.kind === 'active' ? await processIdentity(state.pid) : undefined;
     if (looked?.kind === 'running' && acts === before) observed = { state, atMs, process: looked.identity };
@@ -108,8 +108,9 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function enable(): Promise<void> {
-    // Do nothing if the unit is already enabled. Enabling reloads all units, which on a busy host takes so long that
-    // the agent's decision to start etcd would expire on every attempt.
+    // Do nothing if the unit is already enabled, because `systemctl enable` reloads all units. The agent's decision to
+    // start etcd is valid only for a limited time, and on a busy host the reload would exceed that limit on every
+    // attempt.
     const shown = await systemctl.show(['UnitFileState']);
     if (typeof shown !== 'string' && shown.get('UnitFileState') === 'enabled') return;
     await act('enable', ['enable', '--no-ask-password', name], reloadTimeoutMs);

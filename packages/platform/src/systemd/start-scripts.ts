@@ -1,7 +1,7 @@
 /**
- * Implements the checks in start-condition.ts as shell scripts for systemd. Unit conditions are not enough, because
- * they cannot verify a WAL and systemd 254 and later skip them on automatic restarts. The scripts need a POSIX shell
- * and coreutils. unit-file.ts defines when they run.
+ * Implements the checks in start-condition.ts as shell scripts for systemd. Unit conditions are not enough: they cannot
+ * verify a WAL, and since version 254, systemd skips them on automatic restarts. The scripts need a POSIX shell and
+ * coreutils. unit-file.ts defines when they run.
  *
  * Paths are double-quoted, so the caller must reject characters that are special inside double quotes.
  */
@@ -25,8 +25,8 @@ interface RecordedStart {
 }
 
 /**
- * Builds a script that records the configuration that etcd starts with (see started-with.ts). If that fails, the script
- * removes the previous record, which would be stale.
+ * Builds a script that records etcd's startup configuration (see started-with.ts). If the script cannot write the
+ * record, it removes the previous one, which is now stale.
  */
 export function recordStartScript({
   startedWithFile,
@@ -51,8 +51,9 @@ interface VerifiedDisk {
 }
 
 /**
- * Builds a script that succeeds if the disk verification file exists and the WAL matches any mark and checksum in it
- * (see wal-mark.ts). The check is cheap: hashing a full segment takes about 0.1 s, and etcd reads it next anyway.
+ * Builds a script that checks that the disk verification file exists. If the file contains a WAL mark or checksum (see
+ * wal-mark.ts), the WAL must also match it. The check is cheap: hashing a full segment takes about 0.1 s, and etcd is
+ * about to read the segment anyway.
  */
 export function diskVerifiedScript({ diskVerifiedFile, dataDir, walDir }: VerifiedDisk): string {
   return [

@@ -39,8 +39,8 @@ export function parseShow(text: string): ShownProperties {
 }
 
 /**
- * Derives the service state. `monotonicMsAtNow` is CLOCK_MONOTONIC at `now`, used to convert systemd timestamps to
- * dates.
+ * Derives the service state from the unit's properties. `monotonicMsAtNow` is the CLOCK_MONOTONIC reading that
+ * corresponds to `now`. It is used to convert systemd timestamps to dates.
  */
 export function stateFromProperties(
   shown: ShownProperties,
@@ -79,7 +79,7 @@ export function stateFromProperties(
     case 'activating':
       return value('SubState').startsWith('auto-restart')
         ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow: exitsInARow }
-        : // Omit the start time if there is no PID yet, because it would belong to the previous process.
+        : // Until there is a PID, the start time still refers to the previous process, so omit it.
           { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}) };
     case 'deactivating':
       return { kind: 'deactivating', ...withPid };

@@ -1,7 +1,7 @@
 /**
- * Runs a temporary etcd with the resource limits and sandbox of etcd.service. It uses a unit file under /run rather
- * than a transient unit, because systemd-run rejects unsupported settings that are merely ignored in a file. A new unit
- * file can be loaded without a daemon-reload.
+ * Runs a temporary etcd with the resource limits and sandbox of etcd.service. Uses a unit file under /run rather than a
+ * transient unit, because systemd ignores unsupported settings in a unit file, whereas systemd-run rejects them. A new
+ * unit file can be loaded without a daemon-reload.
  */
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -28,7 +28,7 @@ const inherited =
 
 type RealUnit = Pick<EtcdUnit, 'user' | 'dataDir'>;
 
-/** Starts a temporary etcd in its own unit. The unit has a private /var/tmp, which systemd removes when it stops. */
+/** Starts a temporary etcd in its own unit. The unit has a private /var/tmp, which systemd removes when the unit stops. */
 export async function startThrowawayUnit(unit: ThrowawayUnit, real: RealUnit): Promise<Throwaway> {
   const service = `${unit.name}.service`;
   const text = renderThrowawayUnit(unit, real.user, await realUnitTexts(real), Object.keys(process.env));
@@ -44,7 +44,7 @@ export async function startThrowawayUnit(unit: ThrowawayUnit, real: RealUnit): P
       return typeof shown === 'string' ? undefined : Number(shown.get('MainPID'));
     },
     async stop() {
-      // Keep stopping the unit until it exits, because a stop request can reach systemd before the start request does.
+      // Repeat the stop request until etcd exits, because it can reach systemd before the start request does.
       do await removeThrowawayUnit(unit.name);
       while ((await Promise.race([exited, sleep(stopAgainMs)])) === undefined);
     },

@@ -10,7 +10,7 @@ import { parseShow } from './systemctl-show.js';
 
 const callTimeoutMs = 15_000;
 const pollMs = 250;
-/** How long to keep waiting after the program's timeout, which systemd enforces, before giving up on systemd. */
+/** systemd enforces the program's timeout. This is how much longer we wait for a result before giving up. */
 const graceMs = 120_000;
 const tailCharsMax = 1_500;
 
@@ -118,8 +118,8 @@ export function transientUnits({
   }
 
   /**
-   * Unloads a finished unit, which systemd otherwise keeps along with its result. Both calls fail harmlessly if it is
-   * already gone.
+   * Unloads a finished unit. systemd would otherwise keep the unit and its result. Both calls fail harmlessly if the
+   * unit is already gone.
    */
   async function forget(service: string): Promise<void> {
     await systemctl(['stop', '--no-ask-password', service], callTimeoutMs);

@@ -14,8 +14,8 @@ export const unitFileHead =
 export const openFilesMax = 65_536;
 const startLimitSeconds = 60;
 /**
- * Maximum number of starts within `startLimitSeconds`. Manual starts count too, but a start by the agent resets the
- * counter.
+ * Maximum number of starts within `startLimitSeconds`. Manual starts count too. The agent resets the counter whenever
+ * it starts etcd.
  */
 const startLimitBurst = 3;
 /** Settings that the drop-in clears, because values inherited from other unit files could prevent etcd from starting. */
@@ -72,8 +72,8 @@ export function renderDropIn(unit: EtcdUnit): string {
     '# Variables in the environment file override those set with Environment= in other drop-ins.',
     'EnvironmentFile=',
     `EnvironmentFile=${path('environmentFile', unit.environmentFile)}`,
-    // Override the working directory, because the base unit may name one that does not exist, which would prevent the
-    // start. The default of / is safe because etcd never writes there.
+    // Override the working directory, because etcd would fail to start if the base unit specified one that does not
+    // exist. The default of / is safe because etcd never writes there.
     `WorkingDirectory=${path('workingDirectory', unit.workingDirectory ?? '/')}`,
     ...optional('User', unit.user, account),
     // An empty value selects the user's primary group instead of the group in the distribution's unit.
@@ -93,9 +93,10 @@ export function renderDropIn(unit: EtcdUnit): string {
 }
 
 /**
- * Renders the ExecCondition checks (systemd 243 and later). They repeat the unit conditions, which systemd 254 and
- * later skip on automatic restarts. If a check fails, the unit becomes "inactive" with result "exec-condition" and is
- * not restarted. The disk verification check must come last, because uninstalling the agent package deletes it.
+ * Renders the ExecCondition checks (systemd 243 and later). They duplicate the unit conditions, because systemd 254 and
+ * later skip those on automatic restarts. If a check fails, the unit becomes "inactive" with result "exec-condition"
+ * and is not restarted. The disk verification check must come last, because it is removed from the drop-in when the
+ * agent package is uninstalled.
  */
 function startChecks(unit: EtcdUnit): string[] {
   const walDir = plainPath('walDir', walDirectory(unit));
@@ -140,8 +141,8 @@ function run(script: string): string {
 }
 
 /**
- * Renders the condition that the disk verification file exists. It has no `|` prefix, so it must always hold, whereas
- * only one of the `|` conditions has to.
+ * Renders the condition that requires the disk verification file to exist. The condition is mandatory because it has no
+ * `|` prefix. Conditions with that prefix are ORed together.
  */
 function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
   return diskVerifiedFile === undefined
@@ -153,9 +154,10 @@ function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
 }
 
 /**
- * Renders the hook that deletes the disk verification file when etcd stops. The file is kept if etcd crashed and its
- * data is intact, so that systemd can restart it immediately. The hook checks the data itself, because older systemd
- * versions lack ExecCondition. Before version 232, the hook cannot detect a crash, so the agent restarts etcd instead.
+ * Renders the hook that deletes the disk verification file when etcd stops. If etcd crashed and its data is intact, the
+ * file is kept so that systemd can restart etcd immediately. The data check is repeated in the hook because older
+ * systemd versions lack ExecCondition. Before systemd 232, the hook cannot detect a crash and always deletes the file,
+ * so the agent has to restart etcd.
  */
 function endVerificationAtStop(unit: EtcdUnit): string[] {
   if (unit.diskVerifiedFile === undefined) return [];

@@ -13,7 +13,7 @@ export type Journalctl = (args: readonly string[], timeoutMs: number) => Promise
 
 const callTimeoutMs = 10_000;
 /**
- * Number of runs to read: the three consecutive crashes that a repair requires, plus the current run and one refused
+ * Number of runs to read: three consecutive crashes (the threshold for a repair), the current run, and one refused
  * start.
  */
 const runsMax = 5;

@@ -1,6 +1,7 @@
 /**
- * Renders the sandbox for etcd.service as a separate drop-in. These settings are defaults, so the file sorts before
- * operator drop-ins, whereas the start conditions (unit-file.ts) sort after them.
+ * Renders the sandbox for etcd.service as a separate drop-in. The file sorts before the operator's drop-ins, so the
+ * operator can override these settings. The drop-in with the start conditions (unit-file.ts) sorts after the
+ * operator's.
  */
 import { isWithin } from '../host/mounts.js';
 import type { EtcdUnit } from '../services/service-manager.js';
@@ -43,7 +44,10 @@ const always = [
   'SystemCallFilter=~@clock @cpu-emulation @debug @module @mount @obsolete @privileged @raw-io @reboot @resources @swap',
 ];
 
-/** Settings that restrict access to directories. Each is omitted if etcd's data is under one of its directories. */
+/**
+ * Settings that restrict access to directories. A setting is omitted if etcd's data is under a directory that it
+ * covers.
+ */
 const closing = [
   { setting: 'ProtectSystem=full', places: ['/usr', '/boot', '/efi', '/etc'] },
   { setting: 'ProtectHome=yes', places: ['/home', '/root', '/run/user'] },
@@ -52,7 +56,8 @@ const closing = [
 
 /**
  * Renders the drop-in. ProtectSystem=strict is not used, because it would need an exception for the data directory,
- * which may be a mount point or a symlink and does not always exist. The etcd user can write to little else anyway.
+ * which may be a mount point or a symlink and does not always exist. The etcd user has write access to few other paths
+ * anyway.
  */
 export function renderSandbox({ dataDir, walDir }: Pick<EtcdUnit, 'dataDir' | 'walDir'>): string {
   const data = walDir === undefined ? [dataDir] : [dataDir, walDir];

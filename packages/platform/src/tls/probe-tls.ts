@@ -12,8 +12,8 @@ interface Handshake {
 }
 
 /**
- * Performs a TLS handshake and waits briefly for a rejection, which a TLS 1.3 server sends only after the handshake. No
- * data is written, because that could cause a connection reset that hides the server's alert.
+ * Performs a TLS handshake, then waits briefly, because a TLS 1.3 server rejects a client only after the handshake.
+ * Sends no data, because a write could cause a connection reset that hides the server's alert.
  */
 export function probeTls(
   host: string,

@@ -29,7 +29,7 @@ export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
 }
 
 /**
- * Computes the coordinator's proof that it knows the secret, which is sent before the agent's. The proof also
+ * Computes the coordinator's proof that it knows the secret. The coordinator sends its proof first. The proof also
  * authenticates the cluster name, the node name and the agent CA.
  */
 export function coordinatorProof(key: Uint8Array, context: ProofContext, agentCaSha256: string): string {
@@ -37,8 +37,8 @@ export function coordinatorProof(key: Uint8Array, context: ProofContext, agentCa
 }
 
 /**
- * Computes the agent's proof that it knows the secret, which is sent in reply to the coordinator's. The proof also
- * authenticates the public key in the agent's CSR (given as the hex SHA-256 of the SPKI).
+ * Computes the agent's proof that it knows the secret. The agent sends this proof in reply to the coordinator's. The
+ * proof also authenticates the public key in the agent's CSR (given as the hex SHA-256 of the SPKI).
  */
 export function agentProof(key: Uint8Array, context: ProofContext, publicKeySha256: string): string {
   return hmac(key, ['agent', context.cluster, context.node, publicKeySha256]);

@@ -1,11 +1,11 @@
 /**
- * The frame transport port. Production uses a WebSocket over mutual TLS; tests and the simulator provide their own
- * implementations.
+ * The interface for sending and receiving frames. Production uses a WebSocket over mutual TLS; tests and the simulator
+ * provide their own implementations.
  */
 export interface Channel {
   /** Queues one frame. Never throws; the channel closes if it cannot send. */
   send(text: string): void;
-  /** Sets the only frame listener and delivers any frames received so far. */
+  /** Sets the frame listener and passes it any frames received so far. A channel has only one frame listener. */
   onFrame(listener: (text: string) => void): void;
   /** Adds a close listener. It is called immediately if the channel is already closed. */
   onClose(listener: (code: number, reason: string) => void): void;

@@ -28,7 +28,7 @@ const kindsByCode = new Map<number, FaultKind>(
   Object.entries(faultCodes).map(([kind, code]) => [code, kind as FaultKind]),
 );
 
-/** An error that an RPC handler throws on purpose, and that the caller receives. */
+/** An expected error that an RPC handler throws to report a failure to the caller. */
 export class Fault extends Error {
   override readonly name = 'Fault';
   /** The likely remedy, in one sentence or one command. */

@@ -19,8 +19,8 @@ export const limits = {
   /** Maximum number of concurrent requests per connection. */
   requestsInFlightMax: 32,
   /**
-   * Maximum size of the send queue. Above it, the peer is assumed to have stopped reading and is disconnected. The
-   * limit is twice the maximum frame size, so a single frame can never exceed it.
+   * Maximum size of the send queue. If the queue exceeds this size, the peer is assumed to have stopped reading and is
+   * disconnected. The limit is twice the maximum frame size, so a single frame can never exceed it.
    */
   bufferedBytesMax: 8 * 1024 * 1024,
   /** Ping interval. The connection is closed after two missed pongs. */

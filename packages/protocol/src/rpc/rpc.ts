@@ -13,8 +13,11 @@ import type { Handlers, MethodTable, Params, ResultOf } from './method-table.js'
 /** Calls methods of table `T`. */
 export interface RpcClient<T extends MethodTable> {
   /**
-   * Rejects with the server's Fault (or an `internal` Fault if the response is invalid), with a LinkError if there is
-   * no response, or with a ZodError or RangeError if `params` is invalid or too large.
+   * Calls a method. Rejects with:
+   * - the server's Fault if the method fails
+   * - an `internal` Fault if the response is invalid
+   * - a LinkError if there is no response
+   * - a ZodError if `params` is invalid, or a RangeError if it is too large
    */
   call<M extends keyof T & string>(
     method: M,

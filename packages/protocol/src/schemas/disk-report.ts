@@ -20,7 +20,7 @@ export const reportedMemberSchema = z.strictObject({
 });
 export type ReportedMember = z.infer<typeof reportedMemberSchema>;
 
-/** The status reported by the local etcd. All fields are available without quorum, but `healthy` is then false. */
+/** The status reported by the local etcd. Without quorum, `healthy` is false but all fields are still available. */
 const runningEtcd = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('notRunning') }),
   z.strictObject({ kind: z.literal('silent'), why: z.string().max(1_000) }),
@@ -42,14 +42,14 @@ const runningEtcd = z.discriminatedUnion('kind', [
 const walEnd = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('read'),
-    /** The last write was incomplete. The fields below describe the position before it. */
+    /** The last write was incomplete (torn). The fields below give the position before that write. */
     torn: z.boolean(),
     /** The term and commit index from the member's last persisted raft hard state. */
     term: uint64Schema,
     commit: uint64Schema,
     lastTerm: uint64Schema,
     lastIndex: uint64Schema,
-    /** When the newest segment last changed, whether from an entry, a vote, a commit index update or preallocation. */
+    /** When the newest segment was last modified. Entries, votes, commit index updates and preallocation all modify it. */
     changedAt: instantSchema,
   }),
   z.strictObject({ kind: z.literal('unreadable'), why: z.string().max(1_000) }),
@@ -104,11 +104,15 @@ export const diskReportSchema = z.strictObject({
       }),
     )
     .max(quarantinesMax),
-  /** The highest raft position that this agent has seen for each member, ignoring the last 10 seconds. */
+  /**
+   * The highest raft position that this agent has seen for each member, excluding observations from the last 10
+   * seconds.
+   */
   remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
   /**
-   * The last successful linearizable read on this member, or null if none was observed. It proves that the log up to
-   * `index` contains every write acknowledged before `at`, the time when the read began by this node's clock.
+   * The last successful linearizable read on this member, or null if none was observed. `at` is the start time of the
+   * read according to this node's clock. The read proves that the log up to `index` contains every write acknowledged
+   * before that time.
    */
   served: z.strictObject({ memberId: hexIdSchema, at: instantSchema, index: uint64Schema }).nullable(),
   paused: z.boolean(),

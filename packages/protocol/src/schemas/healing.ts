@@ -27,9 +27,12 @@ export const healingPolicySchema = z.strictObject({
   hangMs: ms(1_000, day).default(10_000),
   /** Minimum uptime before etcd can be considered hung. Until then, it may still be replaying its log or catching up. */
   hangUptimeMs: ms(0, day).default(60_000),
-  /** Delay before the agent starts a manually stopped etcd, which gives the operator time to restart it. */
+  /**
+   * How long the agent waits before starting etcd after a manual stop. This gives the operator time to restart it
+   * first.
+   */
   stoppedMs: ms(0, day).default(60_000),
-  /** Delay before a manually removed member rejoins, because the operator may be about to add it back. */
+  /** Delay before a manually removed member rejoins, in case the operator is about to add it back. */
   removedMs: ms(0, day).default(60_000),
   /** How long to keep an unstarted member whose node is unreachable. Provisioning a host can take several minutes. */
   orphanMs: ms(1_000, 7 * day).default(15 * 60_000),
@@ -54,7 +57,10 @@ export const healingPolicySchema = z.strictObject({
 });
 export type HealingPolicy = z.infer<typeof healingPolicySchema>;
 
-/** One node's view of another. The `…ForMs` fields give the time spent in that state, by the observer's clock. */
+/**
+ * One node's view of another. Each `…ForMs` field is the time spent in the corresponding state, measured on the
+ * observer's clock.
+ */
 const reachabilitySchema = z.strictObject({
   node: nameSchema,
   agent: z.enum(['up', 'silent', 'unknown']),
@@ -91,7 +97,10 @@ export const peerViewSchema = z.strictObject({
   /** Age of the agent's newest verified scheduled snapshot. Null if there is none, and omitted if not yet known. */
   snapshotAgeMs: z.int().min(0).nullable().optional(),
   sights: z.array(reachabilitySchema).max(9),
-  /** The highest raft position that this agent has seen for each member, ignoring the last 10 seconds. */
+  /**
+   * The highest raft position that this agent has seen for each member, excluding observations from the last 10
+   * seconds.
+   */
   remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
 });
 export type PeerView = z.infer<typeof peerViewSchema>;
@@ -102,7 +111,10 @@ export type PeerView = z.infer<typeof peerViewSchema>;
  */
 export const comparedBytesMax = 1024 ** 3;
 
-/** Startup time to allow per byte of database, because etcd reads all of it before serving. Assumes a 10 MB/s disk. */
+/**
+ * Startup time allowance per byte of database size. etcd reads the entire database before serving requests. Assumes a
+ * disk throughput of 10 MB/s.
+ */
 export const loadMsPerByte = 1 / 10_000;
 
 /** The values on which a decision was based. */

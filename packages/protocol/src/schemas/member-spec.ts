@@ -106,9 +106,12 @@ export const memberSpecSchema = z.strictObject({
   snapshots: snapshotPolicySchema.optional(),
   /** Nodes that an operator deliberately removed. They never rejoin automatically. */
   unwanted: z.array(nameSchema).max(9).default([]),
-  /** For a reinstalled host, the ID of the member that it replaces, whose data was lost in the reinstallation. */
+  /** If the host was reinstalled and lost its data, the ID of the old member to replace. */
   replaces: hexIdSchema.optional(),
-  /** The restore or undo operation in progress. The agent runs only its steps until a newer spec clears this field. */
+  /**
+   * The restore or undo operation in progress. Until a newer spec clears this field, the agent runs only the steps of
+   * that operation.
+   */
   hold: operationSchema.optional(),
 });
 export type MemberSpec = z.infer<typeof memberSpecSchema>;

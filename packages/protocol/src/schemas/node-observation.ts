@@ -1,6 +1,6 @@
 /**
- * An agent's timestamped observation of its host, as plain JSON. Any part that could not be observed includes the
- * reason.
+ * An agent's timestamped observation of its host, as plain JSON. If something could not be observed, its field gives
+ * the reason.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -30,8 +30,8 @@ export const serviceStateSchema = z.strictObject({
 export type ServiceStateView = z.infer<typeof serviceStateSchema>;
 
 /**
- * Classifies the data directory. It is `ours` if the agent created it or claimed it while empty for a bootstrap, or if
- * its WAL has the spec's cluster ID. Any other non-empty directory is `foreign`.
+ * Classifies the data directory. It is `ours` if the agent created it, if it was empty when the agent claimed it for a
+ * bootstrap, or if its WAL has the spec's cluster ID. Any other non-empty directory is `foreign`.
  */
 export const dataDirSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('missing') }),
@@ -90,8 +90,9 @@ const certificateViewSchema = z.strictObject({
 });
 
 /**
- * Compares the files in /etc/etcd with the agent's copies. The agent rewrites `damaged` files automatically. `lost`
- * means that the agent's own key or certificate is missing or mismatched, and only a bootstrap can reissue it.
+ * The state of the files in /etc/etcd compared with the agent's copies. The agent rewrites `damaged` files
+ * automatically. `lost` means that the agent's own key or certificate is missing or mismatched, and only a bootstrap
+ * can reissue it.
  */
 const filesViewSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('intact') }),

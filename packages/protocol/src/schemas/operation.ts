@@ -20,8 +20,8 @@ export const previousClustersMax = 8;
 /** Maximum snapshot size, well above etcd's recommended database limit of 8 GiB. */
 const snapshotBytesMax = 64 * 1024 ** 3;
 /**
- * Maximum amount that a restore may add to the revision, which must stay within 63 bits. A restore normally sets the
- * revision to one billion above the highest known value.
+ * Maximum revision bump for a restore. The resulting revision must fit in 63 bits. A restore normally sets the revision
+ * to one billion above the highest known value.
  */
 export const bumpRevisionMax = 1_000_000_000_000_000;
 
@@ -57,7 +57,7 @@ export const operationSchema = z.discriminatedUnion('kind', [
 ]);
 export type ClusterOperation = z.infer<typeof operationSchema>;
 
-/** A node's current data directory and any data that an operation quarantined there. */
+/** A node's current data directory and any data that an operation quarantined on that node. */
 export const operationViewSchema = z.strictObject({
   dataDir: dataDirSchema,
   /** The data that the operation quarantined. The IDs are null if it has no readable WAL. */
@@ -74,8 +74,8 @@ export const operationViewSchema = z.strictObject({
     })
     .nullable(),
   /**
-   * The bootstrap ID of the cluster in which this node has an unfinished repair, or null. The node must not vote in
-   * that cluster using the data that the repair was replacing.
+   * If this node has an unfinished repair, the bootstrap ID of the cluster that the repair belongs to; otherwise null.
+   * The node must not use its pre-repair data to vote in that cluster.
    */
   repairOf: z.uuid().nullable(),
   /** Whether the data directory is still on the file system that last held the data. */

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { sha256Schema } from './ids.js';
 
 /**
- * Chunk size before base64 encoding. Small enough to fit easily in a frame and for a slow disk to sync within the call
+ * Chunk size before base64 encoding. A chunk fits easily in a frame, and even a slow disk can sync it within the call
  * timeout.
  */
 export const pieceBytesMax = 1024 * 1024;
@@ -13,7 +13,7 @@ const pieceBase64 = z
   .max(Math.ceil(pieceBytesMax / 3) * 4)
   .regex(/^[A-Za-z0-9+/]*={0,2}$/, 'is not base64');
 
-/** A chunk starting at `offset` in the file with this hash. */
+/** A file chunk that starts at `offset`. `sha256` identifies the file. */
 export const pieceSchema = z.strictObject({
   sha256: sha256Schema,
   offset: z.int().min(0),

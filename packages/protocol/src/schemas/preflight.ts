@@ -73,7 +73,7 @@ export const preflightFactsSchema = z.strictObject({
       name: z.string(),
       uid: z.int(),
       gid: z.int(),
-      /** A parent directory of the data, configuration or binary that this user cannot enter. */
+      /** A directory that this user cannot traverse, on the path to etcd's data, configuration or binary. */
       closed: z.string().optional(),
     }),
     z.strictObject({ kind: z.literal('missing'), name: z.string() }),

@@ -19,7 +19,7 @@ export type HostCheck = z.infer<typeof hostCheckSchema>;
 export const rehearsalResultSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('served') }),
   z.strictObject({ kind: z.literal('failed'), problems: z.array(z.string()) }),
-  /** The rehearsal was skipped because the host cannot run a temporary etcd with any settings. */
+  /** The rehearsal was skipped because the host cannot run a temporary etcd, regardless of the settings. */
   z.strictObject({ kind: z.literal('skipped'), why: z.string() }),
 ]);
 export type RehearsalResult = z.infer<typeof rehearsalResultSchema>;

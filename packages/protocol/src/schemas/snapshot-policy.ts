@@ -1,6 +1,6 @@
 /**
- * The schedule and retention policy for automatic snapshots, which is part of the member spec, and the pruning rule.
- * Durations are in milliseconds.
+ * Defines the schedule and retention policy for automatic snapshots, and selects the snapshots to prune. The policy is
+ * part of the member spec. Durations are in milliseconds.
  */
 import * as z from 'zod';
 import { pathSchema } from './path.js';

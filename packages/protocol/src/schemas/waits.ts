@@ -1,10 +1,10 @@
 /**
  * Identifiers for the reasons why automatic healing may be waiting. Each consists of a rule name (`startEtcd`), plus a
- * cause if the rule has several (`startEtcd/masked`). Every identifier needs advice in
- * coordinator/src/base/advice/waits.ts, which the compiler enforces.
+ * cause if the rule has several (`startEtcd/masked`). The compiler checks that every identifier has an entry in
+ * coordinator/src/base/advice/waits.ts.
  */
 
-/** The healing rules that can report that they are waiting, under the names shown by `coordinator events`. */
+/** The healing rules that can report that they are waiting. These are the names shown by `coordinator events`. */
 export const waitRules = [
   'fence',
   'operation',
@@ -67,7 +67,7 @@ export const waitCauses = [
   'coolDown',
   'otherDisk',
   'twoHosts',
-  // Causes that block an etcd start.
+  // Conditions that prevent etcd from starting.
   'masked',
   'noService',
   'stoppedByHand',
