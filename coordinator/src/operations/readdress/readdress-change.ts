@@ -1,6 +1,6 @@
 /**
- * Moves a cluster that has no quorum to new addresses. Its member list cannot be edited without a quorum, so it is rebuilt by
- * a restore whose snapshot is taken after all members have stopped.
+ * Moves a cluster that has no quorum to new addresses. The member list cannot be edited without a quorum, so this
+ * operation stops all members, takes a snapshot and restores the cluster from it.
  */
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
@@ -28,7 +28,7 @@ import { planReaddress } from './plan/plan-readdress.js';
 
 export interface ReaddressRequest {
   readonly reading: TopologyReading;
-  /** The command that repeats this request. */
+  /** The command line for retrying this operation. */
   readonly resume: string;
   readonly timeoutMs: number;
 }

@@ -10,7 +10,10 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
 
-/** Timeout for an agent's disk report, which reads two WAL segments and lists directories on a possibly slow disk. */
+/**
+ * Timeout for an agent's disk report. The agent has to read two WAL segments and list directories, and its disk may be
+ * slow.
+ */
 const reportMsMax = 30_000;
 /** Timeout for etcd requests. It is short because a healthy member responds immediately, except during an election. */
 const answerMsMax = 3_000;

@@ -1,6 +1,6 @@
 /**
- * Executes a confirmed recovery. Snapshots are saved and tested before any data is moved, and the plan is revalidated
- * before both saving and moving. The data is then replaced by a regular restore.
+ * Executes a confirmed recovery. It saves and tests snapshots first, then replaces the data using a regular restore.
+ * The plan is revalidated twice: before the snapshots are saved, and before any data is moved.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';

@@ -1,7 +1,7 @@
 /**
  * Copies each surviving member's data to this host before any data is moved. A stopped member is started first, so that
- * it applies its remaining log entries. This is safe because it cannot serve clients without a quorum. It cannot serve
- * a snapshot either, so its agent copies the database file.
+ * it applies its remaining log entries. Starting the member is safe because it cannot serve clients without a quorum.
+ * It cannot serve snapshot requests either, so its agent copies the database file instead.
  */
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
@@ -18,8 +18,8 @@ import { backendOf } from '../snapshots/snapshot-file.js';
 import type { Survivor } from './plan/survivors.js';
 
 /**
- * Timeout for etcd startup. Although a large database can take minutes to load, stop waiting sooner because the member
- * may have crashed.
+ * Timeout for etcd startup. A large database can take minutes to load, but the timeout is kept short in case the member
+ * has crashed.
  */
 const startMsMax = 30_000;
 const againMs = 250;
@@ -54,7 +54,10 @@ export async function startSurvivors(
   );
 }
 
-/** Waits until etcd responds or, without quorum, until it has applied its log and the database stops changing. */
+/**
+ * Waits until etcd responds. If there is no quorum, waits instead until etcd has applied its log and the database has
+ * stopped changing.
+ */
 async function settlesInTime(link: NodeLink): Promise<boolean> {
   let same = 0;
   let before = '';

@@ -1,6 +1,6 @@
 /**
- * Tests settings, addresses and binaries on the hosts before they are applied to any member. Requires the agents, but
- * not a running member.
+ * Tests settings, addresses and binaries on the hosts before applying them to any member. The agents must be running,
+ * but etcd can be down.
  */
 import { effectiveQuota, harmfulSettings, typicalValueBytes } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
@@ -27,14 +27,15 @@ export interface Rehearsal {
   readonly topology: Topology;
   /** The nodes that will start with the target topology. Defaults to all reachable nodes. */
   readonly nodes?: readonly string[];
-  /** SHA-256 of the etcd file to test, which must already be on the hosts. Defaults to the installed etcd. */
+  /** SHA-256 of the etcd file to test. The file must already be on the hosts. By default, the installed etcd is tested. */
   readonly program?: string | undefined;
   /** Whether the current databases will be replaced. If so, their size is not checked against the quota. */
   readonly replacesData?: boolean;
 }
 
 /**
- * Tests the target topology on the hosts and returns any warnings. Throws Failure if a member could not serve requests.
+ * Tests the target topology on the hosts and returns any warnings. Throws Failure if the topology would leave a member
+ * unable to serve requests.
  */
 export async function rehearse(
   { progress, stateDir }: Pick<CommandContext, 'progress' | 'stateDir'>,
@@ -42,7 +43,7 @@ export async function rehearse(
 ): Promise<string[]> {
   const missing = reached.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
   if (missing.length > 0) throw combineNodeFailures(missing);
-  // Attach the target addresses to the connections, which may have been opened using the current addresses.
+  // The connections may have been opened using the current addresses, so pair each one with its node's target address.
   const peers = nodeAddressesOf(topology).flatMap((nodeAddress) =>
     reached.links
       .filter((link) => link.nodeAddress.name === nodeAddress.name)
@@ -72,8 +73,8 @@ export async function rehearse(
 }
 
 /**
- * Validates the settings without contacting an agent. Problems that the running cluster already has are returned rather
- * than thrown, because earlier releases accepted such values and they must not block a repair.
+ * Validates the settings without contacting an agent. If the running cluster already uses a harmful value, the problem
+ * is returned instead of thrown. Earlier releases accepted such values, and rejecting them now could block a repair.
  */
 export async function refuseHarmfulSettings(
   stateDir: string,

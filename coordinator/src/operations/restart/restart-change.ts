@@ -49,7 +49,7 @@ export function restartChange(
         ? undefined
         : rehearse(context, { reached, topology: maintenance.cluster.topology, nodes: changed }),
     async execute({ nodes, repairs }, { maintenance, reached }, operation) {
-      // Update any agent that missed a change before restarting its etcd.
+      // Before restarting etcd, update any agent that missed a change.
       await operation.step('update the agents', () =>
         publishToAll(maintenance.cluster, maintenance.record, reached),
       );

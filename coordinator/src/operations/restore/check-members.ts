@@ -71,8 +71,8 @@ export async function checkMembers({
 }
 
 /**
- * Returns the record to verify a restored cluster against. It requires exactly the participating members, with the IDs
- * derived from the new cluster token.
+ * Returns the expected cluster record for verifying a restore. The record lists only the participating members, with
+ * IDs derived from the new cluster token.
  */
 function expected(record: ClusterRecord, nodes: readonly string[]): ClusterRecord {
   const { completedAt: _, ...first } = record;

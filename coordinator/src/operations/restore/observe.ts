@@ -31,7 +31,8 @@ const reportMsMax = 30_000;
 const hashMsMax = 60_000;
 
 /**
- * Collects the inputs for the restore planner. The snapshot and options are defaults that the caller should override.
+ * Collects the inputs for the restore planner. The snapshot and option fields of the result are set to defaults, which
+ * the caller should override.
  */
 export async function observeForRestore(
   cluster: Cluster,

@@ -42,8 +42,9 @@ export async function withQuarantineSnapshot<T>(
 }
 
 /**
- * Sends every node a snapshot from the member with the most up-to-date raft log. If that member fails, the next one is
- * tried as long as a quorum remains, because the newest log in any quorum contains all acknowledged writes.
+ * Takes a snapshot of the member with the most up-to-date raft log and sends it to every node. If that member fails,
+ * tries the next one, provided that the remaining members still make up a quorum. This is safe because the newest log
+ * in any quorum contains all acknowledged writes.
  */
 export async function distributeLatestSnapshot(
   state: StateDir,

@@ -16,8 +16,9 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 type Undigested = Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSha256'>;
 
 /**
- * Describes a new cluster at the same addresses. A fresh token gives it IDs that no earlier cluster had.
- * `operation.nodes` are the initial members; the other nodes join later. The operation ID becomes the bootstrap ID.
+ * Builds the record for a new cluster at the same addresses. A new cluster token ensures that its IDs differ from those
+ * of every earlier cluster. `operation.nodes` lists the initial members; the other nodes join later. The operation ID
+ * becomes the bootstrap ID.
  */
 export function buildRestoreRecord(
   before: ClusterRecord,

@@ -1,4 +1,4 @@
-/** Replaces the data of a cluster with a snapshot file. */
+/** Restores a cluster from a snapshot file, replacing its current data. */
 import { type AuthSettings, effectiveQuota, readStoredAuth } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -161,8 +161,8 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
 }
 
 /**
- * Reads the cluster record, and throws Failure if another operation is in progress. An unfinished address change is
- * allowed, because a restore is the way to recover if it has no usable data.
+ * Reads the cluster record. Throws Failure if another operation is in progress, unless it is an address change. If an
+ * address change cannot finish for lack of usable data, the operator needs a restore to recover.
  */
 export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);

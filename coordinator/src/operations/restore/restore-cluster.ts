@@ -1,6 +1,6 @@
 /**
  * Executes a validated and confirmed restore. Every participating node restores the same snapshot, forming a cluster
- * with new IDs. The snapshot must already be on all of those nodes, so that no member is stopped during the transfer.
+ * with new IDs. The caller must upload the snapshot to those nodes first, so that the transfer causes no downtime.
  */
 import type { ClusterOperation } from '@etcd-agent/protocol';
 import { recordAuthBeforeRestore } from '../../cluster/core/auth-drift.js';
@@ -37,7 +37,10 @@ export async function restoreCluster(
   return runOperation(context, record);
 }
 
-/** Undoes the restore identified by `operation.of`, even an unfinished one, by putting back the data it moved aside. */
+/**
+ * Undoes the restore identified by `operation.of` by moving the quarantined data back. This also works for an
+ * unfinished restore.
+ */
 export async function undoRestore(
   context: OperationContext,
   before: ClusterRecord,

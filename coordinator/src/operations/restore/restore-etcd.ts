@@ -38,7 +38,8 @@ export async function observeRestoreEtcd(
   // If the archive is missing, as it is after `state import`, use the installed etcd rather than block the restore.
   if (!(await state.names('etcd')).includes(install.sha256)) return choose();
   const levels = await agentLevels(reached);
-  // Keep the installed etcd if any agent is at level 1, which is too old to upgrade or downgrade etcd from a file.
+  // Keep the installed etcd if any agent is at feature level 1. Those agents are too old to upgrade or downgrade etcd
+  // from a file.
   if ([...levels.values()].includes(1)) return choose();
   const version = await progress.phase('Upload etcd to the hosts', (report) =>
     stageEtcdOnNodes(state, links, install.sha256, report),

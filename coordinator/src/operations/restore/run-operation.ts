@@ -57,7 +57,10 @@ export interface OperationResult {
   readonly missed: readonly FailedAgent[];
 }
 
-/** Writes the record that starts an operation and keeps a copy of the previous record. Does not notify the agents. */
+/**
+ * Starts an operation by writing the new cluster record. Keeps a copy of the previous record. Does not notify the
+ * agents.
+ */
 export async function beginRecord(
   { state, topology, nodeAddresses }: Cluster,
   before: ClusterRecord,
@@ -79,7 +82,8 @@ export async function beginRecord(
 }
 
 /**
- * Runs the operation that the record marks as in progress. On error, throws a Failure with the command to resume it.
+ * Runs the operation that the record marks as in progress. On error, throws a Failure that tells the operator how to
+ * resume.
  */
 export async function runOperation(
   context: OperationContext,
@@ -203,7 +207,10 @@ export function canUndoOperation(
   return kind === 'restore' && command !== recoverCommand && undoes === undefined;
 }
 
-/** Whether an undo is in progress, either by moving the previous data back or by restoring a snapshot of it. */
+/**
+ * Whether an undo is in progress. This covers both methods: moving the previous data back, and restoring from a
+ * snapshot of that data.
+ */
 export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' | 'undoes'>): boolean {
   return underWay?.kind === 'undo' || (underWay !== undefined && undoes !== undefined);
 }

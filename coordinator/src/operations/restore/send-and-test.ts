@@ -1,4 +1,7 @@
-/** Sends a snapshot to every participating node, which verifies it and runs a test restore with a temporary etcd. */
+/**
+ * Sends a snapshot to every participating node. Each node verifies the snapshot and runs a test restore with a
+ * temporary etcd instance.
+ */
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -15,14 +18,17 @@ import type { RestorableFile } from './restorable-file.js';
 const percentStep = 10;
 
 /**
- * Uploads and test-restores the snapshot on each node, and returns a summary of its contents. Throws Failure if any
- * test fails or the results differ.
+ * Uploads the snapshot to each node and runs a test restore there. Returns a summary of the snapshot's contents. Throws
+ * Failure if any test fails or the results differ between nodes.
  */
 export async function sendAndTest(
   { path, sha256, bytes }: Pick<RestorableFile, 'path' | 'sha256' | 'bytes'>,
   links: readonly NodeLink[],
   report: PhaseReport,
-  /** SHA-256 of the etcd file to test with, which must already be on the hosts. Defaults to the installed etcd. */
+  /**
+   * SHA-256 of the etcd file to test with. The file must already be on the hosts. By default, the installed etcd is
+   * used.
+   */
   program?: string,
 ): Promise<SnapshotContent> {
   const file = await openLocalFile(path, { sha256, bytes });

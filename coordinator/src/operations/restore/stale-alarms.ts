@@ -7,11 +7,14 @@ import { observeUntil, systemClock } from '@etcd-agent/platform';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 
 const tryMsMax = 2_000;
-/** How long to wait for the new members to elect a leader. A timeout is left for the later health check to report. */
+/**
+ * How long to wait for the new members to elect a leader. A timeout is not an error here, because the health check that
+ * follows reports the problem.
+ */
 const waitMsMax = 30_000;
 const againMs = 250;
 
-/** Disarms the stale alarms through the first endpoint that responds, and returns them. */
+/** Disarms stale alarms using the first endpoint that responds. Returns the disarmed alarms. */
 export async function disarmStaleAlarms(
   endpoints: readonly string[],
   credentials: AdminCredentials,

@@ -1,6 +1,7 @@
 /**
- * Undoes a restore by restoring a snapshot of the previous data, with its revision raised above any that clients have
- * seen. The cluster is unchanged until the members are stopped. From then on, this is a regular restore.
+ * Undoes a restore by restoring a snapshot of the previous data. The revision is bumped past the highest one that
+ * clients have seen. The cluster is not modified until the members are stopped. The remaining steps are the same as in
+ * a regular restore.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
 import type { KnownAuth } from '../../cluster/core/plan/authentication.js';

@@ -14,8 +14,8 @@ const comparisonsMax = 5;
 const againMs = 1_000;
 
 /**
- * The largest database that is hashed after a routine restart. Hashing takes 1 to 2 s per gigabyte, so this size delays
- * writes by about 0.1 s.
+ * The maximum database size for the hash check after a routine restart. Hashing takes 1 to 2 s per gigabyte, so at this
+ * size it delays writes by about 0.1 s.
  */
 export const quickHashBytesMax = 64 * 1024 ** 2;
 

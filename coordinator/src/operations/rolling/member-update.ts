@@ -1,7 +1,7 @@
 /**
- * Applies a member's new settings and address when the rollout reaches it. Until then its spec is unchanged, so after a
- * crash it restarts with its last working configuration. Progress is stored before any agent is updated, so other
- * commands preserve it and a rerun resumes from it.
+ * Applies new settings and addresses to each member when its turn in the rollout comes. Until then, the member's spec
+ * is unchanged, so a member that crashes restarts with its last working configuration. Progress is saved before any
+ * agent is updated. This lets a rerun resume the rollout and prevents other commands from reverting it.
  */
 import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
 import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';

@@ -1,6 +1,6 @@
 /**
- * Runs a disruptive operation on one member at a time. Before each member, checks that the cluster can tolerate its
- * absence. The leader goes last, after a leadership transfer.
+ * Runs a disruptive operation on one member at a time. Before disrupting a member, checks that the cluster can tolerate
+ * losing it. The leader goes last, after a leadership transfer.
  */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -29,7 +29,7 @@ export interface RollingChange {
   readonly changeMember: (member: MemberState, state: ClusterState) => Promise<unknown>;
   /** Additional blocking conditions, checked before each member. */
   readonly moreBlockers: (state: ClusterState) => readonly string[];
-  /** Returns the command that resumes with the remaining nodes. */
+  /** Returns the command line that resumes the operation on the remaining nodes. */
   readonly resume: (remaining: readonly string[]) => string;
 }
 
@@ -85,7 +85,10 @@ function interruptedBefore(
   });
 }
 
-/** Returns the cluster state once it is safe to stop a member. Unless `mayWait` is set, fails instead of waiting. */
+/**
+ * Returns the cluster state once it is safe to stop a member. If it is not safe yet and `mayWait` is false, fails
+ * immediately.
+ */
 async function waitUntilUnblocked(
   parts: RollingChange,
   remaining: readonly string[],

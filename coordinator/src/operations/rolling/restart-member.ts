@@ -1,6 +1,6 @@
 /**
- * Asks an agent to restart etcd with the host's current spec, CAs and binary, and waits until etcd is serving with
- * them.
+ * Asks an agent to restart etcd with the host's current spec, CAs and binary. Then waits until etcd is serving requests
+ * with that configuration.
  */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
@@ -26,7 +26,10 @@ const againMs = 50;
 const crashingMsMax = 10_000;
 /** How long to wait for the cluster lock. This is three times the lock's lease duration. */
 const lockedMsMax = 30_000;
-/** How long to retry a failed quorum check, because the agent may not have reconnected to a restarted member yet. */
+/**
+ * How long to keep retrying a failed quorum check. The check can fail briefly until the agent reconnects to a restarted
+ * member.
+ */
 const unseenMsMax = 8_000;
 const lockedAgainMs = 250;
 
@@ -38,7 +41,7 @@ export interface RestartMember {
   readonly clock: Clock;
   /** Whether the operator has accepted that this restart will cause an outage. */
   readonly stopsService: boolean;
-  /** The etcd binary to switch to, which must already be on the host: the SHA-256 of its file, or `package`. */
+  /** The etcd binary to switch to, identified by its file's SHA-256 or by `package`. It must already be on the host. */
   readonly program?: string | undefined;
   /** Whether the member is already down, in which case the restart does not require a quorum. */
   readonly repair?: boolean;
@@ -75,7 +78,8 @@ export async function requestMemberRestart(
       });
       return { ...answer, against: answer.guards.filter(({ ok }) => !ok) };
     },
-    // Retry while the cluster lock is held, because a crashed agent keeps it until its lease expires.
+    // Retry while the cluster lock is held. If the agent holding the lock has crashed, the lock is not released until
+    // the lease expires.
     (answer) =>
       answer.restarted ||
       !answer.against.every(

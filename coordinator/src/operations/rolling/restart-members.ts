@@ -1,7 +1,7 @@
 /**
- * Restarts members one at a time, ending with the leader. Members that are already down are restarted together first,
- * because all of them may be needed for a quorum. The canary, if any, is next, and the cluster must then stay healthy
- * for the soak period before the rest are restarted.
+ * Restarts members one at a time, ending with the leader. Members that are already down go first. They are restarted
+ * together, because all of them may be needed for a quorum. The canary, if any, goes next. The cluster must then stay
+ * healthy for the soak period before the remaining members are restarted.
  */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
@@ -151,7 +151,7 @@ class Rollout {
       await this.updateRevocations(members.map(({ node }) => node));
       isRequested = true;
       const [after] = await Promise.all(members.map((member) => this.restartOne(member)));
-      // Update the peer URLs again, in case there was no quorum to do so before the restart.
+      // Retry the peer URL update, in case the cluster had no quorum before the restart.
       await this.updateEntries(members, after!);
       if (topology !== undefined)
         await completeMemberUpdate(
@@ -165,8 +165,8 @@ class Rollout {
       // member that was already down has no working configuration to restore.
       const isRejected = !isRequested || error instanceof RestartRejected;
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
-      // Do not roll back if the agent is unreachable. It may have the new spec, and its member would then start at an
-      // address missing from the state directory.
+      // Do not roll back if the agent is unreachable. It may already have the new spec. After a rollback, its member
+      // would start at an address that is no longer recorded in the state directory.
       if (!(await agentLevels(reached)).has(members[0]!.node)) throw error;
       await rollBackMemberUpdate(before, reached);
       await this.reload();
@@ -197,7 +197,8 @@ class Rollout {
     };
     if (hosts === true) return rebootHost(cluster, order);
     if ((await agentLevel(link)) >= 3) return restartMember({ ...order, repair: !member.healthy });
-    // Older agents cannot roll back, so do that here. They also start a stopped member without being asked.
+    // Older agents cannot roll back, so the coordinator does it for them. They also start a stopped member
+    // automatically, so that member needs no restart request.
     if (program === undefined) return member.healthy ? restartMember(order) : waitUntilServing(order);
     return restartMember(order).catch((error: unknown) =>
       revertProgram(error, { ...order, program: program.former.get(member.node) }),

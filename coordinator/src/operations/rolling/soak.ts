@@ -7,7 +7,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { blockers } from './plan/next-member.js';
 
 const everyMs = 2_000;
-/** How long a problem must persist before the canary is considered failed. This tolerates briefly slow members. */
+/** How long a problem must persist before the canary is considered to have failed. This allows for brief slowdowns. */
 const troubleMsMax = 10_000;
 
 /**

@@ -12,7 +12,8 @@ export interface Change<Observed, Plan, Result> {
   /** The command without its arguments, such as `member remove`. */
   readonly action: string;
   /**
-   * Marks an emergency change. It runs without locking the state directory, even if the audit log cannot be written.
+   * Marks an emergency change. Such a change does not lock the state directory, and it proceeds even if the audit log
+   * cannot be written.
    */
   readonly urgent?: boolean;
   observe(scope: Scope): Promise<Observed>;

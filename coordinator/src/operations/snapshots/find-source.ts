@@ -9,8 +9,8 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 import { pickSource, type Source } from './plan/pick-source.js';
 
 /**
- * Returns the member on node `from` if given, otherwise the result of `pickSource`. Throws Failure if no member is
- * available.
+ * Returns the member to take the snapshot from. Uses the node named by `from`, or calls `pickSource` if `from` is
+ * undefined. Throws Failure if no member is available.
  */
 export async function findSource(cluster: Cluster, from: string | undefined): Promise<Source> {
   const credentials = await readAdminCredentials(cluster.state);
@@ -30,7 +30,8 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
 }
 
 /**
- * Uses the member that the operator chose as the snapshot source, even if it is isolated. `role` indicates that case.
+ * Builds the snapshot source for a member chosen by the operator. An isolated member is accepted, but its `role` is set
+ * to `out of touch`.
  */
 function named({ name, endpoint, health, status }: EndpointView): Source {
   if (status === undefined)

@@ -1,6 +1,6 @@
 /**
- * Deletes superseded snapshots that this coordinator saved or sent to agents. Agents prune their scheduled snapshots
- * themselves.
+ * Deletes superseded snapshots that this coordinator saved locally or uploaded to agents. Each agent prunes its own
+ * scheduled snapshots.
  */
 import { unlink } from 'node:fs/promises';
 import { type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';
@@ -33,7 +33,7 @@ export type PrunedSnapshot =
 interface Observed
   extends Answers<{ readonly link: NodeLink; readonly snapshots: readonly StoredSnapshot[] }> {
   readonly state: StateDir;
-  /** The snapshots saved by this coordinator whose files still exist. */
+  /** The snapshots that this coordinator saved and that still exist on disk. */
   readonly saved: readonly SavedSnapshotEntry[];
   readonly nowMs: number;
 }

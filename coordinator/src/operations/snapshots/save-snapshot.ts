@@ -19,7 +19,7 @@ export interface SaveSnapshotRequest {
   readonly node: string;
   readonly credentials: AdminCredentials;
   readonly directory: string;
-  /** Names the file once its revision is known. */
+  /** Returns the file name for a snapshot at the given revision. */
   readonly nameOf: (revision: string) => string;
   readonly onProgress: (received: number, total: number) => void;
   readonly signal?: AbortSignal | undefined;

@@ -90,8 +90,8 @@ export function isFromCluster({ members }: Backend, nodeAddresses: readonly Node
 }
 
 /**
- * Throws Failure if a newer minor version wrote the snapshot. An older etcd might start with such data without fully
- * understanding it.
+ * Throws Failure if the snapshot was written by a newer etcd minor version. An older etcd might start successfully but
+ * misinterpret the data.
  */
 export function refuseNewerSnapshot(
   { path, backend }: Pick<SnapshotFile, 'path' | 'backend'>,

@@ -47,7 +47,7 @@ export async function testRestoreFromFile(
   nodeAddresses.sort((a, b) => Number(b.name === rather) - Number(a.name === rather));
   return withAgents(cluster, nodeAddresses, async ({ links, failures }) => {
     const refused: Failure[] = failures.map(({ failure }) => failure);
-    // During an upgrade, only some hosts may have an etcd that is new enough for the snapshot.
+    // During an upgrade, the etcd version on some hosts may be too old for the snapshot.
     const etcds = await installedEtcds({ links });
     const newest = newestOf([...etcds.values()]);
     if (newest !== undefined) refuseNewerSnapshot(file, newest);
@@ -58,8 +58,8 @@ export async function testRestoreFromFile(
         return { ...file, on: link.nodeAddress.name, content: await tryOn(link, file, progress) };
       } catch (error) {
         const failure = nodeFailure(link.nodeAddress, error);
-        // A bad file fails on every host. Try the next host only for local problems (disk full, etcd missing, agent
-        // busy).
+        // A bad file would fail on every host. Try the next host only if the problem is specific to this one (disk
+        // full, etcd missing, agent busy).
         if (error instanceof Fault && error.kind === 'refused') throw failure;
         refused.push(failure);
       }

@@ -1,4 +1,4 @@
-/** Tests the restore of a local snapshot file, or of a snapshot that an agent stores. */
+/** Runs a test restore from a local snapshot file or a snapshot stored on an agent. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Progress } from '../../base/progress.js';

@@ -152,7 +152,7 @@ async function store({ state }: Cluster, update: Update, record: ClusterRecord):
     await deleteJoinToken(state, node.name);
     await saveNodeRecord(state, node);
   }
-  // Delete outdated agent certificates, because publishing them would make the other agents trust them again.
+  // Delete outdated agent certificates. Otherwise they would be published, and the other agents would trust them again.
   for (const name of update.unidentified) await state.remove('nodes', `${name}.json`);
   await state.write(update.text, 'cluster.yaml');
   await saveClusterRecord(state, record, update.stored?.bootstrapId === record.bootstrapId ? 'next' : 'new');

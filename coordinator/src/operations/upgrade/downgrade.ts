@@ -1,6 +1,6 @@
 /**
- * Controls etcd's downgrade mode, in which 3.6 and later store their data in a format that the previous minor version
- * can read.
+ * Controls downgrade mode, which is available in etcd 3.6 and later. In this mode, members store their data in a format
+ * that the previous minor version can read.
  */
 import {
   cancelDowngrade,
@@ -75,7 +75,8 @@ async function convert({ observe, credentials }: Maintenance, minor: string): Pr
     await withClient(endpoint, credentials, async (member) => {
       const { target } = await member.state();
       if (target === minor) return;
-      // Cancel any previous downgrade first, because the mode stays enabled for a few seconds after one completes.
+      // Cancel any previous downgrade first. Downgrade mode stays enabled for a few seconds after a downgrade
+      // completes.
       if (target !== undefined) await member.cancel();
       await member.enable(minor);
     });

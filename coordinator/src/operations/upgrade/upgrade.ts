@@ -1,6 +1,6 @@
 /**
- * Upgrades the members to the etcd file specified in the topology, or to the version installed by the hosts' package
- * manager.
+ * Upgrades etcd on all members. The new version comes from either the file specified in the topology or the package
+ * installed on the hosts.
  */
 import { minorOf } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';

@@ -104,7 +104,7 @@ export async function runningCommand(state: StateDir): Promise<string | undefine
  */
 export async function interruptedChange(state: StateDir): Promise<AuditRecord | undefined> {
   const text = (await state.text('audit.jsonl')) ?? '';
-  // Only the relevant lines are parsed, because scheduled commands make the log long.
+  // Parse only the relevant lines, because the log can grow large when commands run on a schedule.
   const at = text.lastIndexOf('"resume":');
   if (at < 0) return undefined;
   const lines = text.slice(text.lastIndexOf('\n', at) + 1).split('\n');

@@ -1,6 +1,6 @@
 /**
- * The append-only audit log records each action, its user and its outcome as one JSON line, synced to disk. This file
- * handles single-step actions. Multi-step commands write to the same log through operation.ts.
+ * Writes single-step actions to the append-only audit log. Each entry is one line of JSON that records the action, who
+ * ran it and the outcome. Entries are synced to disk. Multi-step commands write to the same log through operation.ts.
  */
 import { userInfo } from 'node:os';
 import { Failure } from '../../base/failure.js';

@@ -1,7 +1,7 @@
 /**
- * Tracks the CA that an aborted rotation leaves behind. etcd still accepts that CA through its cross-certificate, and
- * applications that got new certificates during the rotation depend on this. The cross-certificate is therefore revoked
- * only once those certificates have been revoked or have expired.
+ * Tracks the CA left behind by an aborted rotation. etcd still trusts that CA through its cross-certificate, so
+ * application certificates issued during the rotation keep working. The cross-certificate is revoked only after all of
+ * those certificates have been revoked or have expired.
  */
 import { readCertificate, serialsOf, splitCertificates } from '@etcd-agent/pki';
 import type { StateDir } from '../state/state-dir.js';

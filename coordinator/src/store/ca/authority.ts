@@ -42,7 +42,7 @@ export async function createAuthorities(
   await state.makeDirectory('admin');
   const { leaf } = settings;
   const creatingEtcd = initialAuthority(state, 'etcd', settings, now);
-  // User-provided CAs all update the same record, so they must be imported sequentially.
+  // Import user-provided CAs sequentially, because each import updates the same record.
   if (settings.own?.etcd !== undefined) await creatingEtcd;
   const [etcd, peer, agent, adminKey, coordinatorKey] = await Promise.all([
     creatingEtcd,
@@ -159,8 +159,8 @@ export function operatorRequest(key: string, { leaf }: PkiSettings): Promise<str
   return createRequest({ key, subject: operatorSubject(leaf) });
 }
 
-// Derives the public key from a private key. The pki package can only do this through a CSR, so a temporary one is
-// created.
+// Derives the public key from a private key. This creates a temporary CSR, because the pki package has no direct way to
+// extract the public key.
 export async function publicKeyOf(key: string): Promise<string> {
   return (await readRequest(await createRequest({ key, subject: { CN: 'self', names: [] } }))).publicKey;
 }

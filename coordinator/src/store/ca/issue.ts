@@ -88,8 +88,8 @@ export function operatorSubject({ names }: Pick<PkiSettings['leaf'], 'names'>): 
 export interface ClientIssueRequest {
   readonly name: string;
   /**
-   * Whether to include a common name, which etcd uses as the user name. With authentication enabled, etcd's JSON
-   * gateway rejects certificates that have one.
+   * Whether to include a common name (CN). etcd uses the CN as the user name. With authentication enabled, etcd's JSON
+   * gateway rejects certificates that have a CN.
    */
   readonly hasCN: boolean;
   readonly request: string;

@@ -1,4 +1,4 @@
-/** Tracks application certificates, to determine which depend on a previous CA and which can be revoked. */
+/** Tracks application certificates in order to determine which ones depend on a previous CA and which can be revoked. */
 import { pathToRoot, readCertificate, verifyChain } from '@etcd-agent/pki';
 import { type IssuedRecord, issuedRecordSchema } from '../state/records.js';
 import type { StateDir } from '../state/state-dir.js';
@@ -64,8 +64,8 @@ export async function readClients(state: StateDir, now: Date) {
 }
 
 /**
- * Returns the certificates to monitor. Replaced certificates are included while etcd accepts them, because they may
- * still be deployed.
+ * Returns the certificates to monitor. A replaced certificate may still be deployed, so it is included for as long as
+ * etcd accepts it.
  */
 export async function clientRows(state: StateDir, now: Date): Promise<CertificateRow[]> {
   return (await readClients(state, now)).flatMap(

@@ -1,7 +1,7 @@
 /**
- * Finds addresses that are no longer in the topology but must stay in a node's certificate because the host still has
- * them. After an address change, the node may still connect from its previous address, which peers check against the
- * certificate. This module has no side effects.
+ * Finds addresses that were removed from the topology but are still assigned to the host. They must stay in the node's
+ * certificate, because the node may still connect from them and peers check the source address against the certificate.
+ * This module has no side effects.
  */
 import type { Certificate } from '@etcd-agent/pki';
 import type { NodeAddress } from '../topology/node-addresses.js';

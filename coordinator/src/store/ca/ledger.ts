@@ -1,6 +1,7 @@
 /**
  * Tracks node and operator certificates and all revoked serial numbers. Revocations are append-only, so a rollback must
- * never restore this file. Each function reads and rewrites the file, so call them sequentially under the state lock.
+ * never revert the ledger file. These functions read and rewrite the whole file, so call them sequentially while
+ * holding the state lock.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { readCertificate, serialsOf } from '@etcd-agent/pki';
@@ -57,8 +58,8 @@ export async function recordCertificates(
 }
 
 /**
- * Adds revoked serial numbers to the ledger and returns the complete lists. Also marks them in the application
- * certificate list, which older releases read instead of the ledger.
+ * Adds revoked serial numbers to the ledger and returns the complete revocation lists. Also records the revocations in
+ * the application certificate list, because older releases read that list instead of the ledger.
  */
 export async function addRevocations(
   state: StateDir,
@@ -96,7 +97,7 @@ export async function revokePreviousOperatorKeys(state: StateDir): Promise<Ledge
 }
 
 /**
- * Revokes the matching certificates on both the client and peer revocation lists, because the two CAs may share a root.
+ * Adds the matching certificates to both the client and peer revocation lists, because the two CAs may share a root.
  * Returns the entries that could not be revoked because another certificate uses the same serial number.
  */
 export async function revokeRecorded(

@@ -42,14 +42,18 @@ export async function isOwnCa(state: StateDir, certificate: string): Promise<boo
   return (await ownKeys(state)).includes(keyId(certificate));
 }
 
-/** Whether both chains share a root, so that clients trusting one also accept full chains issued by the other. */
+/**
+ * Whether two CAs chain to the same root. If so, clients that trust that root accept certificates from either CA when
+ * the full chain is presented.
+ */
 export function haveSameRoot(one: string, other: string): boolean {
   return keyId(pathToRoot(one).at(-1)!) === keyId(pathToRoot(other).at(-1)!);
 }
 
 /**
- * Applies topology changes to the certificate, key or signer of a user-provided CA, as long as it keeps the root that
- * members already trust. Certificate changes are deferred during a CA rotation. Returns the CAs that changed.
+ * Updates the certificate, key and signer of each user-provided CA to match the topology. A CA is updated only if it
+ * still chains to the root that the members trust. Certificate changes are deferred during a CA rotation. Returns the
+ * CAs that changed.
  */
 export async function syncOwnCas(state: StateDraft, all: OwnCas = {}): Promise<AuthorityName[]> {
   const changed: AuthorityName[] = [];

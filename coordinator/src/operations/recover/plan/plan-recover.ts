@@ -20,7 +20,7 @@ export interface Candidate {
   readonly losses: Losses;
 }
 
-/** Summary of the data found on each node, which is shown to the operator as a table. */
+/** Summary of the data found on each node. Shown to the operator as a table. */
 export interface ObservedDisks {
   readonly candidates: readonly Candidate[];
   /** Reachable nodes that have no usable data, with the reason. */
@@ -56,7 +56,8 @@ export type RecoverPlan =
       readonly takePart: readonly string[];
       readonly givenUp: readonly string[];
       /**
-       * Whether the abandoned nodes are numerous enough to form their own quorum if they can still reach each other.
+       * Whether there are enough abandoned nodes to form a separate quorum, assuming that they can still reach each
+       * other.
        */
       readonly mayGoOn: boolean;
     } & ObservedDisks);
@@ -174,7 +175,7 @@ function isUnconfigured({ spec }: DiskReport): boolean {
 function movedAside({ nodes, cluster }: RecoveryInputs): QuarantinedData[] {
   const newest = nodes.flatMap((each) => {
     if (each.kind !== 'reported') return [];
-    // Reports list quarantined data oldest first.
+    // The disk report lists quarantined data from oldest to newest.
     const last = each.report.quarantines.findLast(
       ({ clusterId, at }) => clusterId === cluster.clusterId && at !== null,
     );
@@ -191,7 +192,7 @@ function startable({ node, report }: Survivor): Startable {
   if (service.kind === 'masked') commands.push(refusals.etcdMasked({ node }).next);
   else if (service.kind === 'inactive' && service.detail === 'success')
     commands.push(refusals.etcdStopped({ node }).next);
-  // The agent normally starts etcd automatically, so suggest the command that shows what is blocking it.
+  // The agent normally starts etcd automatically, so suggest a command that shows why etcd has not started.
   else if (!paused) commands.push(refusals.memberUnhealthy({ node }).next);
   return { node, runs: false, commands };
 }

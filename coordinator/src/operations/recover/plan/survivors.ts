@@ -1,8 +1,8 @@
 /**
  * Finds the nodes that still have cluster data and ranks them by how up to date they are.
  *
- * The commit index decides, because only committed entries are saved and restored. Committed logs are prefixes of one
- * another, so the survivor with the highest commit index has every entry that the others could contribute.
+ * Survivors are ranked by commit index, because only committed entries are saved and restored. Committed logs never
+ * diverge, so the survivor with the highest commit index has every entry that the others could contribute.
  */
 import { comparePositions, isBehind, type WalPosition } from '@etcd-agent/etcd';
 import type { DiskReport, ReportedMember } from '@etcd-agent/protocol';
@@ -12,8 +12,9 @@ export interface Survivor {
   readonly node: string;
   readonly memberId: string;
   /**
-   * The state of etcd on this node. Unless it is `runs` (responding), the other fields are read from disk. `silent`
-   * means that etcd has applied its committed entries but is not serving, as happens when it starts without quorum.
+   * The state of etcd on this node. `runs` means that etcd is responding. In any other state, the remaining fields are
+   * read from disk. `silent` means that etcd has applied its committed entries but is not serving requests, which
+   * happens when it starts without quorum.
    */
   readonly etcd: 'runs' | 'silent' | 'stopped';
   /** The store revision. If etcd does not respond, this is read from the database and may lag behind the log. */
@@ -26,7 +27,10 @@ export interface Survivor {
   /** The log's modification time, or undefined if it could not be read. */
   readonly changedAt: string | undefined;
   readonly members: readonly ReportedMember[];
-  /** Set if an agent has seen this member at a later log position, which means that its disk was rolled back. */
+  /**
+   * Set if an agent previously saw this member at a higher log index, which means that the member's disk was rolled
+   * back.
+   */
   readonly behind: { readonly by: string; readonly index: string } | undefined;
   readonly report: DiskReport;
 }
@@ -110,9 +114,9 @@ function survivorIn(
 }
 
 /**
- * Treats all members listed in the database as voters, because its learner flags are unreliable and real learners are
- * short-lived. This is the safe choice: wrongly assuming a majority only wastes a start attempt, while overlooking one
- * loses data.
+ * Treats all members listed in the database as voters, because the stored learner flags are unreliable and learners are
+ * short-lived. This is the safe choice. Wrongly assuming that a majority survived only wastes a start attempt, but
+ * overlooking a surviving majority loses data.
  */
 function membersIn({
   members,
@@ -144,7 +148,7 @@ function furtherFirst(a: Survivor, b: Survivor): number {
   return readiness.indexOf(a.etcd) - readiness.indexOf(b.etcd) || (a.node < b.node ? -1 : 1);
 }
 
-/** etcd states, ordered from easiest to hardest to take a snapshot in. */
+/** etcd states, ordered by how easily a snapshot can be taken (easiest first). */
 const readiness: readonly Survivor['etcd'][] = ['runs', 'silent', 'stopped'];
 
 /** Explains to the operator why `first` is recommended over `second`. */

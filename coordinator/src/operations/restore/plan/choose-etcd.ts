@@ -10,7 +10,7 @@ export interface EtcdBinary {
 }
 
 export interface RestoreEtcd {
-  /** The oldest version in the restored cluster. */
+  /** The oldest etcd version that any member will run after the restore. */
   readonly version: EtcdVersion;
   /** The etcd version change to make during the restore. Omitted if the nodes keep their installed version. */
   readonly change?: { readonly program: string; readonly from: EtcdPrograms; readonly to: EtcdPrograms };

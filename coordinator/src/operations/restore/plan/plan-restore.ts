@@ -46,7 +46,10 @@ export interface RestoreFacts {
   };
   /** Accept a raw database copy, which has no checksum to verify. */
   readonly allowNoChecksum: boolean;
-  /** How much to raise the revision by. The default takes it above the highest revision that any member has reached. */
+  /**
+   * The amount to add to the revision. By default, the revision is bumped past the highest one that any member has
+   * reached.
+   */
   readonly bumpRevision: number | undefined;
   readonly revisions: Revisions;
   /** Whether the cluster's etcd version can raise the revision during a restore. */
@@ -70,7 +73,10 @@ export function combineRefusals(refusals: readonly Refusal[]) {
   };
 }
 
-/** Plans the restore, or throws a Failure with `what` as its headline and a list of all failed preconditions. */
+/**
+ * Plans the restore. If any preconditions are not met, throws a Failure that lists them all, with `what` as the
+ * headline.
+ */
 export function requireRestorable(facts: RestoreFacts, what: string): RestorePlan {
   const plan = planRestore(facts);
   if (plan.kind === 'restore') return plan;
@@ -100,8 +106,8 @@ export function planRestore(
   const wanted = facts.nodes.filter(({ name }) => !left.includes(name));
   const refusals = [...wanted.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(wanted, facts)];
   const overQuota = quotaProblems(facts);
-  // Refuse an over-quota snapshot only if all members are up. Raising the quota requires every member, so a damaged
-  // cluster must be restored first.
+  // Reject a snapshot that exceeds the quota only if all members are up. The quota cannot be raised while a member is
+  // down, so a damaged cluster has to be restored first.
   if (
     wanted.every((node) => node.kind === 'linked' && node.revision !== undefined) &&
     facts.without.length === 0

@@ -46,7 +46,7 @@ export interface UndoFacts {
    * data.
    */
   readonly switchesTo?: string | undefined;
-  /** Whether any peer URL has changed, which makes the member list in the pre-restore data unusable. */
+  /** Whether any peer URL has changed. If so, the member list in the pre-restore data is unusable. */
   readonly moved?: boolean;
 }
 
@@ -58,9 +58,9 @@ export type UndoPlan =
       readonly nodes: readonly string[];
       readonly dataNodes: readonly string[];
       /**
-       * The node whose pre-restore data is restored on all nodes, with a raised revision. If undefined, each node
-       * simply moves its own data back. That happens if clients never used the restored cluster or etcd cannot raise
-       * the revision.
+       * The node that supplies the pre-restore data. Its data is restored on all nodes with a revision bump. Undefined
+       * if clients never used the restored cluster or etcd cannot bump the revision. In that case, each node simply
+       * moves its own data back.
        */
       readonly source: string | undefined;
       /** Whether the undo reuses revisions that clients have already seen. If so, watchers must be stopped first. */

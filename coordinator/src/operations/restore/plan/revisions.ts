@@ -20,7 +20,8 @@ export interface Revisions {
   /** Whether the last restore reused revision numbers that clients had already seen. */
   readonly repeated?: boolean;
   /**
-   * Whether the cluster was restored before bumps were tracked. Each such restore added one billion or zero revisions.
+   * Whether the cluster was restored before bumps were tracked. Each of those restores either bumped the revision by
+   * one billion or left it unchanged.
    */
   readonly unnoted?: boolean;
 }
@@ -41,7 +42,8 @@ export function revisionsNow(
   formerClusters: number,
 ): Revisions {
   let highest = BigInt(remembered?.highest ?? '0');
-  // Include the revision at which the last restore started. Clients have seen it even if no member can report it now.
+  // Include the cluster's initial revision after the last restore. Clients have seen it even if no member can report it
+  // now.
   const began = remembered?.raises.slice(-1).map(({ to }) => to) ?? [];
   for (const revision of [...seen, ...began].map(BigInt)) if (revision > highest) highest = revision;
   if (remembered !== undefined) return { highest: String(highest), raises: remembered.raises };
@@ -70,7 +72,10 @@ export function changesSince(now: string, file: string, { raises, unnoted }: Rev
   return changes + (at > wanted ? at - wanted : 0n);
 }
 
-/** Returns the history to record after restoring a snapshot at revision `from`, raised by `bump`. */
+/**
+ * Returns the revision history to record after a restore. `from` is the snapshot's revision, and `bump` is the amount
+ * added to it.
+ */
 export function revisionsAfter({ highest, raises }: Revisions, from: string, bump: number): Revisions {
   const began = BigInt(from) + BigInt(bump);
   const repeated = began <= BigInt(highest);

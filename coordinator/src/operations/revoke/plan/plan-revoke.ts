@@ -1,5 +1,5 @@
 /**
- * Decides which certificates `certs revoke` revokes. Throws Failure if that would lock out another client, or have no
+ * Selects the certificates for `certs revoke`. Throws Failure if revoking them would lock out another client or have no
  * effect.
  */
 import { refusals } from '../../../base/advice/refusals.js';
@@ -22,7 +22,7 @@ export interface RevokeFacts {
   readonly applications: readonly Presented[];
   /** The serial numbers of the operator's known certificates. */
   readonly operator: readonly string[];
-  /** Serial numbers that must remain valid for the cluster to work. */
+  /** The serial numbers of the certificates that must remain valid for the cluster to work. */
   readonly needed: readonly string[];
   readonly nodes: readonly string[];
   /** Agents that are too old to accept a revocation list from this state directory. */

@@ -1,12 +1,14 @@
 /**
- * Checks whether the cause of an alarm has been resolved. An alarm that is disarmed too early returns on the next write
- * or, worse, stays off while the members have inconsistent data. Performs no I/O.
+ * Checks whether the cause of an alarm has been resolved. If an alarm is disarmed too early, etcd raises it again on
+ * the next write. Worse, the alarm may stay off even though the members have inconsistent data. This module performs no
+ * I/O.
  */
 import { effectiveQuota, featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 
 /**
- * The fraction of the quota at which a database counts as full, because the remaining space would last only minutes.
+ * The fraction of the quota at which a database is considered full. At that point, the remaining space would run out
+ * within minutes.
  */
 export const fullRatio = 0.95;
 

@@ -30,8 +30,8 @@ export function blockers({ members, listed, alarms }: ClusterState): string[] {
 }
 
 /**
- * Returns the cluster state without these nodes and their member list entries, including entries that have not joined
- * yet. Used to assess the rest of the cluster while they are down.
+ * Returns the cluster state without the given nodes. Their member list entries are also omitted, even for members that
+ * have not joined yet. Used to assess the rest of the cluster while these nodes are down.
  */
 export function withoutNodes(
   { members, listed, alarms }: ClusterState,

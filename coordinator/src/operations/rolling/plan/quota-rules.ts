@@ -5,7 +5,10 @@ import { Failure } from '../../../base/failure.js';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 import { fullRatio } from './disarm-rules.js';
 
-/** Reports the members whose database is too large for this quota, ignoring members that already use this quota. */
+/**
+ * Reports members whose databases are too large for the given quota. Skips members that are already configured with
+ * that quota.
+ */
 function quotaBlockers(members: readonly MemberState[], bytes: number): string[] {
   return members.flatMap(({ node, fileBytes = 0, quotaBytes }) =>
     fileBytes >= bytes * fullRatio && quotaBytes !== bytes

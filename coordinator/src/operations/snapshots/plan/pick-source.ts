@@ -59,7 +59,7 @@ function roleOf({ leader, memberId }: Status, members: number): Source['role'] {
   return leader === memberId ? 'leader' : 'follower';
 }
 
-/** Returns the member's applied index. Falls back to the raft index for etcd before 3.4, which does not report it. */
+/** Returns the member's applied index. etcd versions before 3.4 do not report one, so the raft index is used instead. */
 function appliedBy({ raftAppliedIndex, raftIndex }: Status): number {
   return Number(raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex);
 }

@@ -17,7 +17,7 @@ export interface SpecFacts {
   readonly newest: MemberSpec;
   /** The specs of all agents that responded. */
   readonly specs: readonly MemberSpec[];
-  /** Nodes whose current certificate is neither stored nor available from their agent. */
+  /** Nodes whose current certificate is not in the state directory and could not be fetched from the agent. */
   readonly unidentified: readonly string[];
   /** Whether any node has data. If so, bootstrap is marked complete to prevent members from starting without data. */
   readonly hasData: boolean;

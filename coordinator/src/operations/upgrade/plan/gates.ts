@@ -1,6 +1,7 @@
 /**
- * Preconditions for changing the etcd version, few of which etcd checks itself. A condition that cannot be verified
- * blocks the upgrade. Based on etcd's upgrade guides and on tests with real members of each version.
+ * Checks the preconditions for changing the etcd version. etcd itself enforces only a few of them. If a precondition
+ * cannot be verified, the upgrade is blocked. The checks are based on etcd's upgrade guides and on tests with real
+ * members of each version.
  */
 import {
   authFixedIn,
@@ -35,7 +36,7 @@ const firstSafe: typeof upgradeFloors = { '3.6': '3.6.4', '3.7': '3.7.4' };
  */
 const freeFactor = 2;
 
-/** Checks all upgrade preconditions, and throws a single Failure that lists those that are not met. */
+/** Checks all upgrade preconditions. If any checks fail, throws a single Failure that lists them. */
 export function checkGates(facts: UpgradeFacts): void {
   const { version } = facts.target;
   const judgement = checkVersionSupport(version);
@@ -95,7 +96,7 @@ function floorGate(
   { members, target: { version: to } }: UpgradeFacts,
 ): Blocker | undefined {
   const isBack = compareVersions(to, from) < 0;
-  // An unfinished upgrade can always return to the version that other members still run.
+  // An unfinished upgrade can always be rolled back to a version that some members are still running.
   if (isBack && members.some(({ running }) => compareVersions(running, to) === 0)) return undefined;
   const fromFloor = upgradeFloors[minorOf(from)];
   if (isOlderMinor(from, to) && fromFloor !== undefined && !isAtLeast(from, fromFloor))
@@ -131,8 +132,8 @@ function memberListGate(
   if (fingerprint(storedMembers.rows) === fingerprint(state.listed)) return undefined;
   return {
     why: "the member list in the node's etcd database is wrong, and etcd 3.6 relies on that list at startup",
-    // Suggest a fix only if this etcd release can correct the list. For older ones, `floorGate` asks for a patch
-    // upgrade.
+    // Suggest a fix only if the running etcd release can correct the stored member list. For older releases,
+    // `floorGate` tells the operator to install a newer patch release first.
     ...(isAtLeast(running, upgradeFloors['3.5']!) ? refusals.storedMembersWrong() : {}),
   };
 }
@@ -148,7 +149,8 @@ function v2Gate(
   { running: from, v2Keys, v2Requests }: MemberFacts,
   { target: { version: to } }: UpgradeFacts,
 ): Blocker | undefined {
-  // The v2 key count is unreliable while the raft log contains v2 requests, so defer this check until it is truncated.
+  // The v2 key count is unreliable while the raft log contains v2 requests, so defer this check until the log is
+  // truncated.
   const reaches36 = crosses(from, to, '3.6.0') && v2Requests === 0;
   if (v2Keys === 0 || !(reaches36 || crosses(from, to, '3.4.0'))) return undefined;
   if (v2Keys === null) return { why: 'cannot count the keys in the etcd v2 API' };

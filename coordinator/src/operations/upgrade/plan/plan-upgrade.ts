@@ -29,7 +29,7 @@ interface Canary {
 export type UpgradeStep =
   | { readonly kind: 'enableDowngrade' | 'cancelDowngrade' | 'snapshot' | 'shortenLogs' | 'record' }
   | {
-      /** Members that are down use `start`, and running members use `restart`. */
+      /** `start` for members that are down, or `restart` for running members. */
       readonly kind: 'start' | 'restart';
       readonly nodes: readonly string[];
       readonly canary?: Canary | undefined;
@@ -75,7 +75,7 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     !isAtLeast(target.version, '3.6.0') &&
     members.some(({ running }) => isOlderMinor(running, target.version));
   const steps: UpgradeStep[] = [];
-  // Enable the downgrade before taking the snapshot, so that both versions can restore it.
+  // Enable downgrade mode first, so that the snapshot can be restored with either version.
   if (
     down.length === 0 &&
     members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running))
@@ -153,7 +153,7 @@ function requireHealthy({ state }: UpgradeFacts): void {
     });
 }
 
-/** Returns the steps that may remain from an interrupted run even though every member is at the target version. */
+/** Returns any steps left over from a run that was interrupted after every member had reached the target version. */
 function leftovers({ downgradeTarget, recorded, target: { version } }: UpgradeFacts): UpgradeStep[] {
   const steps: UpgradeStep[] = [];
   // Cancel only an abandoned downgrade. After a completed one, etcd disables downgrade mode automatically.

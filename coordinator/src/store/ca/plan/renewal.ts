@@ -1,6 +1,6 @@
 /**
- * Decides which certificates to renew. A CA is renewed only if it is about to issue a certificate that would outlive
- * it, because members must restart to load a new CA certificate. This module has no side effects.
+ * Decides which certificates to renew. Members must restart to load a new CA certificate, so a CA is renewed only if it
+ * would expire before a certificate that it is about to issue. This module has no side effects.
  */
 import { type CertificateLifetime, isDueForRenewal } from '@etcd-agent/pki';
 
@@ -96,8 +96,8 @@ export function planRenewal(
       isBehind(node, 'peer') ||
       !isFollowed(node.etcd, authorities.etcd) ||
       !isFollowed(node.peer, authorities.peer) ||
-      // Also select members whose running etcd has an expired CA loaded, since they reject new connections.
-      // Reinstalling the CAs restarts them.
+      // Also select members that are running with an expired CA certificate, because they reject new connections.
+      // Reinstalling the CAs triggers a restart of those members.
       node.inUse.some((life) => endOf(life) <= now.getTime()),
   );
   const isShort = ({ life, signsForMs }: AuthorityFacts) =>
@@ -119,8 +119,8 @@ export function planRenewal(
 }
 
 /**
- * Returns the nodes that have a newer CA, meaning that it was renewed or rotated from another copy of the state
- * directory.
+ * Returns the nodes that have a newer CA than this state directory does. This happens when the CA was renewed or
+ * rotated from another copy of the state directory.
  */
 export function nodesAhead({
   authorities,
