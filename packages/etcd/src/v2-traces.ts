@@ -1,6 +1,7 @@
 /**
- * Detects data left on disk by v2 API clients, which makes etcd 3.6 and later exit at startup. This covers keys in a
- * `.snap` file's v2 store and v2 requests in the WAL after it, even requests for keys that have since been deleted.
+ * Detects data that v2 API clients left on disk. etcd 3.6 and later exit at startup if they find any. There are two
+ * kinds: keys in a `.snap` file's v2 store, and v2 requests written to the WAL after that snapshot. A request counts
+ * even if its key has since been deleted.
  */
 import { FieldReader } from './wal-record.js';
 

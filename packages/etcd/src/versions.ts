@@ -34,7 +34,10 @@ export interface MinorFeatures {
   readonly experimentalPrefix: boolean;
   /** `ETCD_LISTEN_METRICS_URLS` is supported. */
   readonly listenMetricsURLs: boolean;
-  /** `ETCD_STRICT_RECONFIG_CHECK` is on by default. True for all versions so far, so it is never rendered. */
+  /**
+   * `ETCD_STRICT_RECONFIG_CHECK` is on by default. This is true of all versions so far, so the variable is never
+   * written to etcd.conf.
+   */
   readonly strictReconfigCheckDefault: boolean;
   /** What happens if an option is set as both a flag and a variable: the flag wins with a warning, or etcd exits. */
   readonly flagAndVariable: 'flagWins' | 'exits';
@@ -126,7 +129,7 @@ const features: Readonly<Record<EtcdMinor, MinorFeatures>> = {
   '3.7': since37,
 };
 
-/** Versions newer than the table are treated as this minor version. */
+/** Versions newer than any in the table are treated as this minor version. */
 const newestMinor: EtcdMinor = '3.7';
 
 /**
@@ -145,7 +148,10 @@ export function compareVersions(a: EtcdVersion, b: EtcdVersion): number {
   return a.major - b.major || a.minor - b.minor || a.patch - b.patch;
 }
 
-/** Whether upgrading from `last` to `next` skips a minor version, which etcd neither supports nor prevents. */
+/**
+ * Whether upgrading from `last` to `next` skips a minor version. etcd does not support such an upgrade, but does not
+ * prevent it.
+ */
 export function skipsMinor(last: EtcdVersion, next: EtcdVersion): boolean {
   return next.major === last.major && next.minor > last.minor + 1;
 }
@@ -165,8 +171,8 @@ export const upgradeFloors: Readonly<Record<string, `${number}.${number}.${numbe
 };
 
 /**
- * Returns the minor version, such as "3.4" for 3.4.23. All members of a cluster must share it, and it is the key of the
- * feature table.
+ * Returns the minor version, such as "3.4" for 3.4.23. The feature table is keyed by this value. All members of a
+ * cluster must run the same minor version.
  */
 export function minorOf(version: EtcdVersion): string {
   return `${version.major}.${version.minor}`;
@@ -237,7 +243,7 @@ export function authFixedIn(version: EtcdVersion): string | undefined {
   return floor === undefined || isAtLeast(version, floor) ? undefined : floor;
 }
 
-/** The preflight verdict on an etcd version. */
+/** The result of the preflight check for an etcd version. */
 export type VersionSupport =
   | { readonly kind: 'ok' }
   | { readonly kind: 'warn'; readonly why: string }

@@ -1,10 +1,13 @@
 /**
  * The record format of etcd's WAL, shared by the header and tail readers.
  *
- * A segment is a sequence of frames. Each has an 8-byte little-endian length, whose top byte encodes the padding,
- * followed by a protobuf record with a type, checksum and data. The CRC-32C checksums are chained over the data of all
- * records and across segments; a segment's first record repeats the running checksum. Segments are preallocated, so a
- * zero length marks the start of unwritten space. This file does no I/O and tracks no file position.
+ * A segment is a sequence of frames. Each frame is an 8-byte little-endian length followed by a protobuf record. The
+ * top byte of the length encodes the padding. The record contains a type, a checksum and data.
+ *
+ * The checksum is a running CRC-32C of all record data so far. The first record of each segment carries it over from
+ * the previous segment. Segments are preallocated, so a zero length marks the start of unwritten space.
+ *
+ * This module does no I/O and does not track file offsets.
  */
 
 /** The types of records that etcd writes. */
@@ -16,7 +19,10 @@ export const frameHeadBytes = 8;
 /** Thrown if data is not in etcd's format. The message describes the problem. */
 export class Malformed extends Error {}
 
-/** Decodes the length field at `at` into the record length and padding in bytes. Returns `unwritten` if it is zero. */
+/**
+ * Decodes the length field at offset `at`. Returns the record length and padding in bytes, or `unwritten` if the field
+ * is zero.
+ */
 export function readFrameHead(
   bytes: Uint8Array,
   at: number,
@@ -24,7 +30,7 @@ export function readFrameHead(
   const low = uint32At(bytes, at);
   const high = uint32At(bytes, at + 4);
   if (low === 0 && high === 0) return 'unwritten';
-  // The sign bit indicates padding, and the low three bits of the same byte give its length.
+  // The sign bit is set if the record is padded. The low three bits of the same byte hold the padding length.
   const padding = high >>> 31 === 1 ? (high >>> 24) & 7 : 0;
   return { length: (high & 0x00ff_ffff) * 2 ** 32 + low, padding };
 }

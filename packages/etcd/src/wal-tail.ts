@@ -89,7 +89,7 @@ export class WalTailReader {
   /** Marks the end of the current segment when another one follows. */
   nextSegment(): void {
     const broken = this.brokenEnd();
-    // Treat a damaged ending as corruption here, because only the newest segment can have a torn write.
+    // Only the newest segment can have a torn write, so damage at the end of this segment is corruption.
     if (broken !== undefined)
       this.stopped = {
         torn: false,
@@ -126,9 +126,9 @@ export class WalTailReader {
   }
 
   /**
-   * Builds a hard state record that marks the whole log as committed, and returns it with its offset in the newest
-   * segment. Any data at or after that offset is an incomplete write. Returns undefined if the log is unreadable. Call
-   * after `end`.
+   * Builds a hard state record that marks the whole log as committed. Also returns the offset in the newest segment at
+   * which to write the record. Any existing data from that offset onward is left over from an incomplete write. Returns
+   * undefined if the log is unreadable. Call after `end`.
    */
   commitOfAll(): { readonly offset: number; readonly bytes: Uint8Array } | undefined {
     const tail = this.end();
@@ -312,8 +312,8 @@ function hasUnwrittenSector(record: Uint8Array, offset: number): boolean {
 const zeros = Buffer.alloc(64 * 1024);
 
 /**
- * Whether all bytes are zero. Uses native buffer comparison, because a segment usually has tens of megabytes of zeros
- * and a JavaScript loop would take a second or more in the agent, which disables V8 optimization.
+ * Whether all bytes are zero. Uses native buffer comparison because a segment usually has tens of megabytes of zeros.
+ * The agent runs with V8 optimization disabled, so a JavaScript loop would take a second or more.
  */
 function isZero(bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length; at += zeros.length) {

@@ -33,8 +33,8 @@ export function isWalSegment(fileName: string): boolean {
 }
 
 /**
- * Given segment names in ascending order, returns those needed to read every entry after `index`, or none if the WAL
- * does not go back that far. A segment's name ends with the index of its first entry.
+ * Returns the segments needed to read every entry after `index`, or an empty list if the WAL does not go back that far.
+ * `segments` lists the file names in ascending order. Each name ends with the index of the segment's first entry.
  */
 export function segmentsFrom(segments: readonly string[], index: string): readonly string[] {
   const first = segments.findLastIndex((name) => BigInt(`0x${name.slice(17, 33)}`) <= BigInt(index) + 1n);

@@ -22,8 +22,8 @@ export interface AuthorityProblem {
 }
 
 /**
- * Lists all problems in a chain (signing CA first, root last), with fatal problems first. An unreadable chain is
- * reported as a problem instead of throwing.
+ * Lists the problems in a chain, fatal ones first. The chain must start with the signing CA and end with the root. Does
+ * not throw if the chain cannot be parsed, but reports that as a problem.
  */
 export function authorityProblems(chainPem: string, now: Date): AuthorityProblem[] {
   try {
@@ -58,7 +58,7 @@ interface Link extends ParsedCertificate {
 
 type Problems = Iterable<AuthorityProblem>;
 
-/** Minimum remaining validity of a CA certificate, which leaves time for three daily renewal attempts. */
+/** Minimum remaining validity of a CA certificate. Renewal runs daily, so this allows three attempts. */
 const remainingMsMin = 3 * 24 * 3_600_000;
 /** Context tags of fields in authorityKeyIdentifier and policyConstraints. */
 const fieldTags = { issuerSerial: 0x82, requireExplicitPolicy: 0x80 } as const;

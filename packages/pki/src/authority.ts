@@ -84,9 +84,10 @@ export async function renewAuthority(authority: Authority, expiry: string, now: 
 }
 
 /**
- * Cross-signs the CA `other`, so that verifiers that trust `authority` accept its certificates. The result keeps the
- * name, key identifier and constraints of `other`, and expires when either CA does. Throws the same errors as
- * `openAuthority`, and PkiError `authorityUnusable` if `authority` has path length 0.
+ * Cross-signs the CA `other` with `authority`. A verifier that trusts `authority` then also accepts certificates issued
+ * by `other`. The cross-certificate keeps the name, key identifier and constraints of `other`, and expires as soon as
+ * either CA does. Throws the same errors as `openAuthority`, and PkiError `authorityUnusable` if `authority` has path
+ * length 0.
  */
 export async function crossCertify(authority: Authority, other: string, now: Date): Promise<string> {
   const { certificate: issuer, key, notAfter } = openAuthority(authority, now);
@@ -131,8 +132,8 @@ export interface OpenAuthority {
 }
 
 /**
- * Reads a CA and checks that it can issue now. Throws PkiError `badCertificate`, `badKey`, `keyMismatch` or
- * `authorityUnusable`.
+ * Loads a CA and checks that it can currently issue certificates. Throws PkiError `badCertificate`, `badKey`,
+ * `keyMismatch` or `authorityUnusable`.
  */
 export function openAuthority(authority: Authority, now: Date): OpenAuthority {
   const { certificate, key } = matching(authority);

@@ -1,6 +1,6 @@
 /**
  * Parses certificate extensions from DER: SANs by type, usages, constraints and key identifiers. SANs are read from the
- * raw bytes because node:crypto joins them with commas, which a name can also contain.
+ * raw bytes because node:crypto returns them as a comma-separated string, and a name can itself contain a comma.
  */
 import { children, DerError, expectTag, oidText, readSingleTlv, type Tlv, tags } from './der-read.js';
 import type { SubjectAltNames } from './hosts.js';

@@ -1,6 +1,6 @@
 /**
- * Creates and parses PKCS#10 certificate requests. Only the public key is taken from a request: names and usages come
- * from the topology, never from the requester.
+ * Creates and parses PKCS#10 certificate signing requests (CSRs). Only the public key is taken from a CSR. Names and
+ * usages come from the topology, never from the requester.
  */
 import crypto from 'node:crypto';
 import { children, DerError, expectTag, oidText, readSingleTlv, tags, wholeBitString } from './der-read.js';
@@ -13,20 +13,21 @@ import { signatureAlgorithmByOid } from './signature-algorithm.js';
 import { checkSubject, type Subject } from './subject.js';
 import { signRequest } from './to-be-signed.js';
 
-/** The parts of a request that a CA may use. */
+/** The parts of a CSR that a CA may use. */
 export interface RequestedKey {
   /** The requester's public key as SPKI PEM ("PUBLIC KEY"). */
   readonly publicKey: string;
   /** Lower-case hex SHA-256 of the DER SubjectPublicKeyInfo. */
   readonly publicKeySha256: string;
   readonly key: KeyRequest;
-  /** Lower-case hex SHA-256 of the request body. Excludes the signature, which can differ each time. */
+  /** Lower-case hex SHA-256 of the CSR body. Excludes the signature, which can differ each time the same body is signed. */
   readonly contentSha256: string;
 }
 
 /**
- * Creates a PEM request for the PEM private key `key`, signed with SHA-2 as in cfssl. The subject and hosts are for
- * operators and external CAs; our CA ignores them. Throws PkiError `badKey`, `badSubject` or `badHost`.
+ * Creates a CSR from the private key `key`. Both are PEM-encoded. The signature uses SHA-2, as in cfssl. The subject
+ * and hosts are included for operators and external CAs; our CA ignores them. Throws PkiError `badKey`, `badSubject` or
+ * `badHost`.
  */
 export async function createRequest(input: {
   key: string;
@@ -39,9 +40,9 @@ export async function createRequest(input: {
 }
 
 /**
- * Parses a request and verifies its signature, which proves that the requester holds the private key. Throws PkiError
- * `badRequest` if the request exceeds 16 KiB (checked before parsing), is damaged, is not signed by its own key with
- * SHA-2, or has an unsupported key type, size or encoding.
+ * Parses a CSR and verifies its signature, which proves that the requester holds the private key. Throws PkiError
+ * `badRequest` if the CSR exceeds 16 KiB (checked before parsing), is malformed, lacks a valid SHA-2 self-signature, or
+ * has an unsupported key type, size or encoding.
  */
 export async function readRequest(pem: string): Promise<RequestedKey> {
   const der = decodePem(pem, {

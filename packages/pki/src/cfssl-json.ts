@@ -1,7 +1,7 @@
 /**
- * Parses unmodified cfssl JSON files: certificate requests (`cfssl gencert ... csr.json`) and signing configuration
- * (`-config`). Unlike cfssl, it rejects unknown keys, since a misspelled "hosts" would produce a certificate without
- * SANs. It also rejects cfssl keys that etcd-agent does not support.
+ * Parses cfssl's native JSON files: CSR definitions (`cfssl gencert ... csr.json`) and signing configuration
+ * (`-config`). Unlike cfssl, this parser rejects unknown fields, because a misspelled "hosts" would produce a
+ * certificate without SANs. It also rejects cfssl fields that etcd-agent does not support.
  */
 import * as z from 'zod';
 import {
@@ -17,7 +17,7 @@ import { PkiError, type Problem, throwProblems } from './pki-error.js';
 import type { Subject } from './subject.js';
 import type { Usage } from './usages.js';
 
-/** A cfssl request file. `CN` and `names` form the subject. */
+/** The contents of a cfssl `csr.json` file. `CN` and `names` form the subject. */
 export interface CsrJson extends Subject {
   readonly hosts: readonly string[];
   readonly key: KeyRequest;
@@ -29,7 +29,10 @@ export interface CsrJson extends Subject {
   };
 }
 
-/** A cfssl signing profile. The `default` profile may omit `usages`, but it then cannot issue certificates. */
+/**
+ * A cfssl signing profile. The `default` profile may omit `usages`, in which case it cannot be used to issue
+ * certificates.
+ */
 export interface SigningProfile {
   readonly usages: readonly Usage[];
   readonly expiry: string;
@@ -55,7 +58,10 @@ const defaultProfile: SigningProfile = {
 
 const jsonBytesMax = 1024 * 1024;
 
-/** Parses a request file. `label` identifies the file in errors. Throws PkiError `badJson` listing every problem. */
+/**
+ * Parses a `csr.json` file. `label` identifies the file in errors. Throws PkiError `badJson` with a list of all
+ * problems.
+ */
 export function readCsrJson(text: string, label: string): CsrJson {
   const { ca, ...rest } = read(csrSchema, text, label);
   const pathLength = ca.pathlen === 0 && !ca.pathlenzero ? undefined : ca.pathlen;

@@ -1,7 +1,7 @@
 /**
- * A strict DER parser that requires minimal definite lengths, low tag numbers and no trailing bytes. It returns slices
- * of the input, so signatures are verified over the original bytes. It is used only for fields that node:crypto does
- * not expose; trust decisions use node:crypto.
+ * A strict DER parser. It rejects indefinite or non-minimal lengths, multi-byte tags and trailing bytes. It returns
+ * slices of the input, so signatures are verified over the original bytes. It is used only for fields that node:crypto
+ * does not expose; trust decisions use node:crypto.
  */
 
 /** A tag-length-value element. `der` is the full encoding and `content` is the value; both are views into the input. */

@@ -1,7 +1,7 @@
 /**
- * Encodes DER with node-forge's ASN.1 module, our only use of node-forge. The module is loaded on first use, so agents
- * that only verify certificates never load it. It makes no trust decisions and never parses untrusted input: pass
- * `embed` only DER that node:crypto has already accepted.
+ * Encodes DER with node-forge's ASN.1 module, the only part of node-forge that we use. The module is loaded lazily, so
+ * agents that only verify certificates never load it. It makes no trust decisions and must never parse untrusted input.
+ * Any DER passed to `embed` must already have been accepted by node:crypto.
  */
 import type { asn1 as Asn1Lib } from 'node-forge';
 
@@ -12,7 +12,7 @@ export interface DerWriter {
   sequence(...parts: Asn1[]): Asn1;
   /** SET OF, with the elements sorted by their encoding as DER requires. */
   setOf(...parts: Asn1[]): Asn1;
-  /** A non-negative integer from its big-endian bytes. */
+  /** Creates a non-negative integer from big-endian bytes. */
   integer(bigEndian: Uint8Array): Asn1;
   boolean(value: boolean): Asn1;
   nothing(): Asn1;

@@ -1,6 +1,6 @@
 /**
- * Classifies how close a certificate is to expiry. Thresholds scale with its lifetime, so a new one-day certificate
- * causes no warning.
+ * Classifies how close a certificate is to expiry. The thresholds scale with the certificate's lifetime, so a newly
+ * issued one-day certificate does not trigger a warning.
  */
 
 const dayMs = 24 * 3_600_000;

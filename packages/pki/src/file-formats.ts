@@ -1,4 +1,4 @@
-/** Converts certificate and key files, as other tools write them, to the plain PEM that the rest of this package expects. */
+/** Converts certificate and key files written by other tools to the plain PEM that the rest of this package expects. */
 import crypto from 'node:crypto';
 import { children, DerError, expectTag, readAll, type Tlv, tags } from './der-read.js';
 import { pkcs8Pem, signingKey } from './key.js';
@@ -7,8 +7,9 @@ import { PkiError, type PkiErrorCode } from './pki-error.js';
 import { parseCertificate } from './read-certificate.js';
 
 /**
- * Extracts the distinct certificates from a PEM, DER, base64 or PKCS#7 file, each as PEM. Other PEM blocks are ignored.
- * `what` identifies the file in errors. Throws PkiError `badCertificate` if no certificate is found or any is damaged.
+ * Extracts the certificates from a PEM, DER, base64 or PKCS#7 file and returns them as PEM, without duplicates. Other
+ * types of PEM block are ignored. `what` identifies the file in errors. Throws PkiError `badCertificate` if the file
+ * contains no certificates or a malformed one.
  */
 export function decodeCertificateFile(bytes: Uint8Array, what: string): string[] {
   const blocks = readBlocks(bytes, what, 'badCertificate');
@@ -81,7 +82,10 @@ function fromBase64(text: string): Buffer | undefined {
   return base64Pattern.test(compact) ? Buffer.from(compact, 'base64') : undefined;
 }
 
-/** Identifies a binary file's format from its first few bytes, which also works for truncated files and BER. */
+/**
+ * Identifies a binary file's format. Only the first few bytes are checked, so this also works for truncated or
+ * BER-encoded files.
+ */
 function binaryLabel(der: Buffer): string | undefined {
   const sequence = '30(?:[0-7].|80|81..|82....|83......)';
   const signatures = [
@@ -110,8 +114,8 @@ function lacks(wanted: 'certificate' | 'private key', blocks: readonly Block[]):
 }
 
 /**
- * Extracts the certificates from a single certificate or a PKCS#7 bundle. The format is detected from the content,
- * because Active Directory Certificate Services gives PKCS#7 the PEM label CERTIFICATE.
+ * Extracts the certificates from `value`, which is either a single certificate or a PKCS#7 bundle. The format is
+ * detected from the content, because Active Directory Certificate Services labels PKCS#7 PEM blocks as CERTIFICATE.
  */
 function certificatesIn(value: Tlv, what: string): string[] {
   const [type, content] = children(value);

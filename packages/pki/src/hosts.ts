@@ -67,7 +67,10 @@ export function readHost(text: string): Host {
   return isDnsName(text) ? { kind: 'dns', name: text } : bad('is neither a DNS name nor an IP address');
 }
 
-/** Whether the text is a valid DNS name. Underscores are allowed, as in Go, and `*` only as the entire first label. */
+/**
+ * Whether the text is a valid DNS name. Underscores are allowed, as in Go. A wildcard (`*`) must be the entire first
+ * label.
+ */
 function isDnsName(text: string): boolean {
   const label = '[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?';
   return new RegExp(`^(?:\\*\\.)?${label}(?:\\.${label})*$`).test(text);

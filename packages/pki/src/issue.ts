@@ -15,7 +15,7 @@ import { type Usage, x509Usages } from './usages.js';
 
 export interface IssueInput {
   readonly authority: Authority;
-  /** The public key to certify, in the SPKI PEM format that `readRequest` returns. */
+  /** The certificate's public key, in the SPKI PEM format that `readRequest` returns. */
   readonly publicKey: string;
   readonly subject: Subject;
   /** DNS names, IP addresses and email addresses, as in cfssl's `hosts`. */
@@ -28,8 +28,9 @@ export interface IssueInput {
 }
 
 /**
- * Issues a PEM leaf certificate and verifies it before returning. An `expiry` that extends past the CA's NotAfter is
- * shortened rather than rejected, because a CA and its leaf certificates are often configured with the same lifetime.
+ * Issues a PEM leaf certificate and verifies it before returning. If the certificate would outlive the CA, its NotAfter
+ * is capped at the CA's. This is not an error, because a CA and its leaf certificates are often configured with the
+ * same lifetime.
  * Throws PkiError `keyMismatch`, `authorityUnusable` or `selfCheckFailed`, or a `bad...` code for invalid input.
  */
 export async function issue(input: IssueInput): Promise<string> {

@@ -5,8 +5,8 @@ import { PkiError } from './pki-error.js';
 import { signatureAlgorithmFor, signingKinds } from './signature-algorithm.js';
 
 /**
- * cfssl's `key` object, with `size` in bits. Only these key types are generated and certified; a user-supplied CA may
- * use others.
+ * cfssl's `key` object, with `size` in bits. This package generates keys and issues certificates only for these key
+ * types. A user-supplied CA may have a different type of key.
  */
 export type KeyRequest =
   | { readonly algo: 'rsa'; readonly size: 2048 | 3072 | 4096 }
@@ -74,7 +74,7 @@ export function pkcs8Pem(key: crypto.KeyObject): string {
   return key.export({ type: 'pkcs8', format: 'pem' }).toString();
 }
 
-/** Whether this is a private key that a server or client certificate can be issued for. */
+/** Whether `pem` is a private key that can be used for a server or client certificate. */
 export function isLeafKey(pem: string): boolean {
   return isPrivateKey(pem) && keyRequestOf(readPrivateKey(pem)) !== undefined;
 }

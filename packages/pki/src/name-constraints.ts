@@ -1,4 +1,4 @@
-/** Describes a nameConstraints extension (RFC 5280, 4.2.1.10). Enforcing it is left to the TLS libraries. */
+/** Formats a nameConstraints extension (RFC 5280, 4.2.1.10) for display. Enforcement is left to the TLS libraries. */
 import { children, DerError, readSingleTlv, type Tlv, tags } from './der-read.js';
 import { formatIp } from './ip-address.js';
 import { generalNameTags } from './oids.js';

@@ -1,6 +1,6 @@
 /**
- * The error class for every failure that a caller or operator can cause in this package. It has a code to switch on and
- * a message with the problem, its location and the likely cause. Messages never contain private keys.
+ * The error class that this package uses for every failure that a caller or operator can cause. Callers can switch on
+ * `code`. The message states the problem, its location and the likely cause, and never contains a private key.
  */
 
 /** A single validation problem. `path` is a field name or a JSON path such as `$.names[0].C`. */

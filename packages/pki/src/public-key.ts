@@ -6,9 +6,11 @@ import { PkiError, type PkiErrorCode } from './pki-error.js';
 const publicExponent = 65_537n;
 
 /**
- * Parses a DER SubjectPublicKeyInfo. Throws a PkiError with `code`, naming `what`, for an unsupported key type or size,
- * an RSA exponent other than 65537, or a nonstandard encoding. EC keys need a named curve and an uncompressed point,
- * because Go (and thus etcd) cannot read other encodings and each key must have a single fingerprint.
+ * Parses a DER SubjectPublicKeyInfo. Throws a PkiError with the given `code` if the key has an unsupported type or
+ * size, an RSA exponent other than 65537, or a nonstandard encoding. `what` identifies the key in the error message.
+ *
+ * EC keys must use a named curve and an uncompressed point. Go (and thus etcd) cannot read other encodings, and
+ * allowing them would give the same key more than one fingerprint.
  */
 export function readPublicKey(
   spki: Buffer,
@@ -39,7 +41,7 @@ export function readPublicKey(
   return { publicKey, key };
 }
 
-/** Whether `spki` uses the standard encoding, which is tested by checking that a round trip through JWK reproduces it. */
+/** Whether `spki` uses the standard encoding. If it does, a round trip through JWK produces the same bytes. */
 export function hasPlainEncoding(publicKey: crypto.KeyObject, spki: Buffer): boolean {
   try {
     const plain = crypto.createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' });

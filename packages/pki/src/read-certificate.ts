@@ -23,7 +23,7 @@ export interface Certificate {
   readonly emails: readonly string[];
   readonly ips: readonly string[];
   readonly uris: readonly string[];
-  /** cfssl usage names. An extended usage without a cfssl name appears as its OID. */
+  /** Key usages, using cfssl's names. An extended key usage that cfssl has no name for appears as its OID. */
   readonly usages: readonly string[];
   readonly isCA: boolean;
   /** Maximum depth of intermediate CAs; undefined if unlimited or if this is not a CA. */

@@ -25,8 +25,8 @@ export function isRevocationListOf(authorities: string, der: Uint8Array): boolea
 }
 
 /**
- * Returns the serial numbers in a CRL from `createRevocationList`, formatted as by `serialsOf`, or undefined if the CRL
- * is damaged.
+ * Returns the serial numbers in a CRL created by `createRevocationList`, in the same format as `serialsOf`. Returns
+ * undefined if the CRL is malformed.
  */
 export function revokedSerials(der: Uint8Array): string[] | undefined {
   try {
@@ -43,7 +43,10 @@ export function revokedSerials(der: Uint8Array): string[] | undefined {
   }
 }
 
-/** Returns the serial numbers in a possibly empty chain, without sign or leading zero bytes, as etcd compares them. */
+/**
+ * Returns the serial number of each certificate in `chain`, which may be empty. Signs and leading zero bytes are
+ * stripped, because etcd ignores them when comparing serial numbers.
+ */
 export function serialsOf(chain: string): string[] {
   return chain === ''
     ? []
@@ -57,7 +60,8 @@ function magnitude(hex: string): string {
 
 function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   const algorithm = signatureAlgorithmFor(publicKey);
-  // Skip a CA with an unsupported key type, such as some corporate roots, because we cannot have signed a CRL with it.
+  // Skip a CA whose key type is unsupported, because we could not have signed a CRL with that key. This applies to some
+  // corporate root CAs.
   if (algorithm === undefined) return false;
   try {
     const [body, , signature] = children(readSingleTlv(Buffer.from(der), tags.sequence));

@@ -67,7 +67,10 @@ const digestBytes: Readonly<Record<string, number>> = {
   '2.16.840.1.101.3.4.2.3': 64,
 };
 
-/** Returns the name of a signature algorithm if Go or OpenSSL rejects it, and otherwise undefined. Throws DerError. */
+/**
+ * Returns the name of the signature algorithm if Go or OpenSSL rejects it, or undefined if both accept it. Throws
+ * DerError.
+ */
 export function rejectedSignature(identifier: Tlv): string | undefined {
   const [id, parameters] = children(identifier);
   const oid = oidText(id);

@@ -1,6 +1,6 @@
 /**
- * Encodes certificates and requests with the same field order and encodings as cfssl. All signing happens here, using
- * node:crypto without blocking the event loop.
+ * Encodes certificates and CSRs with the same field order and encodings as cfssl. All signing happens in this module.
+ * It uses node:crypto and does not block the event loop.
  */
 import crypto from 'node:crypto';
 import type { Extension } from './certificate-extensions.js';
@@ -30,8 +30,8 @@ export interface CertificateContent {
   readonly authorityKeyId: Uint8Array | undefined;
   readonly altNames: SubjectAltNames;
   /**
-   * The subject key identifier; defaults to a hash of the public key. Set it to keep an existing CA's identifier,
-   * because the certificates that it issued refer to that value.
+   * The subject key identifier. Defaults to a hash of the public key. Set this to preserve an existing CA's identifier,
+   * which is referenced by the certificates that the CA has already issued.
    */
   readonly subjectKeyId?: Uint8Array | undefined;
   /** A name constraints extension to copy verbatim from another certificate. */
@@ -60,7 +60,7 @@ export async function signCertificate(
   return encodePem('CERTIFICATE', await sign(w, tbs, algorithm, signer));
 }
 
-/** Builds and signs a PKCS#10 request and returns it as PEM. */
+/** Builds and signs a PKCS#10 CSR and returns it as PEM. */
 export async function signRequest(
   content: { subject: Subject; altNames: SubjectAltNames },
   signer: crypto.KeyObject,

@@ -78,7 +78,10 @@ function usageProblems(usages: readonly string[]): Problem[] {
   );
 }
 
-/** Maps each usage to its first cfssl name. Unknown OIDs are returned unchanged. */
+/**
+ * Converts X.509 usages to cfssl names. If a usage has several names, the first is used. Unknown OIDs are returned
+ * unchanged.
+ */
 export function cfsslUsageNames(found: X509Usages): string[] {
   const wordOf = (table: Record<string, number | string>, value: number | string) =>
     Object.keys(table).find((word) => table[word] === value) ?? String(value);

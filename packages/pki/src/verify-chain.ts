@@ -26,8 +26,8 @@ export type ChainVerdict =
   | { readonly ok: false; readonly kind: ChainFault; readonly message: string };
 
 /**
- * Verifies a leaf certificate, optionally followed by intermediates, against the trusted CAs (both PEM). Invalid input
- * is reported in the result rather than thrown.
+ * Verifies a leaf certificate against the trusted CAs. Both inputs are PEM, and the leaf may be followed by
+ * intermediates. Does not throw on invalid input, but reports it in the result.
  */
 export function verifyChain(input: {
   leaf: string;
@@ -67,8 +67,9 @@ export function isIssuedBy(leaf: string, authorities: string): boolean {
 }
 
 /**
- * Returns the chain from the first certificate, a CA, to a self-signed root. Each issuer must follow the certificate
- * that it signed. Throws PkiError `badCertificate` if a certificate is missing or is not a CA.
+ * Returns the chain from the first certificate in `bundle` up to a self-signed root. In the bundle, each certificate
+ * must come before its issuer. Throws PkiError `badCertificate` if the chain is incomplete or if any certificate in it,
+ * including the first, is not a CA.
  */
 export function pathToRoot(bundle: string): string[] {
   const path = issuerPath(bundle);
@@ -89,7 +90,10 @@ export function pathToRoot(bundle: string): string[] {
   });
 }
 
-/** Like `pathToRoot`, but also follows issuers that verifiers would reject, so that the caller can explain why. */
+/**
+ * Like `pathToRoot`, but includes issuers that a verifier would reject, so that the caller can report what is wrong
+ * with them.
+ */
 export function issuerPath(bundle: string): ParsedCertificate[] {
   const [first, ...others] = parseCertificates(bundle, 'the CA certificate');
   const path = [first];
@@ -173,7 +177,8 @@ function pathFault({ of, between, trusted, now, below }: Path): Fault | undefine
     if (fault === undefined) return undefined;
     faults.push(fault);
   }
-  // Prefer a problem with the actual issuer, such as expiry, because it is more useful than a mismatch with another CA.
+  // Report a problem with the actual issuer, such as expiry, if there is one. That is more useful than reporting that
+  // an unrelated CA did not sign the certificate.
   return faults.find((fault) => fault!.kind !== 'foreign') ?? faults.at(-1);
 }
 

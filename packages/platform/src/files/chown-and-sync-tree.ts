@@ -1,6 +1,6 @@
 /**
- * Sets the owner of a directory tree that another program wrote, and syncs it to disk. The tree must not be in use yet,
- * so that no other process can add symlinks during the walk.
+ * Sets the owner of a directory tree written by another program and syncs the tree to disk. The tree must not be in use
+ * yet; otherwise another process could add symlinks during the walk.
  */
 import { constants } from 'node:fs';
 import { open, readdir } from 'node:fs/promises';
@@ -9,8 +9,8 @@ import { asFileError } from './file-error.js';
 import type { Owner } from './files.js';
 
 /**
- * Sets the owner of every entry in a tree and syncs it, files before their parent directories. If `owner` is omitted,
- * ownership is unchanged. Fails with ELOOP on a symlink.
+ * Sets the owner of each entry in a tree and syncs the entry to disk. Files are processed before their parent
+ * directories. If `owner` is omitted, ownership is unchanged. Fails with ELOOP on a symlink.
  */
 export function chownAndSyncTree(path: string, owner?: Owner): Promise<void> {
   return asFileError('chown and sync', path, () => settle(path, owner));

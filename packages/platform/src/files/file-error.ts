@@ -1,6 +1,9 @@
 /** The only error type that the Files port throws. It carries the operation, the path and the errno. */
 
-/** A file operation failed. `code` is the kernel's errno name (`ENOENT`, `EACCES`, `ENOSPC` …) or `EFBIG` for a read over its limit. */
+/**
+ * Thrown when a file operation fails. `code` is the errno name (`ENOENT`, `EACCES`, `ENOSPC` …), or `EFBIG` if a read
+ * exceeds its size limit.
+ */
 export class FileError extends Error {
   override readonly name = 'FileError';
 

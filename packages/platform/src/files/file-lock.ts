@@ -1,11 +1,13 @@
 /**
- * An exclusive lock on a local resource, such as a state directory or a bootstrap. The lock file records the holder's
- * process identity, so a killed holder never leaves a stale lock that needs manual cleanup.
+ * An exclusive lock on a local resource or operation, such as a state directory or a bootstrap. The lock file
+ * identifies the process that holds it, so no manual cleanup is needed if that process is killed.
  *
- * Lock `L` is a sequence of files `L.1`, `L.2` …, and the highest number is current. To acquire the lock, a process
- * hard-links a complete file to the next number, which only one process can do, and then checks that its number is
- * still the highest. Only lower numbers are removed and the highest never decreases, so a process with a stale
- * directory listing fails either the link or the check. All users of a lock must share a PID namespace.
+ * A lock named `L` consists of numbered files (`L.1`, `L.2` …). The highest-numbered file is the current one. To
+ * acquire the lock, a process writes a temporary file and hard-links it under the next number. Only one process can
+ * create that link. The process then checks that its number is still the highest.
+ *
+ * The current file is never removed, so the highest number never decreases. If a process acts on a stale directory
+ * listing, either the link or the check therefore fails. All processes that use a lock must share a PID namespace.
  */
 import { randomBytes } from 'node:crypto';
 import { link, open, readdir, readFile, rename, unlink } from 'node:fs/promises';
@@ -49,7 +51,10 @@ interface LockRecord {
   readonly released: boolean;
 }
 
-/** Maximum number of attempts on a contended lock. It is not reached in practice, because one process always succeeds. */
+/**
+ * Maximum number of attempts to acquire a contended lock. The limit is not reached in practice, because one of the
+ * competing processes always wins.
+ */
 const roundsMax = 100;
 
 /**

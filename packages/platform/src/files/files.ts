@@ -11,8 +11,8 @@ export interface Owner {
 }
 
 /**
- * The status of a path, following symlinks. `link` is true if the path itself is a symlink, so a rename would move only
- * the link.
+ * The status of a path after following symlinks. `link` is true if the path itself is a symlink. Renaming such a path
+ * moves the link, not its target.
  */
 export type FileStatus =
   | { readonly kind: 'missing' }
@@ -75,8 +75,8 @@ export interface Files {
   makeDirectory(path: string, options: WriteOptions): Promise<{ readonly created: boolean }>;
   /**
    * Replaces the file atomically: readers see either the old or the new content, even after a crash. The temporary file
-   * gets its final mode and owner before any data is written. Durable on return unless `volatile` is set, which is for
-   * files that are not needed after a reboot.
+   * gets its final mode and owner before any data is written. Durable on return unless `volatile` is set. Use
+   * `volatile` for files that do not need to survive a reboot.
    */
   writeAtomic(
     path: string,
@@ -84,8 +84,9 @@ export interface Files {
     options: WriteOptions & { readonly volatile?: true },
   ): Promise<void>;
   /**
-   * Appends one line, which must not contain a newline, and syncs it. A partial last line left by a crash is terminated
-   * first, so it cannot corrupt the new line. Creates the file with `mode` (default 0600).
+   * Appends a line and syncs the file. `line` must not contain a newline. If a crash left the last line incomplete, a
+   * newline is written first to keep the two lines separate. If the file does not exist, it is created with `mode`
+   * (default 0600).
    */
   appendDurable(path: string, line: string, options?: { readonly mode?: number }): Promise<void>;
   /** Removes a file or symlink, but not a directory. Succeeds if the path does not exist. Durable on return. */
@@ -97,8 +98,8 @@ export interface Files {
    */
   removeTree(path: string): Promise<void>;
   /**
-   * Renames within one file system (`EXDEV` otherwise) and syncs both parent directories. Fails with `EEXIST` if `to`
-   * exists. Call it again to finish a file move that a crash interrupted.
+   * Renames `from` to `to` and syncs both parent directories. Fails with `EXDEV` if the paths are on different file
+   * systems, or with `EEXIST` if `to` exists. If a crash interrupts a file move, call this again to complete it.
    */
   move(from: string, to: string): Promise<void>;
   /** Bytes available to unprivileged users on the file system that contains the path or its nearest existing parent. */

@@ -8,7 +8,10 @@ import type { FsyncLatency } from './files.js';
 import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
 const roundsMax = 15;
-/** Time limit for the measurement. A fast disk completes all rounds within it, and a few rounds reveal a slow disk. */
+/**
+ * Time limit for the measurement. A fast disk completes all rounds in this time. A slow disk does not, but a few rounds
+ * are enough to show that it is slow.
+ */
 const budgetMs = 300;
 /** Size of each test write: about what a small etcd request adds to the WAL, rounded up to one block. */
 const blockBytes = 4096;

@@ -1,6 +1,6 @@
 /**
- * Operations on files too large for memory: receiving them in chunks, hashing them and activating them with a symlink.
- * Other disk operations are in the Files port.
+ * Operations on files that are too large to fit in memory: receiving a file in chunks, hashing it, and activating it by
+ * switching a symlink. Other disk operations are in the Files port.
  */
 import { createHash } from 'node:crypto';
 import { constants, createReadStream } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
- * The Linux implementation of the Files port. The order of operations matters: a change returns only after both the
- * file and its parent directory are synced.
+ * The Linux implementation of the Files port. The order of operations matters. A method that modifies a file returns
+ * only after both the file and its parent directory have been synced.
  */
 import { constants, type Stats } from 'node:fs';
 import {
@@ -201,7 +201,8 @@ async function move(from: string, to: string): Promise<void> {
       throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'the destination already exists');
     }
     if (source.isDirectory()) {
-      // Use a plain rename, because Node lacks RENAME_NOREPLACE. It still refuses to replace a non-empty directory.
+      // Node does not expose RENAME_NOREPLACE, so use a plain rename. Even a plain rename fails if the destination is a
+      // non-empty directory.
       await rename(from, to);
     } else {
       if (!alreadyLinked) {

@@ -1,4 +1,4 @@
-/** Finds the directory to query for file system information about a path that may not exist yet. */
+/** Finds the nearest existing ancestor of a path, so that its file system can be queried before the path is created. */
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { missingAsUndefined } from './file-error.js';

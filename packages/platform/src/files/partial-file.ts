@@ -109,12 +109,12 @@ export class PartialFile {
     // Avoid an unhandled rejection. A write error is thrown the next time this promise is awaited.
     this.writing.catch(() => {});
     this.written += bytes.length;
-    // Start a background sync only if one is due and none is running. Only the final `sync` call waits for it.
+    // Start a background sync if one is due and none is running. Do not await it here; the final `sync` call does that.
     if (this.isSyncing || this.written - this.syncedTo < syncEveryBytes) return;
     this.syncedTo = this.written;
     this.isSyncing = true;
     // If the sync fails, leave `isSyncing` set so that the rejected promise is never replaced. Linux reports a write
-    // error only once, so a later sync would hide it.
+    // error only once, so a later sync would succeed and mask the failure.
     this.syncing = this.handle.datasync().then(() => {
       this.isSyncing = false;
     });

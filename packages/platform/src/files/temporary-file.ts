@@ -19,7 +19,10 @@ export function temporaryPath(path: string): string {
   return join(dirname(path), `.${basename(path)}.${process.pid}.${randomBytes(6).toString('hex')}${suffix}`);
 }
 
-/** Removes temporary files for `path` whose writer has exited. Errors are ignored because leftovers are harmless. */
+/**
+ * Removes temporary files for `path` that were left behind by processes that have exited. Errors are ignored because
+ * leftovers are harmless.
+ */
 export async function removeStaleTemporaries(path: string): Promise<void> {
   const directory = dirname(path);
   const prefix = `.${basename(path)}.`;

@@ -1,6 +1,6 @@
 /**
- * A minimal client for unary gRPC calls over one HTTP/2 connection. For a short-lived command, loading a gRPC library
- * takes longer than all its calls. Message encoding is left to the caller.
+ * A minimal client for unary gRPC calls over one HTTP/2 connection. With a full gRPC library, a short-lived command
+ * would spend more time loading the library than making calls. Message encoding is left to the caller.
  */
 import { type ClientHttp2Stream, connect } from 'node:http2';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -96,7 +96,10 @@ async function answerOn(stream: ClientHttp2Stream): Promise<Uint8Array> {
   return bytes.subarray(messagePrefixBytes);
 }
 
-/** Builds a deadline error in gRPC's wording, which distinguishes a connection timeout from a response timeout. */
+/**
+ * Builds a deadline error with the standard gRPC message. The message distinguishes a connection timeout from a
+ * response timeout.
+ */
 function tooLate(deadlineMs: number, isConnecting: boolean): Error {
   const why = isConnecting
     ? `Deadline exceeded after ${deadlineMs} ms: no connection`

@@ -135,7 +135,10 @@ class Arrivals {
   }
 }
 
-/** Waits briefly for more data. The delay is usually enough for a full batch and is well below any caller's timeout. */
+/**
+ * Waits briefly for more data. The delay is usually long enough for a full batch to arrive, and is well below any
+ * caller's timeout.
+ */
 function pause(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, pauseMs));
 }

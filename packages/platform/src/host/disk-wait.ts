@@ -14,7 +14,8 @@ export function waitingForDisk(pid: number = process.pid, proc = '/proc'): strin
     const task = join(proc, String(pid), 'task', thread);
     const name = uninterruptible(text(join(task, 'stat')));
     if (name !== undefined) return name;
-    // Check child processes too. They are skipped on kernels without CONFIG_PROC_CHILDREN, which lack this file.
+    // Check child processes too. If the kernel was built without CONFIG_PROC_CHILDREN, the `children` file does not
+    // exist and they are skipped.
     for (const child of text(join(task, 'children')).split(' ').filter(Boolean)) {
       const found = waitingForDisk(Number(child), proc);
       if (found !== undefined) return found;

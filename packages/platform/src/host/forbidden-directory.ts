@@ -25,8 +25,8 @@ const directoriesMax = 100;
 const script = `n=${firstCode}; for each; do cd -- "$each" || exit $n; n=$((n + 1)); done`;
 
 /**
- * Walks from the root along the existing part of each path and returns the first directory that the user cannot enter.
- * Returns undefined if all are accessible or the check could not run.
+ * Checks the existing directories in each path, from the root down, and returns the first one that the user cannot
+ * enter. Returns undefined if all are accessible or the check could not run.
  */
 export async function firstForbiddenDirectory(
   account: TestedAccount,

@@ -1,7 +1,8 @@
 /**
- * Collects information about the host. Values that rarely change are cached, and cheap ones are read on every call. The
- * systeminformation package is used only for memory statistics, because its osInfo function runs `hostname -f`, which
- * blocks for many seconds if DNS is down, for example after a power outage.
+ * Collects information about the host. Values that rarely change are cached. Values that are cheap to read are not.
+ *
+ * The systeminformation package is used only for memory statistics. Avoid its osInfo function: it runs `hostname -f`,
+ * which blocks for many seconds if DNS is down (for example, after a power outage).
  */
 import { readFile } from 'node:fs/promises';
 import { availableParallelism, hostname, networkInterfaces, release, totalmem } from 'node:os';
@@ -24,7 +25,10 @@ export interface HostFacts {
   /** The number of CPUs that this process may use. */
   readonly cpus: number;
   readonly bootId: string;
-  /** Whether the host is a virtual machine, based on the CPU's hypervisor flag. `unknown` on architectures without it. */
+  /**
+   * Whether the host is a virtual machine, based on the CPU's hypervisor flag. The value is `unknown` on architectures
+   * that have no such flag.
+   */
   readonly virtual: 'yes' | 'no' | 'unknown';
 }
 

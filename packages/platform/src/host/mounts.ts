@@ -8,7 +8,10 @@ import { nearestExisting } from '../files/nearest-existing.js';
 
 export interface Mount {
   readonly mountPoint: string;
-  /** Device number, such as `254:0`. It is synthetic if the file system has no block device or spans several. */
+  /**
+   * Device number, such as `254:0`. The kernel assigns a synthetic number if the file system has no block device or
+   * spans multiple devices.
+   */
   readonly device: string;
   readonly fileSystemType: string;
   /** The mount source, such as `/dev/vda1`, `server:/export` or `tmpfs`. */
@@ -57,8 +60,8 @@ export function parseMountInfo(text: string): readonly Mount[] {
 }
 
 /**
- * Returns the mount that contains a resolved path. The longest matching mount point wins, and the topmost mount breaks
- * a tie.
+ * Returns the mount that contains a resolved path. The longest matching mount point wins. If several mounts are stacked
+ * on that mount point, the topmost one is returned.
  */
 export function mountAt(mounts: readonly Mount[], path: string): Mount | undefined {
   return mounts

@@ -10,7 +10,7 @@ const isMacos = process.platform === 'darwin';
 /** Identifies a process even if its PID is later reused. JSON-serializable. */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** Start time in clock ticks since boot (field 22 of /proc/PID/stat); on macOS in seconds since 1970. */
+  /** Start time in clock ticks since boot (field 22 of /proc/PID/stat). On macOS, this is a Unix timestamp in seconds. */
   readonly startTicks: number;
   /** The kernel's boot ID. If it has changed, the host has rebooted and the process is gone. */
   readonly bootId: string;
@@ -90,7 +90,7 @@ export function currentBootId(): Promise<string> {
 export interface ProcessStat {
   readonly sessionId: number;
   readonly startTicks: number;
-  /** The process is stopped by a signal or a debugger, so only SIGKILL can terminate it. */
+  /** Whether the process has been suspended by a signal or a debugger. Only SIGKILL can terminate it in that state. */
   readonly frozen: boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Runs a program to completion with a timeout and an output limit, without a shell. The outcome is returned rather than
- * thrown, so callers decide how to treat a non-zero exit code. Not for long-running children such as etcd.
+ * Runs a program to completion with a timeout and an output limit. No shell is used. Failures are returned rather than
+ * thrown, so callers decide how to handle a non-zero exit code. Do not use this for long-running processes such as
+ * etcd.
  */
 import { spawn } from 'node:child_process';
 import type { Owner } from '../files/files.js';
@@ -8,7 +9,10 @@ import type { Owner } from '../files/files.js';
 export interface RunOptions {
   /** After this many milliseconds the program and its children are killed. */
   readonly timeoutMs: number;
-  /** Output limit for each of stdout and stderr. The program is killed if it writes more. Defaults to 1 MiB. */
+  /**
+   * Output limit, applied separately to stdout and stderr. The program is killed if it exceeds the limit. Defaults to 1
+   * MiB.
+   */
   readonly maxBytes?: number;
   /** The complete environment. Defaults to a system PATH and LC_ALL=C, for consistent output on every host. */
   readonly env?: Readonly<Record<string, string>>;
@@ -32,7 +36,7 @@ export type ProgramResult = Output &
     | { readonly kind: 'signalled'; readonly signal: NodeJS.Signals }
     | { readonly kind: 'timedOut'; readonly timeoutMs: number }
     | { readonly kind: 'tooMuchOutput'; readonly maxBytes: number }
-    /** The program could not be started at all; `code` is the errno name, `ENOENT` when there is no such program. */
+    /** The program could not be started. `code` is the errno name, such as `ENOENT` if the program does not exist. */
     | { readonly kind: 'notStarted'; readonly code: string; readonly message: string }
   );
 

@@ -1,6 +1,6 @@
 /**
- * Point-in-time checks of whether a TCP port is free or accepts connections. To wait for another process to start
- * listening, use `acceptsConnections`, because `probeListen` briefly occupies the port.
+ * Checks whether a TCP port is currently free or accepting connections. To wait for another process to start listening,
+ * use `acceptsConnections`. Do not use `probeListen` for that, because it briefly binds the port itself.
  */
 import { type AddressInfo, connect, createServer } from 'node:net';
 

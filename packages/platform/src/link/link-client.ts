@@ -67,8 +67,9 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
       perMessageDeflate: false,
       maxPayload: limits.frameBytesMax,
       followRedirects: false,
-      // Disable WebSocket masking by using an all-zero mask, which saves 0.2 s of CPU per MiB (Node 20, --no-opt).
-      // Masking only protects proxies from browser scripts, and this TLS connection involves neither.
+      // Disable WebSocket masking by using an all-zero mask. This saves 0.2 s of CPU time per MiB (Node 20, --no-opt).
+      // Masking exists only to protect proxies from malicious browser scripts, and this TLS connection involves no
+      // proxy or browser.
       generateMask: (mask) => mask.fill(0),
       minVersion: 'TLSv1.3',
       cert: options.certificate,

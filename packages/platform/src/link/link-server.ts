@@ -55,8 +55,8 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
     ...contextOf(options.identity),
     minVersion: 'TLSv1.3',
     requestCert: true,
-    // Reject invalid client certificates during the WebSocket upgrade rather than the TLS handshake, so that the client
-    // receives the reason (and nothing else).
+    // Reject invalid client certificates during the WebSocket upgrade rather than the TLS handshake, so that the server
+    // can send the reason. A rejected client receives no other data.
     rejectUnauthorized: false,
     handshakeTimeout: limits.handshakeMsMax,
     headersTimeout: limits.handshakeMsMax,
@@ -152,7 +152,7 @@ function offers(request: IncomingMessage, subprotocol: string): boolean {
   return header.split(',').some((name) => name.trim() === subprotocol);
 }
 
-/** Builds the HTTP Date header, which lets the client detect clock skew, a common cause of rejected certificates. */
+/** Builds the HTTP Date header. The client uses it to detect clock skew, which is a common cause of certificate errors. */
 function dateHeader(): string {
   return `Date: ${new Date().toUTCString()}`;
 }

@@ -15,8 +15,8 @@ export interface LogDestination {
 }
 
 /**
- * Creates a log destination that drops lines that it cannot write. `target` is a file descriptor or a path to append
- * to. The file and its directory are created if necessary.
+ * Creates a log destination that drops a line if the write fails. `target` is a file descriptor or the path of a file
+ * to append to. The file and its directory are created if necessary.
  */
 export function lossyDestination(target: number | string): LogDestination {
   let lost = 0;
@@ -48,7 +48,7 @@ function lostLine(count: number): string {
   return `${JSON.stringify({ level: 'warn', time: new Date().toISOString(), msg })}\n`;
 }
 
-/** Writes all of `text`, or throws. Calls `begun` whenever only part of the text has been written. */
+/** Writes all of `text`, or throws. Calls `begun` after each partial write. */
 function writeWhole(fd: number, text: string, begun: () => void): void {
   let rest = Buffer.from(text);
   for (let busy = 0; rest.length > 0; ) {

@@ -32,7 +32,10 @@ export interface LoggerOptions {
   readonly node?: string;
   /** The lowest level to log. Defaults to `info`. */
   readonly level?: LogLevel;
-  /** Where to write the log; defaults to stderr. A file is appended to, and is created with its directory if necessary. */
+  /**
+   * Where to write the log. Defaults to stderr. If this is a path, the file is opened in append mode. The file and its
+   * directory are created if necessary.
+   */
   readonly destination?: string | Writable;
 }
 
@@ -61,8 +64,8 @@ export async function createLogger(options: LoggerOptions): Promise<Logger> {
     },
     stream,
   );
-  // Override `child` to redact its fields, which pino does not pass through the formatters. Nested child loggers
-  // inherit the override.
+  // pino does not pass a child logger's fields through the formatters, so override `child` to redact them. Nested child
+  // loggers inherit the override.
   const plainChild = logger.child;
   logger.child = function child(this: typeof logger, fields: object) {
     return plainChild.call(this, redactObject(fields, plainErrors));

@@ -1,6 +1,6 @@
 /**
- * Sanitizes logs for bug reports. Removes private keys, and the contents of the slow requests that etcd logs, which
- * include application keys.
+ * Sanitizes logs for bug reports by removing private keys and request contents. etcd logs the contents of slow
+ * requests, including application keys.
  */
 import { redactText } from './redaction.js';
 

@@ -1,10 +1,10 @@
 /**
- * The port for starting and restarting etcd. It is implemented by systemd on servers, by a built-in supervisor in
- * containers and on laptops, and by a model in the simulator.
+ * The interface for starting and restarting etcd. There are three implementations: systemd for servers, the built-in
+ * process manager for containers and laptops, and a model for the simulator.
  *
  * Every implementation enforces the start conditions in start-condition.ts. etcd never starts on an empty data
- * directory without the first-start permit, because a member that silently starts empty breaks the cluster. If the unit
- * has a `diskVerifiedFile`, the disk must also have been verified since the last boot.
+ * directory without the first-start permit, because a member that silently comes up with no data breaks the cluster. If
+ * the unit has a `diskVerifiedFile`, the disk must also have been verified since the last boot.
  */
 
 /** Everything an implementation needs to run etcd. Plain JSON; paths are absolute. */
@@ -19,19 +19,23 @@ export interface EtcdUnit {
   /** While this file exists, etcd may start on an empty data directory. */
   readonly firstStartPermitFile: string;
   /**
-   * A file that must exist before etcd can start. The agent writes it (see `diskVerifiedText`) after checking the data
-   * on disk against the raft position that the peers recorded. It becomes invalid after a reboot, or if etcd exits
-   * while unsupervised. If it records a WAL position, the WAL must also be intact up to that position. Under systemd,
-   * which does not check the boot ID, the file must be in /run.
+   * A file that must exist before etcd can start (see `diskVerifiedText`). The agent writes it after checking the data
+   * on disk against the raft position that the peers recorded. The file becomes invalid after a reboot, or if etcd
+   * exits while unsupervised. If the file contains a WAL position, the WAL must also be intact up to that position.
+   *
+   * systemd does not check the boot ID, so under systemd the file must be in /run, which is cleared on reboot.
    */
   readonly diskVerifiedFile?: string;
-  /** The file that records the configuration of each start (started-with.ts). If omitted, nothing is recorded. */
+  /**
+   * The file that records which configuration etcd was started with (see started-with.ts). If omitted, nothing is
+   * recorded.
+   */
   readonly startedWithFile?: string;
   /** The CA files, which etcd reads only at startup. */
   readonly trustFiles?: readonly string[];
   /**
-   * The user that etcd runs as. Defaults to the user in the distribution's unit under systemd, and to the current user
-   * under the process manager.
+   * The user that etcd runs as. Under systemd, the default comes from the distribution's unit file. Under the process
+   * manager, the default is the current user.
    */
   readonly user?: string;
   /** The group that etcd runs as. Defaults to the primary group of `user`, if `user` is set. */
@@ -77,8 +81,8 @@ export type ServiceState =
       readonly restartAt?: Date;
     }
   /**
-   * etcd is not running. `enabled` indicates whether it should be: under systemd, the unit starts at boot; under the
-   * process manager, etcd was started and has not been explicitly stopped.
+   * etcd is not running. `enabled` indicates whether it should be running. Under systemd, `yes` means that the unit
+   * starts at boot. Under the process manager, it means that etcd was started and has not been explicitly stopped.
    */
   | {
       readonly kind: 'inactive';
@@ -135,15 +139,15 @@ export interface ServiceManager {
    */
   start(): Promise<void>;
   /**
-   * Stops etcd with SIGTERM, followed by SIGKILL at the deadline. If the deadline is 0 or the process is frozen, sends
-   * SIGKILL immediately (systemd still sends SIGTERM just before). Returns once etcd has exited, and leaves it stopped.
-   * Does nothing if etcd is not running.
+   * Stops etcd with SIGTERM, then sends SIGKILL if etcd is still running at the deadline. If the deadline is 0 or the
+   * process is frozen, SIGKILL is sent without waiting, although systemd still sends SIGTERM first. Returns once etcd
+   * has exited. etcd is not restarted afterwards. Does nothing if etcd is not running.
    */
   stop(deadlineMs: number): Promise<void>;
   /**
-   * Kills etcd with SIGKILL so that it restarts as it would after a crash: after 100 ms, on the same WAL. etcd comes
-   * back even if this process exits in the meantime. Returns once the old process has exited. Does nothing if etcd is
-   * not running.
+   * Kills etcd with SIGKILL. The service manager treats this as a crash and restarts etcd 100 ms later with the same
+   * WAL, even if the calling process exits in the meantime. Returns once the old etcd process has exited. Does nothing
+   * if etcd is not running.
    */
   restart(): Promise<void>;
   /**
@@ -155,8 +159,9 @@ export interface ServiceManager {
   /** Returns up to `bytesMax` bytes of UTF-8 from the end of the etcd log, or '' if there is no log. */
   logTail(bytesMax: number): Promise<string>;
   /**
-   * Subscribes to state changes and returns an unsubscribe function. The process manager notifies immediately. The
-   * systemd adapter never notifies, because it would have to poll, which the caller already does.
+   * Subscribes to state changes and returns an unsubscribe function. The process manager calls the listener as soon as
+   * the state changes. The systemd adapter never calls it: the adapter could detect changes only by polling, and the
+   * caller already polls.
    */
   onChange(listener: () => void): () => void;
   /** Stops this manager's watchers and timers without affecting etcd. */
