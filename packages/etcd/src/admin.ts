@@ -37,9 +37,11 @@ export interface EtcdAdmin {
   /** Clears only the given alarm. */
   disarm(alarm: Alarm): Promise<void>;
   /**
-   * Adds an unstarted member. A voter counts toward quorum immediately; a learner does not vote. Servers older than 3.4
-   * would add a learner as a voter, so that request fails with `other` and is never sent. Returns the new member ID and
-   * the serving member's view of the member list.
+   * Adds an unstarted member. A voter counts toward quorum immediately; a learner does not vote. Returns the new member
+   * ID and the member list as seen by this endpoint.
+   *
+   * Learners require etcd 3.4 or later. An older server would add the member as a voter, so the client does not send
+   * the request and throws an EtcdError of kind `other`.
    */
   memberAdd(
     peerURLs: readonly string[],
@@ -54,7 +56,8 @@ export interface EtcdAdmin {
   memberPromote(id: MemberId): Promise<void>;
   /**
    * Sets a voter's peer URLs. Even if the URLs are unchanged, every member rewrites its database record for that voter.
-   * Never call this for a learner, because etcd (3.4 through 3.5.30, and 3.6.11) would then list it as a voter.
+   * Never call this for a learner: etcd would then list the learner as a voter (seen in 3.4 through 3.5.30, and in
+   * 3.6.11).
    */
   memberUpdate(id: MemberId, peerURLs: readonly string[]): Promise<void>;
   /**
@@ -68,10 +71,13 @@ export interface EtcdAdmin {
    */
   hashKV(revision: string): Promise<KeyHash>;
   /**
-   * Acquires a lock that keeps two agents from changing the membership concurrently. It expires after `ttlSeconds`;
-   * etcd's minimum TTL is 1.5 times the election timeout. The current owner can reacquire the lock, to renew it or to
-   * recover it after an earlier call. The lock is advisory, so the holder must still re-read the cluster state. Locking
-   * is a write and fails with `alarmed` while an alarm is active.
+   * Acquires a lock that prevents agents from changing the membership concurrently. The lock is advisory, so the owner
+   * must still re-read the cluster state.
+   *
+   * The lock expires after `ttlSeconds`. etcd enforces a minimum TTL of 1.5 times the election timeout. The call also
+   * succeeds if `owner` already holds the lock, so it can be used to renew or reclaim the lock.
+   *
+   * Acquiring the lock requires a write, so the call fails with an `alarmed` error while an alarm is active.
    */
   lock(key: string, owner: string, ttlSeconds: number): Promise<LockOutcome>;
   /** Closes the connection and fails any calls in flight. Safe to call more than once. */
@@ -133,9 +139,12 @@ export type LockOutcome =
   /** Another owner holds the lock. */
   | { readonly kind: 'busy'; readonly owner: string };
 
-/** Why a call failed, in terms an operator can act on. */
+/** The cause of a failed call, classified so that an operator can act on it. */
 export type EtcdErrorKind =
-  /** Connection refused, no route or unknown host; or the connection dropped, possibly after a write was sent. */
+  /**
+   * The connection failed (connection refused, no route to host, or unknown host) or was dropped. If it was dropped, a
+   * write may already have been sent.
+   */
   | 'unreachable'
   /** The request timed out on the client or the server. A write may or may not have been applied. */
   | 'deadline'

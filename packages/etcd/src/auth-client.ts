@@ -17,8 +17,9 @@ export interface AuthSettings {
 
 /**
  * Creates an authentication client with the same connection behavior as `connectEtcd`. Failed calls throw EtcdError.
- * @param oldest the lowest etcd version in the cluster, which limits the requests that the client may send. Even
- * read-only auth requests go through the raft log, and a member that finds an unsupported one panics at every start.
+ * @param oldest the oldest etcd version in the cluster. The client sends only requests that this version supports,
+ * because even read-only auth requests are written to the raft log. A member with an unsupported request in its log
+ * panics every time it starts.
  */
 export async function connectAuthClient(
   connection: EtcdConnection,

@@ -1,8 +1,8 @@
 /**
- * Reads an etcd 3.3 to 3.6 database (`member/snap/db` or a snapshot) without running etcd: its revision and index, its
- * members, and the checksum that `etcdctl snapshot status` prints.
+ * Reads an etcd database (`member/snap/db` or a snapshot) without running etcd. Extracts the revision, consistent index
+ * and members, and computes the checksum that `etcdctl snapshot status` prints. Supports etcd 3.3 through 3.6.
  *
- * A stopped member's database can lag behind its WAL by up to 100 ms of entries.
+ * A stopped member's database can be up to 100 ms behind its WAL.
  */
 import type { Alarm, Member } from './admin.js';
 import { type BoltBucket, BoltError, BoltFile, decodeBucket, lastTransaction, type ReadAt } from './bolt.js';
@@ -15,8 +15,8 @@ export interface Backend {
   /** The revision of the newest key or of the last compaction, whichever is higher. */
   readonly revision: string;
   /**
-   * Index of the last raft entry applied to the database; "0" if not recorded. Entries that change no key may not
-   * advance it.
+   * Index of the last raft entry applied to the database, or "0" if not recorded. The index might not advance for
+   * entries that do not modify any keys.
    */
   readonly consistentIndex: string;
   /** Term of the entry at `consistentIndex`; "0" before etcd 3.5. */

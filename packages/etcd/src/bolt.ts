@@ -1,10 +1,12 @@
 /**
- * A read-only bbolt parser that yields buckets and entries in key order. etcd keeps its whole store in one bbolt file,
- * so this is how a stopped member's data is inspected.
+ * A read-only bbolt parser that yields buckets and entries in key order. It is used to inspect a stopped member's
+ * store, which etcd keeps in a single bbolt file.
  *
- * Pages are read one at a time through {@link ReadAt} and are not cached. A damaged file causes a {@link BoltError},
- * never an infinite loop: page IDs must be below the high-water mark, keys must ascend, and tree depth is limited.
- * Reads are not isolated from concurrent writes; use {@link lastTransaction} to detect them.
+ * Pages are read one at a time through {@link ReadAt} and are not cached. Reads are not isolated from concurrent
+ * writes; use {@link lastTransaction} to detect such writes.
+ *
+ * A damaged file causes a {@link BoltError}, never an infinite loop. To guarantee this, the parser limits the tree
+ * depth and checks that page IDs are below the high-water mark and keys are in ascending order.
  */
 
 /** Reads `length` bytes at `offset`. Returns fewer, possibly none, at the end of the file. */
@@ -28,7 +30,7 @@ export type BoltBucket =
   | { readonly kind: 'pages'; readonly root: number }
   | { readonly kind: 'inline'; readonly page: Uint8Array };
 
-/** The contents of a meta page. A file has two, and the newest valid one applies. */
+/** The contents of a meta page. Every file has two meta pages, and the most recent valid one is used. */
 interface Meta {
   readonly pageBytes: number;
   readonly root: number;
@@ -278,8 +280,8 @@ class Page {
 }
 
 /**
- * Reads the newest valid meta page. The offset of the second one depends on the page size of the machine that created
- * the file, so all page sizes are tried if the first one is invalid.
+ * Reads the most recent valid meta page. The offset of the second meta page depends on the page size of the machine
+ * that created the file. If the first meta page is invalid, that size is unknown, so every possible size is tried.
  */
 async function readMeta(readAt: ReadAt): Promise<Meta> {
   const first = metaIn(await readAt(0, pageHeadBytes + metaBytes));

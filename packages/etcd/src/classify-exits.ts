@@ -1,8 +1,9 @@
 /**
- * Classifies etcd's recent exits from the tail of its log. Repairs depend on the result, so only known fatal messages
- * count, never warnings from a healthy etcd.
+ * Determines the causes of recent etcd exits from the tail of the log. Repairs depend on the result, so only known
+ * fatal messages are matched. Warnings that a healthy member might log are ignored.
  *
- * Pass a long enough tail: the fatal message precedes the goroutine dump, which can be tens of kilobytes.
+ * Callers must pass enough of the log to include the fatal message, which can be followed by tens of kilobytes of
+ * goroutine dump.
  */
 
 import type { ExitCause } from './exit-patterns.js';
@@ -12,7 +13,7 @@ import { readLine, variablesStage } from './log-lines.js';
 export type ProcessExit =
   /** The latest run, with no sign of an exit: etcd is still running or was killed. */
   | { readonly kind: 'running'; readonly text: string }
-  /** etcd exited with an unrecognized message, or with none, as after SIGKILL or a power failure. */
+  /** etcd exited with an unrecognized message, or without any message (for example, after SIGKILL or a power failure). */
   | { readonly kind: 'unknown'; readonly text: string }
   /** etcd exited for a recognized reason. `text` is its log message without the timestamp and source location. */
   | { readonly kind: 'known'; readonly code: ExitCause; readonly text: string };
@@ -51,8 +52,8 @@ function splitRuns(logTail: string): Run[] {
 }
 
 /**
- * Whether a log line belongs to a new etcd run. Startup stages are logged in order, so etcd must have restarted if an
- * earlier stage reappears or any stage follows a fatal message.
+ * Whether a log line begins a new etcd run. etcd logs its startup stages in order, so it must have restarted if an
+ * earlier stage reappears or if a startup message follows a fatal error.
  */
 function beginsAnother(run: Run, stage: number): boolean {
   if (stage === 0) return false;

@@ -1,7 +1,7 @@
 /**
- * Renders /etc/etcd/etcd.conf as a systemd environment file, grouped into sections, with only the variables that each
- * etcd minor version needs. Auto-TLS, plaintext ports and the v2 API are deliberately not configured, and the strict
- * reconfiguration check is left at its default (enabled).
+ * Renders /etc/etcd/etcd.conf as a systemd environment file. The file is divided into sections and contains only the
+ * variables needed by the member's etcd minor version. Auto-TLS, plaintext ports and the v2 API are deliberately not
+ * configured. The strict reconfiguration check is left at its default (enabled).
  */
 import type { EtcdConfSettings, InitialMember } from './conf-settings.js';
 import { checkSettings, EtcdConfError } from './conf-settings.js';
@@ -75,7 +75,8 @@ function memberVariables(settings: EtcdConfSettings, version: EtcdVersion): Vari
     ['ETCD_HEARTBEAT_INTERVAL', String(settings.heartbeatInterval)],
     ['ETCD_ELECTION_TIMEOUT', String(settings.electionTimeout)],
   );
-  // Pre-vote keeps a partitioned member from forcing an election when it reconnects. It is the default since 3.5.
+  // Pre-vote keeps a partitioned member from forcing an election when it reconnects. Pre-vote is enabled by default in
+  // etcd 3.5 and later.
   if (featuresOf(version).preVote === 'offByDefault') variables.push(['ETCD_PRE_VOTE', 'true']);
   return [...variables, ...limitVariables(settings)];
 }
@@ -130,9 +131,9 @@ function loggingVariables(version: EtcdVersion): Variable[] {
 }
 
 /**
- * Enables the compaction hash check, which adds no cost and raises an alarm on a mismatch. The initial corruption check
- * stays off because it keeps even healthy members from starting while any peer's data differs. The agents compare
- * running members instead.
+ * Enables the compaction hash check, which has no overhead and raises an alarm on a mismatch. The initial corruption
+ * check is left disabled, because a single peer with inconsistent data would prevent even healthy members from
+ * starting. Instead, the agents compare the members' data at runtime.
  */
 function integrityVariables(version: EtcdVersion, options: EtcdConfSettings['options'] = {}): Variable[] {
   if (!featuresOf(version).compactHashCheck) return [];

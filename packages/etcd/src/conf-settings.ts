@@ -58,7 +58,10 @@ export interface TlsFiles {
   readonly certFile: string;
   readonly keyFile: string;
   readonly trustedCaFile: string;
-  /** The certificate revocation list, in DER. etcd checks it only if it was configured at startup. */
+  /**
+   * The certificate revocation list (CRL), in DER format. etcd checks the CRL only if this path was set when etcd
+   * started.
+   */
   readonly crlFile?: string | undefined;
 }
 
@@ -98,7 +101,7 @@ export function checkSettings(settings: EtcdConfSettings): string[] {
 }
 
 /**
- * Validates a member name or cluster token. Neither may contain a separator, because names are used in
+ * Validates a member name or cluster token. Whitespace, commas and `=` are not allowed, because names are used in
  * `name=url,name=url` lists and the token is used in scripts.
  */
 function checkName(field: string, value: string): string[] {

@@ -1,6 +1,7 @@
 /**
- * Client for the online downgrade in etcd 3.6 and later, which converts the data so that the previous minor version can
- * start on it. The etcd3 library lacks the relevant status fields, so the messages are decoded here.
+ * Client for the online downgrade API in etcd 3.6 and later. A downgrade converts the data to a format that the
+ * previous minor version can read. The etcd3 library lacks the relevant status fields, so this module decodes the
+ * protobuf messages itself.
  */
 import type { EtcdConnection } from './etcd3-client.js';
 import { type OpenUnaryChannel, openRawRpcClient, statusPath } from './member-reader.js';
@@ -10,8 +11,8 @@ export interface DowngradeClient {
   /** Returns this member's storage version and the cluster's downgrade target, as minor versions such as `3.6`. */
   state(): Promise<{ readonly writtenAs: string; readonly target: string | undefined }>;
   /**
-   * Starts a downgrade to `minor`. Fails with `notReady` unless the cluster version is exactly one minor version
-   * higher. After an upgrade, the cluster version takes a few seconds to catch up with the members.
+   * Starts a downgrade to `minor`. Fails with `notReady` unless the cluster version is exactly one minor version above
+   * the target. After the members are upgraded, the cluster version takes a few seconds to update.
    */
   enable(minor: string): Promise<void>;
   /** Cancels the downgrade; the cluster keeps or returns to its original version. */

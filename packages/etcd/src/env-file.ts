@@ -1,9 +1,11 @@
 /**
- * Parses and edits systemd `EnvironmentFile=` syntax, which differs from shell, dotenv and INI.
+ * Parses and edits files in systemd's `EnvironmentFile=` format, which differs from shell, dotenv and INI syntax.
  *
- * The parser matches systemd character by character: comments start with # or ;, a value may mix quoted and unquoted
- * parts, a backslash escapes, and a quoted value may span lines. It records source offsets so that an edit changes only
- * the requested values. It does not interpret the variables.
+ * The parser follows systemd's rules exactly. Comments start with `#` or `;`, and backslash is the escape character. A
+ * value may mix quoted and unquoted parts, and a quoted value may span lines.
+ *
+ * The parser records source offsets so that an edit changes only the requested values. It does not interpret the
+ * variables.
  */
 
 /**
@@ -139,7 +141,7 @@ class Reader {
 
   private readAssignment(): void {
     const { line, at: keyStart } = this;
-    this.at++; // systemd treats the first character as part of the name, even "=".
+    this.at++; // systemd always treats the first character as part of the name, even if it is "=".
     while (this.at < this.text.length && this.text[this.at] !== '=' && !isNewline(this.text[this.at]))
       this.at++;
     const key = this.text.slice(keyStart, this.at).trimEnd();

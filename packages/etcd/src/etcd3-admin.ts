@@ -46,8 +46,8 @@ class Etcd3Admin implements EtcdAdmin {
 
   memberList({ linearizable }: { readonly linearizable: boolean }): Promise<Member[]> {
     return this.call(async () => {
-      // etcd 3.4 and older ignore the `linearizable` flag on this request. Do a linearizable read first, which forces
-      // the member to apply everything committed so far, so that the list is current on every version.
+      // etcd 3.4 and older ignore the `linearizable` flag on this request. To get an up-to-date list on every version,
+      // do a linearizable read first. This forces the member to apply all committed entries.
       if (linearizable) await this.readLinearizably(healthKey);
       const reply = await this.client.cluster.memberList({ linearizable });
       return reply.members.map(memberOf);
@@ -95,7 +95,8 @@ class Etcd3Admin implements EtcdAdmin {
       const reply = await hashKvOf(this.client)({ revision });
       return {
         hash: Number(reply.hash),
-        // Use the header's revision only if the latest was requested, because the header always reports the latest.
+        // The response header always contains the latest revision, so use it only if the caller asked for the latest
+        // ("0").
         revision: revision === '0' ? reply.header.revision : revision,
         compactRevision: reply.compact_revision,
       };
@@ -167,7 +168,8 @@ class Etcd3Admin implements EtcdAdmin {
         .commit();
       if (renewed.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
       await this.revoke(ID);
-      // The first transaction found that the lock key existed and read it atomically, so its response names the owner.
+      // Get the owner from the first transaction's response. That transaction atomically checked for the lock key and
+      // read its value.
       return { kind: 'busy', owner: String(taken.responses[0]?.response_range.kvs[0]?.value) };
     });
   }

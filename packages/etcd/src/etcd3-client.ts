@@ -1,6 +1,6 @@
 /**
- * Creates etcd3 library clients that use a single endpoint and never retry. By default the library retries three times,
- * even for writes, and picks a random host. It is imported lazily because it parses its .proto files at load time.
+ * Creates etcd3 clients that use a single endpoint and never retry. By default, etcd3 picks a random host and retries
+ * three times, even for writes. The library is imported lazily because it parses its .proto files at load time.
  */
 import type { Etcd3, IOptions } from 'etcd3';
 import { EtcdError } from './admin.js';
@@ -22,7 +22,8 @@ export interface EtcdConnection {
 const channelOptions: NonNullable<IOptions['grpcOptions']> = {
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 250,
-  // Send keepalive pings sparingly, because etcd disconnects clients that ping more often than every 5 s or while idle.
+  // Send keepalive pings sparingly. etcd disconnects clients that ping more than once every 5 s or that ping on an idle
+  // connection.
   'grpc.keepalive_time_ms': 10_000,
   'grpc.keepalive_timeout_ms': 5_000,
   'grpc.keepalive_permit_without_calls': 0,

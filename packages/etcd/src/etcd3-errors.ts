@@ -1,7 +1,7 @@
 /**
- * Classifies errors from the etcd3 library and the underlying gRPC channel. The library drops the gRPC status code when
- * it wraps an error, but the message still starts with it. Server errors are identified by their message, as in every
- * etcd client.
+ * Classifies errors from the etcd3 library and the underlying gRPC channel. Errors wrapped by the library have no gRPC
+ * status code field, but the code still appears at the start of the message. Like other etcd clients, this module
+ * identifies server errors by their message text.
  */
 import type { EtcdErrorKind } from './admin.js';
 import { EtcdError } from './admin.js';
@@ -18,7 +18,7 @@ export function toEtcdError(endpoint: string, cause: unknown): EtcdError {
  * whenever its text changes, so the text must be stable.
  */
 function plainly(text: string): string {
-  // Extract just the reason from an OpenSSL error, which also includes source file names and a trailing newline.
+  // OpenSSL errors include source file names and a trailing newline. Extract just the reason.
   const refused = /:error:[0-9A-F]+:SSL routines:[^:]*:([^:]+):/.exec(text);
   if (refused !== null) return refused[1]!;
   const lastError = /^14 UNAVAILABLE: No connection established\. Last error: (?:Error: )?(?!null)(.+)$/.exec(
@@ -66,7 +66,7 @@ function kindOf(text: string): EtcdErrorKind {
     case grpcCode.cancelled:
       return 'unreachable';
     default:
-      // etcd 3.5 and older deny a hash request with an internal auth error and the gRPC code UNKNOWN.
+      // When etcd 3.5 or older denies a hash request, it returns an internal auth error with the gRPC code UNKNOWN.
       if (/auth: (user not found|user name is empty|permission denied|invalid auth token)/.test(text))
         return 'permissionDenied';
       // Match timeouts by their text, because etcd 3.4 reports them with the gRPC code UNKNOWN when it lacks quorum.

@@ -1,6 +1,6 @@
 /**
- * Implements {@link SnapshotClient}. Keys are counted with the etcd3 library, but the snapshot stream is decoded
- * directly, because the library uses twice as much CPU as etcdctl and sends no auth token.
+ * Implements {@link SnapshotClient}. The etcd3 library is used to count keys but not to stream snapshots, because its
+ * snapshot call uses twice as much CPU as etcdctl and sends no auth token. This module decodes the stream itself.
  */
 import { EtcdError } from './admin.js';
 import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';

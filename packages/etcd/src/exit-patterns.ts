@@ -3,7 +3,7 @@
  * patterns were captured from real servers (see testdata); the rest come from the etcd source. Order matters: host
  * problems are matched first, because a full or unreadable disk can produce errors that look like corruption.
  *
- * Finding fatal lines in a log (log-lines.ts) and deciding what to do belong elsewhere.
+ * This module does not extract fatal lines from the log (see log-lines.ts) or decide which action to take.
  */
 
 import type { EtcdMinor } from './versions.js';
@@ -108,7 +108,8 @@ export const exitPatterns: readonly ExitPattern[] = [
   // This message shows that the members' data differs, but not which member has the correct data.
   { code: 'inconsistent', pattern: /found data inconsistency with peers/, where: 'last', seen: [] },
 
-  // Corruption. A decoding error is attributed to the database if etcd names the object type, and otherwise to the WAL.
+  // Corruption. If a decoding error mentions the object type, it is classified as database corruption. Otherwise it is
+  // classified as WAL corruption.
   {
     code: 'bolt',
     pattern: new RegExp(
@@ -204,8 +205,8 @@ export function describeExitCause(code: ExitCause): string {
 }
 
 /**
- * Whether an exit cause indicates corrupt data. A failing disk can also cause `boltFault`, so confirm that one by
- * reading the whole database file.
+ * Whether an exit cause indicates corrupt data. A failing disk can also cause `boltFault`, so callers should rule out a
+ * disk failure by reading the whole database file.
  */
 export function isCorruption(code: ExitCause): code is CorruptionCode {
   return Object.hasOwn(corruptions, code);

@@ -1,7 +1,7 @@
 /**
- * Values that etcd accepts but that break agents or clients. Unlike the reserved options in options.ts, they are
- * checked just before they are applied, not when a topology is read, so a stored topology that contains one can still
- * be loaded and corrected.
+ * Detects settings that etcd accepts but that break agents or clients. This check runs just before the settings are
+ * applied, whereas reserved options (options.ts) are rejected when the topology is read. As a result, a stored topology
+ * with a harmful setting can still be loaded and corrected.
  */
 
 /** The size of a typical Kubernetes object. Every cluster must accept values of this size. */
@@ -74,7 +74,10 @@ const rules: Readonly<Record<string, Rule>> = {
   DOWNGRADE_CHECK_TIME: periodicCheck,
 };
 
-/** Whether a boolean option is on, under its current or its experimental name. `name` omits `ETCD_`. */
+/**
+ * Whether a boolean option is enabled under either its current or its experimental name. Pass `name` without the
+ * `ETCD_` prefix.
+ */
 export function isOptionEnabled(options: Settings['options'], name: string): boolean {
   return isTrue(options?.[`ETCD_${name}`]) || isTrue(options?.[`ETCD_EXPERIMENTAL_${name}`]);
 }

@@ -1,7 +1,8 @@
 /**
- * Hashes a member's keys at a given revision, including when the latest revision is also the compaction revision, as on
- * an idle cluster. That case needs a workaround: etcd 3.3, 3.4 before 3.4.27 and 3.5 before 3.5.10 reject an explicit
- * request for the compaction revision, and later releases may answer it from a cache that is lost on restart.
+ * Hashes a member's keys at a given revision. On an idle cluster, the latest revision can also be the compaction
+ * revision, and that case needs a workaround. Older etcd releases (3.3, 3.4 before 3.4.27, and 3.5 before 3.5.10)
+ * reject an explicit request for the compaction revision. Newer releases may serve the request from a cache, but that
+ * cache does not survive a restart.
  */
 import type { EtcdAdmin, KeyHash } from './admin.js';
 

@@ -1,8 +1,8 @@
 /**
- * Formats member and cluster IDs and derives them as etcd does at bootstrap. They depend only on the peer URLs and the
+ * Formats and computes member and cluster IDs. At bootstrap, etcd derives these IDs from only the peer URLs and the
  * cluster token, so they can be computed before any member starts.
  *
- * IDs assigned by `member add` cannot be derived, because etcd mixes in the current time.
+ * IDs assigned by `member add` cannot be predicted, because etcd includes the current time in the hash.
  */
 import { createHash } from 'node:crypto';
 

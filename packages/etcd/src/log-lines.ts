@@ -1,7 +1,7 @@
 /**
- * Parses etcd log lines to find where each run starts and which lines are fatal. Handles capnslog ("2026-01-02
- * 03:04:05.678901 C | wal: …", used up to 3.3 and by default in 3.4), zap JSON and Go runtime output. exit-patterns.ts
- * classifies the messages.
+ * Parses etcd logs to find the start of each run and any fatal messages, which exit-patterns.ts then classifies.
+ * Supports zap JSON, Go runtime output and capnslog ("2026-01-02 03:04:05.678901 C | wal: …"). capnslog is the only
+ * logger in etcd 3.3 and older, and the default in 3.4.
  */
 
 export interface LogLine {

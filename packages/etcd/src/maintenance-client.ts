@@ -12,9 +12,9 @@ export interface MaintenanceClient {
   /** Returns this member's database sizes. The request is served locally, so it works without quorum. */
   sizes(): Promise<DatabaseSizes>;
   /**
-   * Discards the key history before `revision` on every member, and returns once this member has done so on disk.
-   * Compaction continues on the server after a `deadline` error. Fails with `compacted` if the revision is already
-   * compacted, and with `futureRevision` if it does not exist yet.
+   * Discards the key history before `revision` on every member. Returns once the compaction has been physically applied
+   * to this member's database. Compaction continues on the server after a `deadline` error. Fails with `compacted` if
+   * the revision is already compacted, and with `futureRevision` if it does not exist yet.
    */
   compact(revision: string, deadlineMs: number): Promise<void>;
   /**

@@ -1,6 +1,6 @@
 /**
- * The {@link EtcdAdmin} calls used by short-lived commands. They are encoded by hand because loading the etcd3 library
- * takes longer than the calls themselves.
+ * Implements the subset of {@link EtcdAdmin} that short-lived commands use. The protobuf messages are encoded by hand,
+ * because loading the etcd3 library would take longer than the calls themselves.
  */
 import type { EtcdAdmin, KeyHash, Member, MemberStatus } from './admin.js';
 import { EtcdError } from './admin.js';
@@ -20,8 +20,8 @@ interface MemberCalls extends Pick<EtcdAdmin, 'hashKV' | 'moveLeader'> {
 }
 
 /**
- * Opens a connection for unary gRPC calls. A failed call throws an Error whose message starts with the gRPC status. The
- * caller supplies the implementation because it performs host I/O.
+ * Opens a connection for unary gRPC calls. A failed call throws an Error whose message starts with the gRPC status.
+ * This function requires host I/O, so the caller must supply the implementation.
  */
 export type OpenUnaryChannel = (server: Omit<EtcdConnection, 'deadlineMs'>) => {
   call(path: string, request: Uint8Array, deadlineMs: number): Promise<Uint8Array>;
@@ -31,8 +31,8 @@ export type OpenUnaryChannel = (server: Omit<EtcdConnection, 'deadlineMs'>) => {
 type Ask = <T>(method: string, request: Uint8Array, read: (reply: Uint8Array) => T) => Promise<T>;
 
 /**
- * Connects to one member for raw RPCs such as `Maintenance/Status`, which throw EtcdError on failure. Connecting throws
- * the same errors as `connectEtcd`.
+ * Connects to one member and returns a client for raw RPCs such as `Maintenance/Status`. Throws the same errors as
+ * `connectEtcd`. Failed RPCs throw EtcdError.
  */
 export function openRawRpcClient(
   connection: EtcdConnection,
@@ -104,7 +104,10 @@ const healthKey = Uint8Array.of((1 << 3) | 2, 6, ...Buffer.from('health'));
  * that acquires the lock.
  */
 const probeKey = Buffer.from('/etcd-agent/write-probe'.padEnd(100, '-'));
-/** A DeleteRangeRequest whose key (field 1) equals its exclusive end (field 2), so it deletes nothing. */
+/**
+ * A DeleteRangeRequest that deletes nothing. The range is empty because `key` (field 1) equals the exclusive
+ * `range_end` (field 2).
+ */
 const emptyRange = Uint8Array.from(
   [1, 2].flatMap((field) => [(field << 3) | 2, probeKey.length, ...probeKey]),
 );

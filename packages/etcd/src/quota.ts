@@ -1,4 +1,4 @@
-/** The backend quota that etcd enforces, in bytes. A missing setting and 0 both mean its default. */
+/** Returns the backend quota that etcd enforces, in bytes. If the setting is missing or 0, etcd's default applies. */
 export function effectiveQuota({
   quotaBackendBytes,
 }: {

@@ -1,10 +1,12 @@
 /**
- * Reconstructs the voters and learners that a stopped member's raft will load at its next start, from the newest
- * `member/snap/*.snap` file and the later configuration changes in the WAL.
+ * Reconstructs the raft membership (voters and learners) that a stopped member will load when it next starts. Reads the
+ * newest `member/snap/*.snap` file, then replays any later configuration changes from the WAL.
  *
- * The database is not reliable for this. etcd 3.5.1 to 3.5.19 never write a learner's promotion to the `members`
- * bucket, and `snapshot restore` in 3.3 and 3.4 leaves the source cluster's members in it. After a restore, `confState`
- * in the `meta` bucket also describes the source cluster, on every version that has it (seen with 3.5.16 to 3.7.4).
+ * The membership stored in the database is unreliable:
+ * - etcd 3.5.1 to 3.5.19 never write learner promotions to the `members` bucket.
+ * - In 3.3 and 3.4, `snapshot restore` leaves the source cluster's members in that bucket.
+ * - After a restore, `confState` in the `meta` bucket still describes the source cluster. This affects every version
+ *   that stores `confState` (seen with 3.5.16 to 3.7.4).
  */
 import { crc32c } from './crc32c.js';
 import { type MemberId, memberIdFromUint64 } from './ids.js';
@@ -29,8 +31,8 @@ interface ConfChange {
 }
 
 /**
- * The member records in the database. They reveal which membership changes etcd rejected when applying them, since the
- * raft log does not record that.
+ * The member records in the database. etcd can reject a membership change at apply time, and the raft log does not show
+ * this. These records are used to detect rejected changes.
  */
 export interface AppliedRows {
   /** Index of the last raft entry that has been applied to these member records. */
@@ -95,8 +97,8 @@ export function membersAfter(
 }
 
 /**
- * Whether etcd rejected a request to add a member, as it does if the peer URL is already in use. This is inferred from
- * the database, which has a record for every accepted member until that member is removed.
+ * Whether etcd rejected a request to add a member, for example because the peer URL was already in use. This is
+ * inferred from the database, which keeps a record of each successfully added member until that member is removed.
  */
 function wasRefused(
   { index, id, peerURLs }: ConfChange,

@@ -1,6 +1,7 @@
 /**
- * Options that etcd renamed between minor versions. Each member gets the name that its own binary accepts, so one topology works before,
- * during and after an upgrade. Source: `etcd --help` of 3.4 to 3.7.
+ * Options that etcd renamed between minor versions. Each member is configured with the option names that its etcd
+ * version accepts, so the same topology works before, during and after an upgrade. Based on the `etcd --help` output
+ * for 3.4 through 3.7.
  */
 import { type EtcdVersion, isAtLeast } from './versions.js';
 
@@ -28,8 +29,8 @@ const graduated =
 
 const renames = new Map<string, Rename>([
   ['BACKEND_BBOLT_FREELIST_TYPE', { since: '3.5.0' }],
-  // Rename this option as early as 3.6, which rejects the old name if the CompactHashCheck gate is also set, as it
-  // always is in our etcd.conf.
+  // This option must be converted starting with 3.6. Our etcd.conf always sets the CompactHashCheck feature gate, and
+  // etcd 3.6 rejects the old option when that gate is set.
   ['COMPACT_HASH_CHECK_ENABLED', { since: '3.6.0', gate: 'CompactHashCheck' }],
   ['ENABLE_LEASE_CHECKPOINT', { since: '3.7.0', gate: 'LeaseCheckpoint' }],
   ['ENABLE_LEASE_CHECKPOINT_PERSIST', { since: '3.7.0', gate: 'LeaseCheckpointPersist' }],
@@ -44,7 +45,8 @@ export function optionsFor(options: Options, version: EtcdVersion): Options {
   for (const [name, { since, gate }] of renames) {
     const value = options[prefix + name];
     if (value === undefined || !isAtLeast(version, since)) continue;
-    // Do not convert a non-boolean value, because it could inject other feature gates. etcd will reject the old name.
+    // Convert only boolean values to a feature gate, because any other value could inject additional gates. An option
+    // with a non-boolean value keeps its old name, which etcd then rejects.
     if (gate !== undefined && !/^(true|false|[tf01])$/i.test(value)) continue;
     delete result[prefix + name];
     if (gate === undefined) result[`ETCD_${name}`] ??= value;

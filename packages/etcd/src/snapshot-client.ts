@@ -8,8 +8,8 @@ export interface SnapshotChunk {
 }
 
 /**
- * Opens a server-streaming gRPC call and yields messages in batches as they arrive. On failure it throws an Error whose
- * message starts with the gRPC status. The caller supplies the implementation because it performs host I/O.
+ * Opens a server-streaming gRPC call and yields messages in batches as they arrive. On failure, throws an Error whose
+ * message starts with the gRPC status. This function requires host I/O, so the caller must supply the implementation.
  */
 export type OpenStream = (
   call: {

@@ -1,6 +1,7 @@
 /**
- * Verifies a snapshot's checksum while streaming. etcd appends a SHA-256 to the database, whose size is a multiple of
- * 512 bytes. A plain copy of a member's `db` file has no checksum. The caller does the I/O and feeds in the bytes.
+ * Verifies a snapshot's checksum incrementally. A snapshot consists of the database (always a multiple of 512 bytes)
+ * followed by a SHA-256 checksum. A plain copy of a member's `db` file has no checksum. The caller performs the I/O and
+ * passes in the bytes.
  */
 import { createHash } from 'node:crypto';
 

@@ -1,9 +1,9 @@
 /**
  * Detects whether a distribution's etcd.service configures etcd through environment variables, flags or a YAML file.
- * This determines whether our etcd.conf works: `--config-file` makes etcd ignore all variables, and since 3.4 etcd
- * exits if an option is set as both a flag and a variable.
+ * Our etcd.conf uses environment variables, so the other two methods can conflict with it. With `--config-file`, etcd
+ * ignores all variables. In 3.4 and later, etcd exits if an option is set as both a flag and a variable.
  *
- * These functions are pure. Reading the unit from systemd and overriding ExecStart with a drop-in happen elsewhere.
+ * These functions are pure. Other modules read the unit from systemd and override ExecStart with a drop-in.
  */
 import { parseEnvFile } from './env-file.js';
 import { commandWords } from './unit-words.js';

@@ -32,8 +32,8 @@ export interface ExternalSigningRequest extends Requested {
 }
 
 /**
- * The error thrown when CSRs are waiting to be signed manually. Each entry in `files` is the path of a CSR, optionally
- * followed by the reason that the existing certificate cannot be used.
+ * Thrown when CSRs are waiting to be signed manually. Each entry in `files` is the path of a CSR. If a certificate
+ * exists but cannot be used, the entry also explains why.
  */
 export class UnsignedRequests extends Failure {
   constructor(readonly files: readonly string[]) {
@@ -50,8 +50,8 @@ export class UnsignedRequests extends Failure {
 }
 
 /**
- * Has the external CA sign a request, and returns the certificate with its chain. Throws Failure if the certificate
- * does not match the request. `msMax` is the timeout for a signer program.
+ * Submits a CSR to the external CA and returns the certificate with its chain. Throws Failure if the certificate does
+ * not match the CSR. `msMax` is the timeout for the signer program.
  */
 export async function signExternally(
   signer: Signer,
@@ -110,8 +110,8 @@ async function fromDirectory(
 }
 
 /**
- * Returns the manually signed certificate in `file`, or the reason it cannot be used. Certificates stay in the
- * directory after use, so any reason other than `invalid` may just mean that the file is from an earlier request.
+ * Returns the manually signed certificate in `file`, or the reason it was rejected. Certificate files are not deleted
+ * after use. Unless the reason is `invalid`, a rejected file may simply be left over from an earlier request.
  */
 async function storedAnswer(
   file: string,
@@ -125,7 +125,7 @@ async function storedAnswer(
   if (typeof leaf !== 'string') return leaf;
   const found = readCertificate(leaf);
   if (isDueForRenewal(found, asked.now)) return { kind: 'outdated', why: 'it is due for renewal' };
-  // Allow an excluded host if it equals the common name, which some CAs always add as a subject alternative name.
+  // Some CAs always add the common name as a SAN, so allow that name even if the topology excludes it.
   const unwanted = (asked.omittedHosts ?? []).filter(
     (host) => host !== asked.subject.CN && hasHost(found, host),
   );

@@ -20,7 +20,7 @@ export function runSigner(
     const child = spawn(program!, args, {
       env: { ...process.env, ETCD_CERTIFICATE: name },
       stdio: ['pipe', 'pipe', 'pipe'],
-      // Use a separate process group so that we can kill any children that keep the output open.
+      // Use a separate process group so that we can also kill any child processes that hold the output pipes open.
       detached: true,
     });
     let isOver = false;
@@ -57,8 +57,8 @@ export function runSigner(
       resolve(answer);
     };
     child.on('close', settle);
-    // Also finish shortly after `exit`, because `close` never fires if a background child process keeps the output
-    // open.
+    // `close` never fires if a background child process holds the output pipes open. As a fallback, settle the promise
+    // shortly after `exit`.
     child.on('exit', (code) => setTimeout(settle, leftMs, code).unref());
     child.stdin.end(request);
   });

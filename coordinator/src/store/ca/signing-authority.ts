@@ -57,8 +57,8 @@ export interface SigningAuthority extends Authority {
    */
   readonly known: string;
   /**
-   * Intermediates and cross-certificates appended to every issued certificate, so that clients trusting only the root
-   * or the previous CA accept it. May be empty.
+   * The intermediates and cross-certificates to append to every issued certificate. Clients that trust only the root or
+   * the previous CA need them to verify the certificate. May be empty.
    */
   readonly chain: string;
 }
@@ -122,8 +122,9 @@ export async function readAuthority(
     const path = pathToRoot(known);
     const rotation = await readRotation(state);
     const isAlone = rotation !== undefined && stageOf(rotation) === 'dropping';
-    // Use the cross-certificate only if it certifies a key in the current chain. In version 2 of the state format, it
-    // covered the signing CA rather than the root, and could be left over from a key that is no longer used.
+    // Use the cross-certificate only if it certifies a key in the current chain. In version 2 of the state format, the
+    // cross-certificate was issued for the signing CA rather than the root. It could also be left over from a retired
+    // key.
     const cross = chain !== '' && path.map(keyId).includes(keyId(chain)) ? chain : '';
     return {
       ...{ certificate, key: key ?? '', known },
@@ -166,9 +167,9 @@ export function saveCaBundle(state: StateDir, name: AuthorityName, known: string
 }
 
 /**
- * Saves `authority` as the signing CA. Unless the directory is new, `state` must be a StateDraft, so that all files
- * change atomically.
- * @param authority the key and a bundle of the CA certificate, its issuers and any other CAs that remain trusted
+ * Saves `authority` as the signing CA. When updating an existing state directory, pass a StateDraft as `state` so that
+ * all files change atomically.
+ * @param authority the private key and the CA bundle (the CA certificate, its issuers and any other trusted CAs)
  * @param cross the cross-certificate and its issuers, or undefined to keep the stored ones
  */
 export async function saveAuthority(
@@ -202,7 +203,10 @@ export function rootOf(bundle: string): string {
   return pathToRoot(bundle).at(-1)!;
 }
 
-/** Returns the leaf certificate from `issued` followed by this CA's current chain, or undefined if another CA issued it. */
+/**
+ * Returns the leaf certificate from `issued`, followed by this CA's current chain. Returns undefined if the leaf was
+ * issued by a different CA.
+ */
 export function rebundled(issued: string, { certificate, chain }: SigningAuthority): string | undefined {
   return isIssuedBy(issued, certificate) ? splitCertificates(issued)[0]! + chain : undefined;
 }

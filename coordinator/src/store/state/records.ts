@@ -60,8 +60,9 @@ const tuningSchema = etcdSettingsSchema.omit({
 export type Tuning = z.infer<typeof tuningSchema>;
 
 /**
- * The cluster record, saved before any node receives a spec. Member and cluster IDs are derived from the token and peer
- * URLs, so every node and every resumed run can be checked against them.
+ * The cluster record, which is saved before any node receives a spec. Member and cluster IDs are derived from the
+ * cluster token and peer URLs. The expected IDs are therefore known in advance and can be verified on every node and in
+ * every resumed run.
  */
 export const clusterRecordSchema = z.strictObject({
   bootstrapId: z.uuid(),
@@ -75,7 +76,7 @@ export const clusterRecordSchema = z.strictObject({
   generation: z.int().min(1),
   /** A hash of the latest member specs, ignoring their generation number. */
   specsSha256: sha256Schema,
-  /** Digest of the etcd settings only. Absent after an import that updated the record from the agents. */
+  /** A hash of the etcd settings only. Absent if a state import refreshed this record with data from the agents. */
   settingsSha256: sha256Schema.optional(),
   /** Nodes that an operator deliberately removed from the cluster. */
   unwanted: z.array(nameSchema).default([]),
@@ -92,7 +93,7 @@ export const clusterRecordSchema = z.strictObject({
    * certificate is renewed.
    */
   pinsKeys: z.literal(true).optional(),
-  /** The cluster's identities before each restore, newest first. */
+  /** The identities that the cluster had before it was restored, one per restore, newest first. */
   previous: z.array(previousClusterSchema).max(previousClustersMax).default([]),
   /** An unfinished restore or restore rollback. It blocks all other changes. */
   underWay: operationSchema.optional(),
@@ -106,7 +107,10 @@ export const clusterRecordSchema = z.strictObject({
        * single write.
        */
       topology: z.string(),
-      /** The voters whose data is intact. Any group of `quorum` of these nodes together holds every acknowledged write. */
+      /**
+       * The voting members whose data is intact. In any subset of size `quorum`, every acknowledged write is present on
+       * at least one member.
+       */
       sources: z.array(nameSchema),
       quorum: z.int().min(1),
     })
@@ -145,8 +149,8 @@ export const rotationRecordSchema = z.strictObject({
   /** Set if the key of a CA being replaced is compromised. */
   stolen: z.literal(true).optional(),
   /**
-   * Legacy progress flags, which version 2 of the state format used instead of `stage`. `status -o json` still shows
-   * them.
+   * Legacy progress flags. Version 2 of the state format used these instead of `stage`, and they still appear in
+   * `status -o json`.
    */
   exchanged: z.literal(true).optional(),
   finishing: z.literal(true).optional(),

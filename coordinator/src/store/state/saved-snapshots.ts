@@ -1,6 +1,6 @@
 /**
- * Maintains `snapshots.json`, the index of snapshots saved by this coordinator. The snapshot files stay wherever they
- * were saved.
+ * Maintains `snapshots.json`, the index of snapshots saved by this coordinator. The index only references the snapshot
+ * files, which can be stored anywhere.
  */
 import { stat } from 'node:fs/promises';
 import { FileError, lockHolder } from '@etcd-agent/platform';
@@ -52,8 +52,8 @@ export async function updateSnapshotIndex(
 }
 
 /**
- * Best-effort version of `updateSnapshotIndex`. Returns undefined on success, or the reason for the failure, such as a full
- * disk or a held lock.
+ * Best-effort version of `updateSnapshotIndex`. Returns undefined on success. Otherwise returns the reason for the
+ * failure, such as a full disk or lock contention.
  */
 export async function tryUpdateSnapshotIndex(
   ...parts: Parameters<typeof updateSnapshotIndex>

@@ -1,6 +1,6 @@
 /**
- * Packs the state directory into one encrypted file for moving the CA keys to another host. The key is derived from a
- * passphrase with scrypt, and the files are encrypted with AES-256-GCM.
+ * Packs the state directory into one encrypted file, so that the CA keys can be moved to another host. Uses
+ * AES-256-GCM, with an encryption key derived from a passphrase using scrypt.
  */
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto';
 import * as z from 'zod';

@@ -28,8 +28,8 @@ const decidedFrom = { files: ['cluster.yaml', 'bootstrap.json'], directories: ['
 
 export interface StateLock extends FileLock {
   /**
-   * Releases the lock while prompting the operator. Throws Failure if another command changed the state or still holds
-   * the lock, since the confirmed plan may be out of date.
+   * Releases the lock while prompting the operator, then reacquires it. Throws Failure if another command has changed
+   * the state in the meantime or now holds the lock, because the plan that the operator confirmed may be out of date.
    */
   whileAsking<T>(ask: () => Promise<T>): Promise<T>;
 }
@@ -55,8 +55,8 @@ export class StateDir {
         ...refusals.stateMissing(),
       });
     }
-    // If a commit was interrupted, take the lock briefly, which finishes the commit. If another process holds the lock,
-    // that process will finish it instead.
+    // Acquiring the lock completes any interrupted commit, so acquire it briefly. If another process holds the lock,
+    // that process will complete the commit instead.
     if (await linuxFiles.exists(state.file(commitFile)))
       await state
         .whileLocked('coordinator', async () => {})

@@ -34,8 +34,8 @@ function duplicateNames({ nodes }: TopologyFile): Finding[] {
   });
 }
 
-// Reports port and data directory conflicts. Nodes may share an address, as in a playground, if they have no such
-// conflict.
+// Reports port and data directory conflicts. Nodes may share an address (in a playground, for example) as long as they
+// use different ports and data directories.
 function duplicateListeners(topology: TopologyFile): Finding[] {
   const seen = new Map<string, { readonly index: number; readonly key: string }>();
   const findings: Finding[] = [];
@@ -100,7 +100,7 @@ function isLoopback(address: string): boolean {
   return address === '::1' || (isIP(address) === 4 && address.startsWith('127.'));
 }
 
-// Checks that the election timeout is at least five heartbeat intervals, because etcd refuses to start otherwise.
+// Checks that the election timeout is at least five times the heartbeat interval. etcd refuses to start otherwise.
 function timing({ etcd }: TopologyFile): Finding[] {
   if (etcd.electionTimeout >= 5 * etcd.heartbeatInterval) return [];
   const message = `${etcd.electionTimeout} ms is less than five heartbeat intervals of ${etcd.heartbeatInterval} ms: etcd would not start`;

@@ -56,14 +56,14 @@ export function topologyFromSpecs(
   return isEdited ? document.toString({ lineWidth: 0 }) : text;
 }
 
-/** The nodes whose etcd settings differ from the topology, as during an unfinished apply. */
+/** Returns the nodes whose etcd settings differ from the topology, for example because an `apply` has not finished. */
 export function deviatingSettings(topology: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   return currentSettings(newest, specs).filter(({ settings }) => !hasSettings(topology, settings));
 }
 
 /**
- * Chooses the cluster-wide etcd settings, which a rollback returns to if the nodes disagree. Prefers the stored
- * settings if any node still uses them, and otherwise picks the most common ones.
+ * Chooses the cluster-wide etcd settings: the stored settings if any node still uses them, otherwise the most common
+ * ones. If settings differ between nodes, a rollback reverts to the ones chosen here.
  */
 function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   const all = currentSettings(newest, specs).map(({ settings }) => settings);

@@ -1,6 +1,6 @@
 /**
- * The topology's `healing:` section, which expresses the agent policy in human-readable units. Bounds and defaults come
- * from the wire schema, so agents accept any valid section.
+ * The topology's `healing:` section, which expresses the agent policy in human-readable units. Limits and defaults come
+ * from the wire schema, so any settings that pass validation here are also accepted by the agents.
  */
 import { type HealingPolicy, healingPolicySchema } from '@etcd-agent/protocol';
 import * as z from 'zod';

@@ -20,7 +20,8 @@ const places =
 
 /** Returns the changes that `apply` rejects. */
 export function notApplicable(changes: readonly Difference[], stage: Stage): Difference[] {
-  // Before bootstrap, only the cluster name and PKI settings are fixed, because `init` used them to create the CAs.
+  // Before bootstrap, everything can change except the cluster name and PKI settings, which `init` used to create the
+  // CAs.
   if (stage === 'made') return changes.filter(({ path }) => /^(name$|pki\b(?!\.defaultHosts))/.test(path));
   return changes.filter(
     (change) =>
@@ -50,7 +51,7 @@ export function needsRestart({ path }: Pick<Difference, 'path'>): boolean {
   return settings.test(path);
 }
 
-/** Whether the changes require resetting the members of an unfinished bootstrap. */
+/** Returns true if the changes require a reset of the members created by an unfinished bootstrap. */
 export function changesMembers(changes: readonly Difference[]): boolean {
   return changes.some((change) => !isPolicy(change));
 }

@@ -17,7 +17,7 @@ export interface NodeAddress {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly clientURL: string;
-  /** The previous client URL during an address change. etcd keeps serving on it until it restarts. */
+  /** The previous client URL, set during an address change. The member keeps serving on this URL until etcd restarts. */
   readonly formerClientURL?: string;
   /** The URLs on which etcd listens for clients. They always include `clientURL` or a wildcard address that covers it. */
   readonly listenClientURLs: readonly string[];
@@ -50,8 +50,8 @@ export function nodeAddressesOf(topology: Pick<TopologyFile, 'nodes' | 'agent' |
 }
 
 /**
- * Returns the hosts to listen on. Addresses that a wildcard already covers are dropped, because binding both would
- * fail.
+ * Returns the hosts to listen on. Omits any address covered by a wildcard, because etcd cannot bind to both the
+ * wildcard and that address.
  */
 function listenHosts(addresses: readonly string[]): readonly string[] {
   const hosts = [...new Set(addresses.map(inUrl))];

@@ -69,8 +69,8 @@ const defaults = {
 const hourMs = 3_600_000;
 
 /**
- * The default CA lifetime, as a multiple of the certificate lifetime. It lets the CA still issue certificates with a
- * full lifetime when they are first renewed.
+ * The default CA lifetime, as a multiple of the certificate lifetime. The CA must remain valid long enough to issue
+ * full-lifetime certificates at the first renewal.
  */
 const caLives = 2;
 

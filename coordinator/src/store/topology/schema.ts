@@ -184,8 +184,7 @@ export const topologySchema = z.strictObject({
         .describe(
           'Whether autoCompactionRetention is a duration (periodic) or a number of revisions (revision).',
         ),
-      // Accept numbers as well as strings, because etcd allows a value without a unit, such as 8, which YAML parses as
-      // a number.
+      // Accept numbers as well as strings. etcd allows a unitless value such as 8, and YAML parses that as a number.
       autoCompactionRetention: z
         .union([z.int().min(0).transform(String), z.string().regex(/^\d+(h|m|s)?$/)], {
           error: 'must be a number or a duration such as "8h"',
