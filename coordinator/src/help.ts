@@ -1,7 +1,7 @@
 /**
- * Entry point for help, the version and related usage errors. It is bundled without the command implementations, which
- * take several times longer to load than Node takes to start. The launchers in bin/ and the packages use it if the
- * arguments ask for help or the version.
+ * Lightweight entry point that prints help, the version and related usage errors. The launcher scripts (in bin/ and in
+ * the packages) run it when the arguments request help or the version. Its bundle omits the command implementations,
+ * because loading them takes several times as long as starting Node.
  */
 import { exitCodeOf, program } from './cli/program/whole-program.js';
 

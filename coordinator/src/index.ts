@@ -1,6 +1,6 @@
 /**
- * Exports for tests, including the offline commands that prepare a cluster. Calling them in-process avoids spawning a
- * process for every test cluster.
+ * Exports for tests. Tests call the offline commands in-process to prepare a cluster, which avoids spawning a process
+ * for every test cluster.
  */
 
 /** Lazily loads the commands that need only the state directory. */

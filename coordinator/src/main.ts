@@ -28,8 +28,8 @@ async function run(): Promise<never> {
   } catch (error) {
     process.exitCode = exitCodeOf(error);
   }
-  // Flush the output and exit explicitly. A gRPC dial to an etcd that is listening but not serving, such as a member
-  // without quorum, cannot be canceled and would keep the process alive.
+  // Flush the output and exit explicitly, because a pending gRPC dial cannot be canceled and would keep the process
+  // alive. A dial hangs if etcd is listening but not serving, for example when it has no quorum.
   for (const stream of [process.stdout, process.stderr]) {
     await new Promise<void>((resolve) => void stream.write('', () => resolve()));
   }

@@ -1,4 +1,4 @@
-/** Formats one-line descriptions of a repair in progress and of the reason an agent is waiting. */
+/** Formats the one-line messages that show a repair's progress or explain why an agent is waiting. */
 import type { RepairView, Waiting } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 

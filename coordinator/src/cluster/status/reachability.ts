@@ -35,8 +35,8 @@ export function etcdTrouble({ etcd }: Reachability): string {
 }
 
 /**
- * Describes each node that a peer reports as unhealthy. The message points to the node itself if all peers agree, and
- * to the network if they do not.
+ * Describes each node that a peer reports as unhealthy. If all peers agree, the message suggests a problem with the
+ * node itself. Otherwise it suggests a network problem.
  */
 export function reachabilityProblems(names: readonly string[], rows: readonly Reachability[]): string[] {
   return names.flatMap((node) => {

@@ -67,8 +67,8 @@ function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustF
 }
 
 /**
- * Returns true if the nodes have a newer version of this CA than the state directory. A mere difference does not prove
- * that, because an interrupted renewal can leave the state directory ahead of every node.
+ * Returns true if the nodes have a newer version of this CA than the state directory does. It is not enough to check
+ * that the versions differ, because an interrupted renewal can leave the state directory ahead of every node.
  */
 function isSuperseded(ca: string, { reported, known, members, at }: TrustFacts): boolean {
   const own = known.find(({ name }) => name === ca);
@@ -112,8 +112,8 @@ function isExpired({ notAfter }: CertificateRow, at: Date): boolean {
 }
 
 /**
- * Returns the commands that fix a certificate problem, if such a problem explains why the agent on `node` reports
- * quorum loss. Otherwise returns undefined.
+ * If the agent on `node` reports quorum loss because of a certificate problem, returns the commands that fix the
+ * problem. Otherwise returns undefined.
  */
 export function remedyFor(
   node: string,

@@ -12,7 +12,7 @@ export interface UnfinishedChange {
 }
 
 /**
- * Actions for which the audit log is not used to detect interruptions. Restores and CA rotations track their own
+ * Actions to ignore when searching the audit log for an interrupted change. Restores and CA rotations track their own
  * progress, and `auth` enables or disables authentication in a single etcd call.
  */
 const notResumedFromLog = /^(restore|recover|certs rotate-ca|auth)\b/;

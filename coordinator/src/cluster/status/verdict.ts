@@ -37,14 +37,14 @@ export interface VerdictInputs {
   /** Whether the CAs on the nodes differ from those in the state directory. */
   readonly trustDiffers?: boolean;
   readonly counts: VoterCounts;
-  /** At least one etcd endpoint or agent responds. */
+  /** Whether at least one etcd endpoint or agent responded. */
   readonly anyAnswers: boolean;
-  /** All agents are connected, excluding those of removed members. */
+  /** Whether all agents are connected. Agents on removed members are ignored. */
   readonly allAgents: boolean;
   /** The number of nodes that should be voting members but are not. */
   readonly missing: number;
   readonly alarms: readonly AlarmRow[];
-  /** A certificate has expired, or expires soon and was not renewed in time. */
+  /** Whether any certificate has expired, or is close to expiry and overdue for renewal. */
   readonly certificateEnds: boolean;
 }
 

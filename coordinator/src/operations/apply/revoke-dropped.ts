@@ -38,7 +38,7 @@ export async function recordCertificatesBeforeRemoval(
 ): Promise<void> {
   const { state, nodeAddresses } = cluster;
   await recordInstalledCertificates(state, links);
-  // Also query nodes whose member was removed earlier, which `apply` has not connected to.
+  // Also query nodes whose members were removed earlier. `apply` has not connected to these nodes yet.
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const ledger = await readLedger(state);
   const others = nodeAddresses.filter(

@@ -37,7 +37,7 @@ function isUp(service: string): boolean {
   return service === 'active' || service === 'activating';
 }
 
-/** Whether a quorum of all members answers a linearizable read. */
+/** Returns true if a majority of the members can serve a linearizable read. */
 export async function hasHealthyQuorum(cluster: Cluster): Promise<boolean> {
   const { endpoints } = await viewCluster(
     cluster.nodeAddresses,

@@ -43,9 +43,9 @@ export class BootstrapExecution {
   }
 
   /**
-   * Issues certificates while the preflight checks wait on disk and network I/O. They are installed only after the
-   * checks pass. Skipped for RSA, because key generation saturates the CPUs of a small host and would distort the disk
-   * latency measurement.
+   * Issues certificates while the preflight checks wait on disk and network I/O. The certificates are installed only
+   * after the checks pass. RSA certificates are not issued early, because generating their keys would saturate the CPUs
+   * of a small host and distort the disk latency measurement.
    */
   issueEarly(steps: readonly BootstrapStep[]): void {
     const { cluster, links } = this.parts;
@@ -178,8 +178,8 @@ export class BootstrapExecution {
   }
 
   /**
-   * Clears the record's `replaces` list once the replacement hosts have joined, so that a host that is reinstalled
-   * later cannot rejoin using the old entry.
+   * Clears the record's `replaces` list once the replacement hosts have joined. Otherwise, a host that is reinstalled
+   * later could use the old entry to rejoin.
    */
   private async endReplacements(record: ClusterRecord): Promise<void> {
     const { cluster, links, context } = this.parts;

@@ -27,7 +27,8 @@ export async function observeNodes(observed: Connected): Promise<Observed> {
   const started = record === undefined || reset ? [] : await everStarted(cluster, before);
   // Observe again, because a member may have finished starting since the first observation.
   const nodes = started.length === 0 ? before : await situations(observed);
-  // Digests require every node's certificate, so the specs cannot be compared until all nodes are enrolled.
+  // Computing the spec digests requires every node's certificate, so specs cannot be compared until all nodes are
+  // enrolled.
   const digests = record === undefined || links.toEnrol.size > 0 ? undefined : links.digests(record);
   const situation = {
     nodes,
@@ -75,9 +76,9 @@ async function situations({ cluster, links, record }: Connected): Promise<NodeSi
 }
 
 /**
- * Returns the nodes that need etcd installed. During a reset, this includes nodes where an existing member blocks
- * installation (`held`), because the reset stops etcd and quarantines its data. Each node is checked again before
- * installation.
+ * Returns the nodes that need etcd installed. An existing member normally blocks installation (`held`). During a reset,
+ * such nodes are included anyway, because the reset stops etcd and quarantines its data. Each node is checked again
+ * before installation.
  */
 async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {
   const source = cluster.topology.etcd.install;

@@ -52,8 +52,8 @@ export function bootstrap(
       execute({ context, checks, timeoutMs: request.timeoutMs }, steps, observed, operation),
     audit: ({ record: { clusterId, generation } }) => ({ after: { clusterId, generation } }),
   };
-  // Run the checks in advance only in a dry run, before a prompt, or before a reset moves data aside. In other cases it
-  // is enough that the preflight step runs them once the nodes are enrolled and have etcd.
+  // Run the checks early only in a dry run, before a confirmation prompt, or before a reset moves data aside.
+  // Otherwise, leave them to the preflight step, which runs after the nodes are enrolled and etcd is installed.
   if (request.dryRun === true || request.yes !== true || request.reset)
     change.rehearse = (steps, observed) => checks.inAdvance(steps, observed);
   return runChange(context, change, request);

@@ -1,10 +1,12 @@
 /**
  * Starts the initial members in an order that avoids startup delays.
  *
- * An etcd without data asks its peers, in URL order, whether it has been a member before, and stops at the first
- * response. A peer that is listening but still running the same check does not respond, which costs a one-second
- * timeout. Members started together would therefore all wait for each other. Instead, the first member starts alone:
- * its connections are refused immediately, and once it has a WAL it can respond to the others.
+ * When etcd starts without data, it checks whether it has been a member before by querying its peers in URL order until
+ * one responds. A peer that is still running the same check accepts the connection but does not respond, so the query
+ * times out after one second. Members started together would therefore all wait for each other.
+ *
+ * To avoid this, one member starts first. No peer is listening yet, so its queries fail immediately. Once it has a WAL,
+ * it can respond to the other members.
  */
 import { loadEtcdClient } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
@@ -17,8 +19,8 @@ const logMs = 20;
 const logMsMax = 2_000;
 
 /**
- * Starts etcd on the given nodes, and resolves once every service manager has accepted the request. If one rejects it,
- * the other members are still started before Failure is thrown.
+ * Starts etcd on the given nodes, and resolves once every service manager has accepted the request. If the request
+ * fails on a node, starts the remaining members anyway and then throws Failure.
  */
 export async function startMembers(links: readonly NodeLink[], bootstrapId: string): Promise<void> {
   const start = (link: NodeLink) => link.call('etcd.start', { bootstrapId });

@@ -1,6 +1,8 @@
 /**
- * Verifies a bootstrap: a linearizable write succeeds through every endpoint, the member list and IDs match the record,
- * and every node's etcd.conf has switched to `existing`.
+ * Verifies a bootstrap by checking that:
+ * - A linearizable write succeeds through every endpoint.
+ * - The member list and IDs match the cluster record.
+ * - The initial cluster state in every node's etcd.conf has changed to `existing`.
  */
 import { connectEtcd, type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
@@ -87,8 +89,8 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
 }
 
 /**
- * Returns the members that accept a test write. Throws Failure if any member fails, unless `anyMembers` is set, in
- * which case one successful write is enough to prove a quorum.
+ * Returns the members that accept a test write. By default, throws Failure if the write fails on any member. If
+ * `anyMembers` is set, one successful write is enough, because it proves that the cluster has a quorum.
  */
 async function healthyOf(
   clients: readonly MemberClient[],

@@ -42,7 +42,8 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
       if (name !== 'agent') await recordAbandoned(state, name, current);
       await promote(state, name, standby[name]!, current, '');
     } else if (stage === 'trusting') {
-      // The agent CA skips this stage, because agents need no restart and accept only a cross-signed CA.
+      // Skip this stage for the agent CA. Agents load a new CA without restarting, and accept it only if it is
+      // cross-signed.
       if (name === 'agent') continue;
       standby[name] ??= await successorOf(draft, name, current);
       await saveCaBundle(state, name, current.known + rootOf(standby[name].certificate));

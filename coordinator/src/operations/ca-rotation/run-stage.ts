@@ -53,7 +53,7 @@ export function prepareStage(parts: StageContext, stage: RotationStage): Promise
   if (stage === 'restarting' || stage === 'overlapping') return draftStage(parts, stage, { note() {} });
   return context.progress.phase('Issue and test the certificates', async (report) => {
     const prepared = await draftStage(parts, stage, report);
-    // The `trusting` stage does not change the installed certificate chains, so test those of the next stage instead.
+    // The `trusting` stage does not change the installed certificate chains, so test the next stage's chains instead.
     const { draft, issued } =
       stage === 'trusting'
         ? await draftStage({ ...parts, cluster: { ...cluster, state: prepared.draft } }, 'issuing', report)

@@ -28,7 +28,7 @@ export interface IssuedNode {
 }
 
 /**
- * Issues certificates for the given nodes without installing them. Throws the Failure of the first node that could not
+ * Issues certificates for the given nodes without installing them. Throws a Failure for the first node that cannot
  * generate its keys.
  */
 export async function issue(
@@ -103,7 +103,7 @@ function withKept(
   present: ResultOf<AgentMethods, 'pki.request'>['present'],
   trusted: string,
 ): NodeAddress {
-  // Trust the addresses that an agent reports only if this cluster's CA has already certified them.
+  // Trust the addresses that an agent reports only if they appear in a certificate issued by this cluster's CA.
   if (present === undefined || !isIssuedBy(present.peer, trusted)) return nodeAddress;
   const kept = keptAddresses(nodeAddress, all, readCertificate(present.peer), present.addresses);
   return { ...nodeAddress, ips: [...new Set([...nodeAddress.ips, ...kept])] };

@@ -24,8 +24,8 @@ export async function rehearseAndInstall(
 }
 
 /**
- * Installs certificates on one node at a time, verifying each running member. Throws Failure at the first node that
- * fails. If `rollBack` is set, that node reverts to its previous files.
+ * Installs certificates on one node at a time, and checks that each running member works with them. If a node fails,
+ * stops and throws Failure. If `rollBack` is set, the failed node reverts to its previous files.
  */
 export async function installSequentially(
   state: StateDir,

@@ -1,6 +1,6 @@
 /**
- * Keeps the certificate ledger in sync with the nodes by recording missing certificates and revoking those of removed
- * hosts.
+ * Keeps the certificate ledger in sync with the nodes. Adds certificates that are missing from the ledger, and revokes
+ * the certificates of removed hosts.
  */
 import { once } from 'node:events';
 import { connect } from 'node:tls';
@@ -52,8 +52,9 @@ export async function recordInstalledCertificates(
 }
 
 /**
- * Revokes the certificates of nodes that are in neither the cluster record nor the topology. This depends only on the
- * state directory, so any later command can complete an interrupted removal. Returns the entries that remain valid.
+ * Revokes the certificates of nodes that are in neither the cluster record nor the topology. Only the state directory
+ * is needed, so any later command can finish an interrupted removal. Returns the ledger entries that could not be
+ * revoked.
  */
 export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
   const [record, { certificates, revoked }] = await Promise.all([

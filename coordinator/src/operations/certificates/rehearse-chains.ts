@@ -1,4 +1,4 @@
-/** Tests new certificates with real TLS handshakes on the nodes before any are installed. */
+/** Tests new certificates before installation by running real TLS handshakes on the nodes. */
 import { requestRejection } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
@@ -60,7 +60,10 @@ export async function rehearseOnNodes(
   return { warnings: answered.flatMap(({ value }) => value), rejected: silent };
 }
 
-/** Tests the new certificates and returns any warnings. Throws the Failure of the first node that rejects them. */
+/**
+ * Tests the new certificates and returns any warnings. Throws a Failure for the first node that rejects the
+ * certificates.
+ */
 export async function requireAccepted(...request: Parameters<typeof rehearseOnNodes>): Promise<string[]> {
   const { warnings, rejected } = await rehearseOnNodes(...request);
   if (rejected[0] !== undefined) throw rejected[0].failure;
@@ -93,8 +96,8 @@ export async function rehearseOperator(
 }
 
 /**
- * Throws Failure if the handshake fails with a majority of these members, as happens with a certificate from an
- * outdated state directory. Members that are down are ignored.
+ * Attempts a TLS handshake with each member, and throws Failure if more than half of the handshakes fail. This happens,
+ * for example, if the certificate comes from an outdated state directory. Members that are down are not counted.
  */
 export async function rehearseOnMembers(
   members: readonly NodeAddress[],

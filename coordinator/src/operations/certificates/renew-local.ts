@@ -55,7 +55,7 @@ export async function localCertificateFacts(
   };
 }
 
-/** Returns the renewed certificates. The CAs are renewed first because they sign the others. */
+/** Returns the renewed certificates. The CAs are renewed first because they sign the other certificates. */
 export async function renewLocalCertificates(
   { state, topology }: Parts,
   plan: Pick<Renewal, 'authorities' | 'operator' | 'coordinator'>,
@@ -137,7 +137,8 @@ export async function syncLocalCertificates(cluster: Parts): Promise<void> {
 }
 
 /**
- * Replaces the operator's key and certificate. `cluster.state` must be a draft, so that both are committed together.
+ * Replaces the operator's key and certificate. `cluster.state` must be a draft, so that the two files are committed
+ * together.
  */
 export async function replaceOperatorKey(cluster: Parts): Promise<void> {
   const { state, topology } = cluster;

@@ -1,5 +1,6 @@
 /**
- * Renews node certificates, keeping their keys and without restarts. A failure on one node does not block the others.
+ * Renews node certificates without changing their keys or restarting anything. A failure on one node does not block the
+ * others.
  */
 import type { NodeObservation } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';

@@ -78,7 +78,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
     const replaced = await syncOwnCas(draft, topology.pkiSettings.own);
     const own = await localCertificateFacts({ state: draft, topology }, this.now);
 
-    // The coordinator certificate may have expired, so connect with a temporary one if it is due for renewal.
+    // If the coordinator certificate is due for renewal, it may already have expired, so connect with a temporary
+    // certificate.
     const dialing = { ...cluster, state: draft.draft() };
     await renewLocalCertificates(
       dialing,

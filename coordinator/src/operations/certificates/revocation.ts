@@ -16,8 +16,8 @@ import { sendSignedLists } from './signed-lists.js';
 
 /**
  * Synchronizes the revocation lists and returns the agents that could not be updated. Nothing is written if the lists
- * already match. Nodes in `starting` receive the lists even if they are empty, because etcd enforces revocation only if
- * it was started with them.
+ * already match. Even empty lists are sent to the nodes in `starting`, because etcd enforces revocation only if the
+ * lists were configured at startup.
  */
 export async function syncRevocations(
   state: StateDir,
@@ -30,8 +30,8 @@ export async function syncRevocations(
   await revokeDeparted(state);
   await revokeAbandoned(state);
   const { revoked, agents, silent } = await learnRevocations(state, members);
-  // Record certificates issued by earlier releases now, because they cannot be read after a host has failed
-  // permanently.
+  // Add certificates issued by earlier releases to the ledger while their hosts are reachable. If a host fails
+  // permanently, its certificates can no longer be read.
   const ledger = await readLedger(state);
   const unrecorded = agents.filter(
     ({ link, lists }) => lists !== undefined && !isRecorded(ledger, link.nodeAddress.name),
@@ -52,7 +52,7 @@ export async function syncRevocations(
 
 /**
  * Merges the agents' revocations into the state directory. In the result, `lists` is null if an agent has no revocation
- * lists, and undefined if it is too old to report them.
+ * lists, and undefined if the agent is too old to report them.
  */
 async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
   const { answered, silent } = await askAgents({ links, failures: [] }, async (link) => ({

@@ -1,7 +1,7 @@
 /**
- * Sends revocation lists to 0.1.0 agents. These agents cannot report their lists, and overwrite them with any list
- * signed by their CA. Lists are therefore sent only if there is a new entry, and never from a state directory that may
- * be missing entries.
+ * Sends revocation lists to agents running version 0.1.0. These agents cannot report their lists, and they replace a
+ * list instead of merging it whenever they receive one signed by their CA. Lists are therefore sent only if there is a
+ * new entry, and never from a state directory that may be missing entries.
  */
 import { createRevocationList } from '@etcd-agent/pki';
 import type { Revocations } from '@etcd-agent/protocol';

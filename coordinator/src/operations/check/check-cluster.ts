@@ -1,4 +1,4 @@
-/** Runs the preflight checks on every node, enrolling those that hold a join token. */
+/** Runs the preflight checks on every node. Nodes with an outstanding join token are enrolled first. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { ExitName } from '../../base/failure.js';

@@ -1,4 +1,4 @@
-/** Reads, enables and disables etcd's authentication. */
+/** Reads etcd's authentication settings, and enables or disables authentication. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';

@@ -6,8 +6,9 @@ import type { Issued } from '../../store/ca/issued.js';
 import { fileNames } from './plan/settings.js';
 
 /**
- * Reads the application's private key and checks whether the directory belongs to that application. Ownership is
- * determined from its certificates (`issued`), or from `ca` if an interrupted run did not write a certificate.
+ * Reads the application's private key and checks whether the directory belongs to that application. The check compares
+ * the certificate in the directory with those in `issued`. If an interrupted run left no certificate, it compares the
+ * CA file with `ca` instead.
  */
 export async function readClientDirectory(
   path: string,

@@ -90,7 +90,8 @@ async function* deleteRange(
   const call = reach.call.bind(reach);
   for await (const { keys } of walkKeys({ range, limit: () => pace.keys, revision: '0', call })) {
     const began = clock.monotonicMs();
-    // Delete the page's whole range. Like a single range delete, this includes keys written since the page was read.
+    // Delete the page's whole key range. This also deletes keys written to that range since the page was read, just as
+    // one large range delete would.
     const page = { from: keys[0]!.key, end: keyAfter(keys.at(-1)!.key) };
     await call((client) => client.deleteRange(page));
     const tookMs = clock.monotonicMs() - began;

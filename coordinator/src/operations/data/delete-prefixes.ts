@@ -49,8 +49,8 @@ interface Deleted {
 }
 
 /**
- * Builds the change for `data delete`. Its plan is the number of keys to delete. The step descriptions omit that
- * number, because it may change while the operator is being asked to confirm.
+ * Builds the `data delete` operation. The plan consists only of the number of keys to delete. The step descriptions
+ * omit that number, because it may change while the confirmation prompt is waiting for input.
  */
 export function deleteChange(
   context: CommandContext,

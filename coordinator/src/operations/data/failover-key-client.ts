@@ -1,6 +1,6 @@
 /**
- * Sends key requests to one healthy member at a time, preferring a follower to keep load off the leader. Failed
- * requests are retried on another member until a timeout, so every request must be idempotent.
+ * Sends key-value requests to one healthy member at a time, preferring a follower to keep load off the leader. Failed
+ * requests are retried on another member until the retry timeout expires, so every request must be idempotent.
  */
 import { connectKeys, EtcdError, type KeyClient } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
@@ -37,7 +37,10 @@ export class FailoverKeyClient {
     return this.current?.node;
   }
 
-  /** Retries transient errors until the timeout, then throws the last one. Other errors are thrown immediately. */
+  /**
+   * Retries on transient errors until the retry timeout expires, then throws the last error. Other errors are thrown
+   * immediately.
+   */
   async call<T>(run: (client: KeyClient) => Promise<T>): Promise<T> {
     const { clock, note } = this.parts;
     const until = clock.monotonicMs() + patienceMs;

@@ -1,4 +1,4 @@
-/** Reads one key with its value. */
+/** Reads a single key and its value. */
 import { EtcdError, isInRange, ownKeyPrefix, prefixRange } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -7,7 +7,10 @@ import { etcdFailure } from '../../cluster/core/etcd-failure.js';
 import { parseEscapedKey } from './key-text.js';
 import { openKeyClient } from './open-keys.js';
 
-/** The largest value that can be read. It far exceeds etcd's default limit of 1.5 MiB, which operators can raise. */
+/**
+ * Maximum size of a value that can be read. It is well above etcd's default limit of 1.5 MiB, because operators can
+ * raise that limit.
+ */
 const valueBytesMax = 64 * 1024 * 1024;
 
 export async function readKey(context: CommandContext, text: string) {

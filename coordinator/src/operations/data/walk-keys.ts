@@ -10,7 +10,8 @@ export interface WalkKeysOptions {
   /** Returns the page size. Called before each request. */
   readonly limit: () => number;
   /**
-   * The revision to read at, or "0" for the latest. Reads fail with `compacted` if this revision has been compacted.
+   * The revision to read at, or "0" for the latest. If this revision has been compacted, reads fail with a `compacted`
+   * error.
    */
   readonly revision: string;
   readonly call: <T>(run: (client: Pick<KeyClient, 'page'>) => Promise<T>) => Promise<T>;

@@ -1,6 +1,6 @@
 /**
- * Manages the file that etcd is installed from. `init` and `apply` store a copy in the state directory under its
- * SHA-256, so that a host replaced much later gets exactly the same file. Each upload reads the file in chunks, and
+ * Manages the etcd installation file. `init` and `apply` store a copy in the state directory, named after its SHA-256
+ * checksum, so that any future replacement host gets exactly the same file. Each upload reads the file in chunks, and
  * concurrent uploads share the page cache.
  */
 import { constants } from 'node:fs';

@@ -1,4 +1,4 @@
-/** Installs the etcd specified in the topology on hosts that lack it. Does not start etcd. */
+/** Installs etcd, as specified in the topology, on hosts that do not have it yet. Does not start etcd. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { shellWord } from '../../base/advice/shell-word.js';

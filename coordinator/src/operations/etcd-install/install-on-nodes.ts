@@ -1,4 +1,4 @@
-/** Checks which etcd each host has and installs it as needed, on all hosts in parallel. */
+/** Inspects all hosts in parallel and installs etcd where needed. */
 import { Failure } from '../../base/failure.js';
 import { byPercent, type PhaseReport } from '../../base/progress.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
@@ -21,7 +21,7 @@ export type InstallOutcome = { readonly node: string } & (
   | { readonly kind: 'failed'; readonly failure: Failure }
 );
 
-/** Inspects each node and decides what to install. Throws the Failure of the first node that does not respond. */
+/** Inspects each node and decides what to install. Throws a Failure for the first node that does not respond. */
 export async function decideInstalls(links: readonly NodeLink[], source: Source): Promise<InstallDecision[]> {
   return Promise.all(
     links.map(async (link) => {
@@ -91,8 +91,8 @@ async function byFile(link: NodeLink, file: LocalFile, tell: (text: string) => v
 }
 
 /**
- * Stages this etcd file alongside the active version on all hosts in parallel, and returns its version. Throws the
- * Failure of the first node that fails.
+ * Stages the given etcd file alongside the active version on all hosts in parallel, and returns the staged version. If
+ * any node fails, throws the first Failure.
  */
 export async function stageEtcdOnNodes(
   state: StateDir,
@@ -122,7 +122,7 @@ export async function stageEtcdOnNodes(
   }
 }
 
-/** Combines all refused installations into one Failure. Returns undefined if there are none. */
+/** Returns a single Failure that lists every node on which installation was refused, or undefined if there are none. */
 export function refusalOf(decisions: readonly InstallDecision[]): Failure | undefined {
   const refused = decisions.flatMap((decision) => (decision.kind === 'refused' ? [decision] : []));
   if (refused.length === 0) return undefined;

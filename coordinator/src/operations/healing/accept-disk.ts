@@ -1,4 +1,7 @@
-/** Confirms to an agent that the empty file system under its data directory is the right one. */
+/**
+ * Lets the operator confirm to an agent that the data directory is on the correct file system, even though that file
+ * system is empty.
+ */
 import type { AgentMethods, ResultOf } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { nodeAddressOf, openCluster } from '../../cluster/core/open-cluster.js';

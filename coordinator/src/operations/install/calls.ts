@@ -34,8 +34,8 @@ export interface HostCalls {
 }
 
 /**
- * Builds the ssh and scp commands for one host. `tag` identifies this cluster's temporary directories, so that those
- * from earlier runs can be removed. Set `sudo` if the account is not root.
+ * Builds the ssh and scp commands for one host. `tag` identifies this cluster's temporary directories, so that
+ * leftovers from earlier runs can be removed. Set `sudo` if the ssh user is not root.
  */
 export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo: boolean): HostCalls {
   const asRoot = sudo ? ['sudo', '-n'] : [];

@@ -1,4 +1,4 @@
-/** The context shared by the installations on all hosts. */
+/** Context shared across all hosts during agent installation. */
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { ReachOptions } from '../../cluster/link/reach-node.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';

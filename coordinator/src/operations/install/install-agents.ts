@@ -89,8 +89,8 @@ export function installAgentsChange(
 const stepOf = ({ nodeAddress }: Target) => `install on ${nodeAddress.name}`;
 
 /**
- * Installs the agent on one host as an audited step. A failure is thrown inside the step so that it is logged, and is
- * then caught and returned.
+ * Installs the agent on one host and records the step in the audit log. Failures are thrown inside the step so that
+ * they are logged, then caught and returned to the caller.
  */
 async function installAsStep(
   { target, observation }: HostPlan,

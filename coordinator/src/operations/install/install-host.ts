@@ -112,7 +112,10 @@ function stepsOf(
   });
 }
 
-/** Throws Failure if the package manager reported success without installing the package, to avoid endless retries. */
+/**
+ * Throws Failure if the package manager reported success but did not install the package. This prevents an endless
+ * retry loop.
+ */
 function assertInstalled({ nodeAddress }: Target, { installed, status }: HostProbe, step: InstallStep): void {
   const found = step.kind === 'install' ? installed[step.file.kind] : (installed.deb ?? installed.rpm);
   const right = step.kind === 'install' ? found === step.file.version : found !== undefined;
@@ -146,7 +149,8 @@ class Work {
         return;
       case 'install': {
         const directory = await this.createUploadDir(calls);
-        // From here on the install script removes the directory, even if the connection drops.
+        // From this point on, the install script is responsible for removing the directory. It does so even if the
+        // connection drops.
         this.uploadDir = undefined;
         await call(target, context, calls.install(step, directory), 'failed to install the package');
         return;

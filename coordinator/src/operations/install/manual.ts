@@ -5,7 +5,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { DesiredState, LocalPackage } from './plan/plan.js';
 import { quoteForDisplay } from './remote-shell.js';
 
-/** Returns three pasteable commands per host, with explanations as shell comments. */
+/** Returns three commands per host that are ready to copy and paste. Explanations are included as shell comments. */
 export function manualText(nodeAddresses: readonly NodeAddress[], source: DesiredState['source']): string {
   return nodeAddresses.map((nodeAddress) => hostText(nodeAddress, source)).join('\n\n');
 }

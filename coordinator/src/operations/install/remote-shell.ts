@@ -1,6 +1,6 @@
 /**
- * Validates the arguments that ssh passes to the remote login shell. That can be any shell, so only characters that
- * never need quoting are allowed. Node names and other topology values are never passed.
+ * Validates the arguments that ssh passes to the remote login shell. The account may use any shell, so only characters
+ * that never need quoting are allowed. Node names and other topology values are never passed as arguments.
  */
 const plainWord = /^[A-Za-z0-9_./:=@%+,-]+$/;
 

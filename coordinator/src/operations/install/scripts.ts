@@ -1,7 +1,7 @@
 /**
- * POSIX shell scripts that run on the hosts, piped to `sh -s`. Nothing is interpolated into them; host-specific values
- * are passed as validated arguments (see remote-shell.ts). Each script is a single function called on the last line, so
- * a partially transferred script does nothing.
+ * POSIX shell scripts that are piped to `sh -s` on the hosts. Nothing is interpolated into them; host-specific values
+ * are passed as validated arguments (see remote-shell.ts). Each script defines a single function and calls it on the
+ * last line, so a partially transferred script does nothing.
  */
 
 /** Inspects the host without changing it, and prints `probe KEY VALUE` lines for plan/probe.ts to parse. */

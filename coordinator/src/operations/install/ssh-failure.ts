@@ -38,8 +38,8 @@ const words = [
   ['hostUnnamed', /Could not resolve|Name or service not known/i],
   ['noScp', /Received message too long|subsystem request failed/i],
   ['uploadDirFull', /No space left|write remote|Disk quota/i],
-  // This pattern must come before the `cut` pattern, because a jump host's forwarding error also prints "Connection
-  // closed".
+  // This pattern must come before the `cut` pattern, because ssh also prints "Connection closed" when forwarding
+  // through a jump host fails.
   ['notReached', /forwarding failed/i],
   [
     'cut',

@@ -70,12 +70,13 @@ function commonArguments({ options, configFile, user }: SshSettings): string[] {
     // Enforce host key checking even if the operator's ssh configuration file disables it.
     'StrictHostKeyChecking=yes',
     'ConnectTimeout=10',
-    // Detect a lost host within 30 seconds, even during package installation.
+    // Detect a dead connection within 30 seconds, even during package installation.
     'ServerAliveInterval=10',
     'ServerAliveCountMax=3',
     // Do not start a master connection, which would keep our pipes open. An existing master is still used.
     'ControlMaster=no',
-    // Configured port forwardings are not needed and would conflict between connections.
+    // Disable any port forwarding in the operator's ssh configuration. It is not needed, and parallel connections would
+    // compete for the same ports.
     'ClearAllForwardings=yes',
     ...(user === undefined ? [] : [`User=${user}`]),
   ];
@@ -122,7 +123,10 @@ export function manualSshCommand(host: SshHost, { options, configFile, user }: S
   return ['ssh', ...given, host].map(quoteForDisplay).join(' ');
 }
 
-/** Formats a call as a pasteable command, with any script as a here-document. */
+/**
+ * Formats a call as a shell command that can be copied and pasted. If the call runs a script, the script is included as
+ * a here-document.
+ */
 export function formatSshCall({ program, args, input }: Call): string {
   const line = [program, ...args].map(quoteForDisplay).join(' ');
   if (input.kind === 'script') return `${line} <<'SCRIPT'\n${input.text}SCRIPT`;

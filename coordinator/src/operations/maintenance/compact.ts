@@ -33,7 +33,7 @@ interface Compacted {
   readonly members: readonly MemberState[];
 }
 
-/** Builds the change for `coordinator compact`. Its plan is the revision to compact at. */
+/** Builds the `coordinator compact` operation. The plan consists only of the target revision. */
 export function compactChange(
   { stateDir, progress }: CommandContext,
   { revision, keep }: CompactRequest,

@@ -1,4 +1,4 @@
-/** Defragments members one at a time, the leader last. */
+/** Defragments members one at a time, finishing with the leader. */
 import { EtcdError } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
@@ -100,7 +100,10 @@ async function observeNodes(
   return { ...maintenance, state, reached };
 }
 
-/** Defragments one member. Its agent is notified first, so that it does not restart etcd for being unresponsive. */
+/**
+ * Defragments one member. Notifies the member's agent first, so that the agent does not restart etcd while etcd is
+ * unresponsive.
+ */
 async function defragOne(
   { progress }: CommandContext,
   { credentials }: Maintenance,
@@ -149,7 +152,8 @@ async function defragOne(
         : refusals.stillDefragmenting({ node: member.node }),
     );
   } finally {
-    // Tell the agent that defragmentation is over, unless the request timed out and etcd may still be working on it.
+    // Notify the agent that defragmentation has finished. Skip this if the request timed out, because etcd may still be
+    // defragmenting.
     if (over) await announce(0).catch(() => {});
   }
 }

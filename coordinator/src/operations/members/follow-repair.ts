@@ -4,7 +4,10 @@ import type { HealStatus } from '@etcd-agent/protocol';
 import { repairText, waitingText } from '../../cluster/status/healing-text.js';
 
 const pollMs = 1_000;
-/** An accepted repair is considered failed if the agent reports no sign of it for this long. */
+/**
+ * If the agent accepts a repair request but the repair is missing from its status for this long, the repair is
+ * considered to have failed.
+ */
 const quietMsMax = 30_000;
 
 export interface FollowRepairOptions {

@@ -1,4 +1,4 @@
-/** Issues a one-time join token. For a reinstalled host, also records which member its new agent replaces. */
+/** Issues a one-time join token. If the host was reinstalled, also records the old member that needs to be replaced. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';

@@ -31,8 +31,8 @@ export function removeChange(
   node: string,
 ): Change<RemovalObserved, RemovalFacts, RemovalOutcome> {
   /**
-   * The member that the operator was asked to remove, saved to detect whether a repair changes its ID during the
-   * prompt.
+   * The member shown in the confirmation prompt. It is saved so that we can detect whether a repair changed the member
+   * ID before the operator confirmed.
    */
   let shown: RemovalFacts | undefined;
   return {

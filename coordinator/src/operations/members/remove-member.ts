@@ -1,6 +1,6 @@
 /**
- * Removes the member of a permanently lost host. The node is first marked as unwanted on every agent, so that its own
- * agent does not try to rejoin. A healthy voter's agent then removes the member, using the same safety checks as a
+ * Removes a member whose host is permanently lost. The node is first marked as unwanted on every agent, so that its own
+ * agent does not try to rejoin. The agent on a healthy voter then removes the member, using the same safety checks as a
  * repair.
  */
 import type { Member } from '@etcd-agent/etcd';
@@ -89,7 +89,7 @@ export async function removeMember(
   };
 }
 
-/** Looks up the node's member ID and runs the removal's safety checks as a dry run. */
+/** Looks up the node's member ID and runs the safety checks without removing the member. */
 export async function observeRemoval(removal: Removal, reached: Reached): Promise<RemovalFacts> {
   const { node } = removal;
   const seen = await readList(removal);
@@ -108,8 +108,8 @@ interface Ended {
 }
 
 /**
- * Removes the node's current member entry, which may be new if a repair in progress has just re-added it. The agent
- * adds no further entries once it is notified that the node is unwanted.
+ * Removes the node's current entry from the member list. The entry may be new, because a repair in progress may have
+ * just re-added the member. The node's agent stops re-adding the member once it is notified that the node is unwanted.
  */
 async function removeListed(removal: Removal, reached: Reached, confirmed: RemovalFacts): Promise<Ended> {
   let facts = confirmed;
@@ -163,7 +163,10 @@ async function readList({ observe, cluster }: Removal): Promise<ClusterView> {
   return seen;
 }
 
-/** Reads the member list and throws Failure if there is no quorum, because a stale list cannot confirm a removal. */
+/**
+ * Reads the member list. Throws Failure if there is no quorum, because the list may then be stale and cannot be used to
+ * confirm a removal.
+ */
 async function readCurrentList(removal: Removal): Promise<ClusterView> {
   const seen = await readList(removal);
   if (!seen.endpoints.some(({ health }) => health.kind === 'healthy')) throw noList(removal.cluster);

@@ -1,4 +1,7 @@
-/** Asks a node's agent to replace its member. If the operator had removed the node, it is allowed to rejoin. */
+/**
+ * Asks a node's agent to replace its member. If the operator previously removed the node, also allows the node to
+ * rejoin.
+ */
 import { isOlderMinor, parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
 import type { AgentMethods, HealStatus, NodeObservation, ResultOf } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -82,8 +85,8 @@ async function observeNode(stateDir: string, node: string): Promise<Observed> {
 }
 
 /**
- * Throws Failure if the installed etcd binary may be unable to rejoin the cluster. This can happen if the package
- * manager has replaced the binary since etcd last started.
+ * Throws Failure if the installed etcd version may prevent the member from rejoining the cluster. This can happen if
+ * the package manager has replaced the binary since etcd last started.
  */
 function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObservation): void {
   if (etcd.kind !== 'answering' || !etcd.healthy) return;
@@ -96,7 +99,10 @@ function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObse
     });
 }
 
-/** Allows a removed node to rejoin. The state directory is locked here because no other step writes to it. */
+/**
+ * Allows a removed node to rejoin. This is the only step that writes to the state directory, so it acquires the lock
+ * itself.
+ */
 async function markWanted(stateDir: string, node: string, operation: Steps): Promise<void> {
   const state = await StateDir.open(stateDir);
   await state.whileLocked('coordinator member replace', async () => {

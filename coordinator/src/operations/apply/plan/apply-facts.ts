@@ -10,7 +10,7 @@ import type { Canary } from '../../rolling/restart-members.js';
 
 export interface ApplyRequest {
   readonly file: string;
-  /** Nodes to remove from the cluster. They must be absent from the file. */
+  /** Nodes to remove from the cluster. They must not appear in the new topology file. */
   readonly remove: readonly string[];
   readonly noRestart: boolean;
   readonly canary: Canary | undefined;
@@ -46,7 +46,7 @@ export type ApplyPlan = {
 /** The plan for changing a running cluster. Its fields are listed in execution order. */
 export interface LivePlan {
   readonly kind: 'live';
-  /** Failed members to remove first. While they count as voters, no other member can safely restart. */
+  /** Failed members to remove first. As long as they count as voters, no other member can safely restart. */
   readonly removeFirst: readonly string[];
   /** Nodes that need certificates for new names or addresses. */
   readonly certify: readonly Move[];
@@ -57,7 +57,7 @@ export interface LivePlan {
   /** The members in `restarts` that are down. */
   readonly repairs: readonly string[];
   readonly removeLast: readonly string[];
-  /** Nodes whose rebuilt host has a new address. */
+  /** Nodes whose host was rebuilt and now has a different address. */
   readonly rebuilt: readonly NodeAddress[];
   /** Nodes that the next bootstrap adds. */
   readonly joining: readonly string[];

@@ -94,8 +94,9 @@ export function planMoves(
 }
 
 /**
- * A host counts as rebuilt if its member is unreachable, and either `token --replace` was run for it or the agent at
- * its address lacks the node's identity.
+ * A host counts as rebuilt if its member is unreachable and one of the following is true:
+ * - The operator ran `token --replace` for the node.
+ * - The agent at the node's address does not have the node's identity.
  */
 function isRebuilt(name: string, { replaces }: ClusterRecord, { state, silent }: LiveFacts): boolean {
   const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;

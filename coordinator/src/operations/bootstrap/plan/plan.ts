@@ -73,8 +73,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   }
   const toStart = names(nodes.filter((node) => !isRunning(node) && !isAwaitingRejoin(node, record)));
   const toRejoin = names(nodes.filter((node) => isAwaitingRejoin(node, record)));
-  // Issue certificates to joining hosts even if etcd is already running there, because their current ones may be
-  // revoked or predate a CA rotation. etcd picks up the new files without a restart.
+  // Issue certificates to joining hosts even if they are already running etcd. Their current certificates may have been
+  // revoked or may predate a CA rotation. etcd picks up the new files without a restart.
   const isJoining = ({ nodeAddress }: NodeSituation) =>
     record.replaces.some(({ node }) => node === nodeAddress.name);
   const toCertify = names(
@@ -86,7 +86,7 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   return [
     enrol,
     ...(specsDiffer ? [{ kind: 'record', what: 'next' } as const] : []),
-    // Update the nodes that already have a spec first. Otherwise they would reject a re-enrolled node's certificate
+    // First update the nodes that already have a spec. Otherwise they would reject a re-enrolled node's certificate
     // during the connectivity checks.
     { kind: 'configure', nodes: names(behind) },
     install(nodes.filter(({ nodeAddress: { name } }) => toStart.includes(name) || toRejoin.includes(name))),
@@ -100,7 +100,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
 }
 
 /**
- * Whether the node has server and peer certificates and keys, and neither certificate has expired by the node's clock.
+ * Returns true if the node has unexpired server and peer certificates and their keys. Expiry is checked against the
+ * node's own clock.
  */
 function hasCertificates(node: NodeSituation): boolean {
   if (node.kind !== 'linked') return false;

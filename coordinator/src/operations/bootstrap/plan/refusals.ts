@@ -143,8 +143,8 @@ function notResumable(
 }
 
 /**
- * Whether too few nodes have data to form a quorum, which rules out automatic repair. Unreachable nodes are assumed to
- * have data.
+ * Returns true if the nodes that still have data cannot form a quorum, so automatic repair is impossible. Unreachable
+ * nodes are assumed to have data.
  */
 function dataIsLost(nodes: readonly NodeSituation[], record: ClusterRecord): boolean {
   const wanted = wantedNodes({ nodes, record });

@@ -18,7 +18,7 @@ export interface Situation {
   readonly reset: boolean;
   /** Whether the member specs have changed since the cluster record was last saved. */
   readonly specsDiffer: boolean;
-  /** Whether the member specs have changed in any way other than a node being re-enrolled. */
+  /** Whether the member specs have changed, ignoring changes caused by re-enrolling a node. */
   readonly settingsDiffer: boolean;
   /** Whether a quorum of members is responding. This is checked only when `reset` is set. */
   readonly quorumAnswers: boolean;

@@ -21,7 +21,10 @@ export interface CurrentAuthority {
   readonly hasKey: boolean;
   /** The reason why this CA cannot cross-sign its successor, if any. */
   readonly obstacle: string | undefined;
-  /** How the CA in the topology relates to this one; `generated` if the topology specifies none. */
+  /**
+   * How the CA specified in the topology relates to the current CA. The value is `generated` if the topology does not
+   * specify a CA.
+   */
   readonly target: 'generated' | 'same' | 'sameRoot' | 'otherRoot';
 }
 
@@ -104,8 +107,8 @@ function begin(request: RotationRequest, { authorities, startedAt }: RotationFac
     former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
     stolen: request.stolen || undefined,
   };
-  // When a CA is compromised, the cross-signed chains are not tested. If a user-supplied CA is involved, do not rely on
-  // those chains: make the members trust the new CA first.
+  // Cross-signed chains are not tested when rotating a compromised CA. If the old or new CA is user-supplied, make the
+  // members trust the new CA first instead of relying on untested chains.
   const involvesOwn = names.some(
     (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
   );
@@ -117,7 +120,8 @@ function isRotated(
   { target, isRoot, hasKey, obstacle }: CurrentAuthority,
   { stolen, authorities }: RotationRequest,
 ): boolean {
-  // A new CA under the same root is accepted only to replace a compromised intermediate, which can be revoked.
+  // Accept a new CA under the same root only if it replaces a compromised intermediate CA, because an intermediate can
+  // be revoked.
   const hasSuccessor = target === 'sameRoot' ? stolen && !isRoot : target !== 'same';
   if (!hasSuccessor) {
     if (authorities.length === 0 && !(stolen && hasKey)) return false;

@@ -16,7 +16,7 @@ export interface RenewFacts extends RenewalFacts {
   readonly isBootstrapped: boolean;
   /** CAs for which the topology specifies a replacement under the same root. */
   readonly replaced: readonly AuthorityName[];
-  /** Nodes whose agent is unreachable or too old to accept renewed certificates from other agents. */
+  /** Nodes whose agent is unreachable, or is too old to accept connections from agents with renewed certificates. */
   readonly unready: readonly string[];
 }
 

@@ -25,7 +25,7 @@ export interface ClientFacts {
   readonly directory: string;
   /** Whether the output directory contains files that do not belong to this application. */
   readonly isForeign: boolean;
-  /** Hash of the public key from `--csr`, or otherwise of the key in the directory. */
+  /** The public key hash. The key is taken from `--csr` if given, otherwise from the output directory. */
   readonly publicKeySha256: string | undefined;
 }
 

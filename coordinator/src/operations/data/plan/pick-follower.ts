@@ -1,4 +1,4 @@
-/** Selects the member to send key requests to. */
+/** Selects the member to send key-value requests to. */
 
 interface Endpoint {
   readonly name: string;
@@ -10,8 +10,8 @@ interface Endpoint {
 }
 
 /**
- * Returns a healthy voter, or undefined if there is none. Prefers followers and uses the node named by `not` only as a
- * last resort. Learners never count as healthy because they cannot serve linearizable reads.
+ * Returns a healthy voter, preferably a follower, or undefined if there is none. The `not` parameter names a node to
+ * avoid unless it is the only choice. Learners never count as healthy because they cannot serve linearizable reads.
  */
 export function pickFollower<T extends Endpoint>(
   { endpoints }: { readonly endpoints: readonly T[] },

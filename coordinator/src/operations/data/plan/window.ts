@@ -42,7 +42,7 @@ export function windowAt(
   stride: Stride | undefined,
 ): KeyRange {
   if (stride === undefined) return { from, end };
-  // Treat keys as integers, truncated to eight bytes past their common prefix.
+  // Treat the keys as integers, using only their common prefix and the next eight bytes.
   const length = commonLength(stride.first, stride.last) + 8;
   const width = numberOf(stride.last, length) - numberOf(stride.first, length);
   const reach = numberOf(from, length) + (width > 0n ? width : 1n) * stride.times;

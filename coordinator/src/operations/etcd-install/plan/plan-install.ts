@@ -1,6 +1,6 @@
 /**
- * Decides what to install on each node, based on the topology and the installation that its agent reports. Performs no
- * I/O.
+ * Decides what to install on each node by comparing the topology with what is already installed, as reported by the
+ * agent. Performs no I/O.
  */
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';

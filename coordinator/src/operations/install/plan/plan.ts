@@ -29,7 +29,7 @@ export interface DesiredState {
     | { readonly kind: 'repository' };
   /** Whether this coordinator has issued an agent certificate to the node. */
   readonly enrolled: boolean;
-  /** An outstanding, unexpired join token. `bound` means that it has already been used to certify a key. */
+  /** An outstanding, unexpired join token. `bound` is true if the token has already been used to obtain a certificate. */
   readonly tokenOut: { readonly expiresAt: string; readonly bound: boolean } | undefined;
   /**
    * Whether bootstrap has completed. If so, a host that has lost its agent credentials must rejoin as a replacement.
@@ -116,7 +116,8 @@ function foreignAgent(
   { status, installed }: HostProbe,
   { cluster, node }: DesiredState,
 ): InstallRefusal | undefined {
-  // A power failure during unpacking can leave the binary without a registered package. Reinstall in that case.
+  // If the power fails during unpacking, the binary may exist even though the package is not registered as installed.
+  // Reinstall in that case.
   const isWhole = installed.deb !== undefined || installed.rpm !== undefined;
   if (status.kind === 'failed' && !isWhole) return undefined;
   if (status.kind === 'failed') {
@@ -200,8 +201,8 @@ function noneFits(
 function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, node }: DesiredState): Part {
   const known = status.kind === 'known' ? status : undefined;
   const has = known?.identity !== undefined;
-  // Install an outstanding token even on an enrolled node, because it means that the operator wants to re-enrol it.
-  // Skip this if the node has already used the token.
+  // Install an outstanding token even if the node is already enrolled, because the operator created the token to
+  // re-enrol the node. Skip this if the node has already used the token.
   if (tokenOut !== undefined && !(has && tokenOut.bound)) {
     const there = known?.joinToken?.node === node && known.joinToken.expiresAt === tokenOut.expiresAt;
     return there
@@ -209,7 +210,7 @@ function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, n
       : { kind: 'steps', steps: [{ kind: 'token', which: 'out' }], kept: [] };
   }
   if (has && enrolled) return keptOnly(['enrolled']);
-  // Refuse only once the agent is installed, because until then we cannot tell whether its credentials still exist.
+  // Do not refuse until the agent is installed, because only the agent can report whether its credentials still exist.
   if (bootstrapped && enrolled && known !== undefined) {
     return refuse(
       `${node} has lost its agent credentials but is still a member of the cluster`,

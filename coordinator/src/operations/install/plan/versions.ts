@@ -1,4 +1,7 @@
-/** Compares package versions. Matches both dpkg and rpm for the version formats that our packages use. */
+/**
+ * Compares package versions. For the version formats that our packages use, the ordering is the same as in dpkg and
+ * rpm.
+ */
 
 /**
  * Compares two versions and returns a negative number if `a` is older. Digits are compared numerically and letters as

@@ -11,8 +11,8 @@ export interface DefragRequest {
   /** Proceed even if the etcd version has a known defragmentation bug. */
   readonly force: boolean;
   /**
-   * Proceed even if some members are down, which may briefly block writes. Those members are skipped unless they are
-   * named in `nodes`.
+   * Proceed even if some members are down. In that case, defragmentation may briefly block writes. Members that are
+   * down are skipped unless they are listed in `nodes`.
    */
   readonly yes: boolean;
 }
