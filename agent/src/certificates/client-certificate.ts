@@ -1,6 +1,6 @@
 /**
  * The agent's etcd client certificate. It is issued for etcd's root user so that healing works with authentication
- * enabled. Until the coordinator issues it, the agent uses the node's server certificate.
+ * enabled. The agent uses the node's server certificate until the coordinator issues a client certificate.
  */
 import { join } from 'node:path';
 import { createRequest, keyMatches, verifyChain } from '@etcd-agent/pki';

@@ -1,6 +1,6 @@
 /**
- * The agent side of enrolment. Each connection gets one attempt, the coordinator authenticates first, and the key is
- * persisted before its CSR is sent. See docs/dev/protocol.md, Enrolment.
+ * The agent side of enrolment. Each connection gets one attempt, and the coordinator must authenticate first. The agent
+ * persists its key before sending the CSR. See docs/dev/protocol.md, Enrolment.
  */
 import {
   certificatePem,
@@ -108,7 +108,7 @@ export function serveEnrolment(
         setTimeout(() => channel.close(closeCodes.enrolmentRefused, 'enrolment failed'), 20);
         throw asFault(error, host);
       }
-      // All other failures are counted and get the same response after the same delay, regardless of the input.
+      // Count any other failure as a refusal. The response and the delay are always the same, regardless of the input.
       const why = error instanceof Error ? error.message : String(error);
       if (!(error instanceof Refusal)) host.log.error({ err: error }, 'enrolment failed');
       events.onRefused(channel.remoteAddress, why);
@@ -143,8 +143,8 @@ async function usableToken(
   return token;
 }
 
-// Verifies that the caller is the cluster's coordinator and has the join token. Its TLS certificate must be signed by
-// the CA that it supplies, and that CA must match the hash pinned in the token.
+// Verifies that the caller is the cluster's coordinator and has the join token. The caller supplies a CA, which must
+// match the hash pinned in the token and must have signed the caller's TLS certificate.
 async function checkCoordinator(
   host: AgentHost,
   channel: LinkChannel,
@@ -177,8 +177,8 @@ async function checkCoordinator(
 }
 
 /**
- * Returns the same key and CSR for every attempt with a given token, because the coordinator binds the token to the
- * first key that it certifies.
+ * Returns the same key and CSR for every attempt with a given token. Once the coordinator has issued a certificate, it
+ * accepts the token only with that key.
  */
 async function pendingRequest(host: AgentHost, token: JoinToken): Promise<{ key: string; request: string }> {
   const [pending, identity] = await Promise.all([host.store.pendingEnrolment(), host.store.identity()]);

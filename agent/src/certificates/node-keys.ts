@@ -31,7 +31,10 @@ import { completePems, ensureNodeKey, readCertificateFile, readKey } from './sto
 const purposes = ['etcd', 'peer'] as const;
 type Purpose = (typeof purposes)[number];
 
-/** Returns CSRs for the node's keys. Keys that are missing or of the wrong type are generated in parallel. */
+/**
+ * Returns CSRs for the node's keys. Generates a new key if one is missing or has the wrong type. Keys are generated in
+ * parallel.
+ */
 export async function requestCertificates(
   host: AgentHost,
   { key, names }: Params<AgentMethods, 'pki.request'>,

@@ -48,7 +48,7 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
     return undefined;
   });
   const agent = await startAgent(host).catch(async (error: NodeJS.ErrnoException) => {
-    // Close the service manager, or its monitoring of etcd would keep this process from exiting.
+    // Close the service manager. Otherwise, it would keep monitoring etcd and prevent this process from exiting.
     await host.services.close();
     await host.lock.release();
     throw explainListenError(config.listen, error);

@@ -14,7 +14,7 @@ export async function status(sources: ConfigSources, output: string): Promise<vo
   if (output !== 'table' && output !== 'json') {
     const message = `error: --output ${output}: must be table or json`;
     process.stderr.write(`${message}\n`);
-    // Mimic a Commander error, so that it is treated as a usage error that has already been printed.
+    // Mimic a Commander error, so that the caller treats this as a usage error and does not print it again.
     throw Object.assign(new Error(message), {
       code: 'commander.output',
       exitCode: 2,

@@ -65,7 +65,10 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
   };
 }
 
-/** Observes the cluster twice, because a successful read appears in the report only after two further observations. */
+/**
+ * Observes the cluster twice, so that the report includes the last successful linearizable read. It takes two further
+ * observations to confirm such a read (see served-reads.ts).
+ */
 async function observeTwice(healer: Healer): Promise<void> {
   await healer.assess();
   await healer.assess();
@@ -182,7 +185,10 @@ async function reportDatabase(
   }
 }
 
-/** Finds quarantined data next to the data directory, and also inside it in case it is a mount point. */
+/**
+ * Finds quarantined data next to the data directory. Also searches inside the data directory, which may be a mount
+ * point.
+ */
 async function findQuarantines(
   { files }: AgentHost,
   { etcd: { dataDir } }: MemberSpec,

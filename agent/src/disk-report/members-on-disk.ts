@@ -21,8 +21,8 @@ const snapBytesMax = 64 * 1024 * 1024;
 const segmentsMax = 32;
 
 /**
- * Returns the membership as of entry `commit`. Returns undefined if the log is too long to read, or too damaged for
- * etcd to start from.
+ * Returns the membership as of raft index `commit`. Returns undefined if the WAL is too large to read, or so damaged
+ * that etcd could not start.
  */
 export async function membersOnDisk(
   host: Pick<AgentHost, 'files'>,

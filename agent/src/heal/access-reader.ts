@@ -4,9 +4,15 @@ import type { Credentials } from './etcd-clients.js';
 import { type Observation, readPermission } from './observe-cluster.js';
 import type { AccessFacts } from './plan/observed-state.js';
 
-/** How long a permission check is cached. It is short because an operator can change permissions at any time. */
+/**
+ * How long the result of a permission check is cached. Kept short because an operator can change permissions at any
+ * time.
+ */
 const permissionMs = 5_000;
-/** Delay before retrying a step that etcd denied. The read check cannot detect a missing root role. */
+/**
+ * Delay before retrying a step that failed with "permission denied". The permission check only tests a read, so it
+ * cannot tell whether the user has the root role.
+ */
 const refusalMs = 60_000;
 
 export class AccessReader {
@@ -25,8 +31,8 @@ export class AccessReader {
       if (permitted !== undefined) this.permission = { atMs: nowMs, permitted };
     }
     const mayNotRead = this.permission?.permitted === false;
-    // Forget the denied step once it expires, or if it is explained by a missing read permission, which is rechecked
-    // more often.
+    // Clear the recorded denial when it expires. Also clear it if the user lacks read permission, because that explains
+    // the denial and is rechecked more often.
     if (mayNotRead || nowMs - (this.refusal?.atMs ?? 0) >= refusalMs) this.refusal = undefined;
     const why = mayNotRead ? 'no read permission' : this.refusal?.why;
     if (why === undefined || credentials === undefined) return { kind: 'allowed' };

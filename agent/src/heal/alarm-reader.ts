@@ -1,6 +1,6 @@
 /**
- * Fetches the cluster's alarms when a member's status reports one. Older etcd versions omit alarms from the status, so
- * they are polled instead.
+ * Fetches the cluster's alarms when a member's status reports one. On older etcd versions the status omits alarms, so
+ * the agent polls for them instead.
  */
 import type { Alarm } from '@etcd-agent/etcd';
 import { type Observation, readAlarms } from './observe-cluster.js';

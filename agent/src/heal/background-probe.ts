@@ -19,7 +19,7 @@ export class BackgroundProbe {
     private readonly onAnswer: () => void,
   ) {}
 
-  /** Records why etcd did not respond to an observation. Pass undefined if it responded. */
+  /** Records why etcd did not respond during an observation. Pass undefined if it responded. */
   note(why: string | undefined): void {
     this.why = why;
   }

@@ -1,6 +1,6 @@
 /**
- * An advisory lock in etcd that keeps agents from acting at the same time. The holder must still observe the cluster
- * again under the lock and decide from that observation.
+ * An advisory lock in etcd that keeps agents from acting at the same time. After acquiring the lock, an agent must
+ * observe the cluster again and base its decision on the new observation.
  */
 import type { EtcdErrorKind } from '@etcd-agent/etcd';
 import { type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
@@ -19,7 +19,7 @@ export const membershipLock: ClusterLock = { key: `${ownKeyPrefix}lock/membershi
 /** Errors that mean etcd has quorum but rejects the lock write. Repairs then proceed without the lock. */
 const writeRejections: readonly EtcdErrorKind[] = ['alarmed', 'permissionDenied', 'tooLarge'];
 
-/** Maximum number of attempts to release the lock, chosen to outlast a leader election. */
+/** Maximum number of attempts to release the lock. The retries last long enough to cover a leader election. */
 const releaseTriesMax = 5;
 const releaseAgainMs = 1_000;
 
@@ -35,11 +35,11 @@ export function lockFailureReason(locked: Exclude<ClusterLockResult, { kind: 'do
 }
 
 /**
- * Runs `act` under the lock, renewing the lock until `act` finishes. An owner can take over its own lock, so concurrent
- * calls must use different owners.
+ * Runs `act` under the lock, renewing the lock until `act` finishes. The lock is reentrant for the same owner, so
+ * concurrent calls must use different owners.
  *
  * If an alarm makes etcd reject writes, `act` runs without the lock and `isLocked` is false. A membership change is
- * still safe in that case, because `act` revalidates it. Stopping a voter is not.
+ * still safe in that case, because `act` revalidates it. Stopping a voter is not safe without the lock.
  * @param voters only the first voter is contacted
  */
 export async function underLock(
@@ -71,8 +71,8 @@ export async function underLock(
   }
 
   /**
-   * Retries the release, which fails while etcd has no leader (for example, just after the leader was removed). If
-   * every attempt fails, the lease expires.
+   * Releases the lock, with retries. A release fails while etcd has no leader (for example, just after the leader was
+   * removed). If every attempt fails, the lock is freed when its lease expires.
    */
   async function giveBack(): Promise<void> {
     for (let tries = 0; release !== undefined && tries < releaseTriesMax; tries++) {

@@ -103,8 +103,8 @@ export function deriveLocalEtcd(
 }
 
 /**
- * Derives the cluster state from the linearizable member lists. Returns `unknown` if there are none or if they
- * disagree.
+ * Derives the cluster state from member lists obtained by linearizable reads. Returns `unknown` if there are no such
+ * lists or if they differ.
  */
 export function deriveClusterFacts(
   spec: MemberSpec,
@@ -198,7 +198,8 @@ export function deriveDiskCheck(
   );
   const behind =
     isCut ||
-    // Treat a damaged WAL as behind if the positions cannot be compared, because etcd may truncate it and lose entries.
+    // If the positions cannot be compared, assume that a damaged WAL is behind, because etcd may truncate it and lose
+    // entries.
     (damaged === true && (highest === undefined || position === undefined)) ||
     (position !== undefined &&
       remembered.some(

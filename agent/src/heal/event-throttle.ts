@@ -9,7 +9,7 @@ import type { HealStep } from './plan/step.js';
 
 /** Minimum interval between events for the same failure. */
 const failingMs = 10_000;
-/** A wait reason is recorded again if it returns after being absent for this long. */
+/** If a wait reason has not been seen for this long, its next occurrence is recorded as a new event. */
 const sayAgainMs = 60_000;
 /** Maximum number of wait reasons to track. */
 const reasonsMax = 500;

@@ -37,7 +37,7 @@ export interface HealStepContext {
   readonly checkDisk: () => Promise<unknown>;
   readonly onStart: () => void;
   /**
-   * Throws if the observation behind this step is stale. Call it right before any irreversible action, because the
+   * Throws if this step is based on a stale observation. Call it right before any irreversible action, because the
    * process can be suspended between any two writes.
    */
   readonly stillFresh: () => void;
@@ -134,7 +134,8 @@ export const healExecutors: Executors = {
       act.stillFresh();
     });
     if (to === null) return;
-    // Keep the `joining` flag if a member was added, because a member ID must never start twice on an empty directory.
+    // Keep the `joining` flag if a member was added, because etcd must never start from an empty data directory twice
+    // with the same member ID.
     await journal(act, { joining: known.newId === undefined ? false : known.joining });
   },
 
@@ -325,7 +326,10 @@ async function journal({ heal }: HealStepContext, change: Partial<Journal>): Pro
   await heal.keepJournal({ ...known, ...change });
 }
 
-/** Trims the quarantine paths to the journal's limit, keeping the first (the original data) and the most recent. */
+/**
+ * Trims the list of quarantine paths to the journal's limit. Keeps the first path, which holds the original data, and
+ * the most recent ones.
+ */
 function listed(quarantines: readonly string[]): string[] {
   return quarantines.length <= 20 ? [...quarantines] : [quarantines[0]!, ...quarantines.slice(-19)];
 }
@@ -353,8 +357,8 @@ function nameOf(spec: MemberSpec, peerURLs: readonly string[]): string | undefin
 }
 
 /**
- * Increments a counter on a best-effort basis. A full state disk must not keep etcd from starting, since etcd may use
- * another disk.
+ * Increments a counter on a best-effort basis. etcd must be able to start even if the state directory's disk is full,
+ * since its data may be on another disk.
  */
 async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
   await heal

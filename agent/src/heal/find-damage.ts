@@ -8,7 +8,7 @@ import { FileError } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 import { walTail } from './local-facts.js';
 
-/** Scan timeout, after which no damage is reported. It is long enough to read 8 GiB from a typical disk. */
+/** Scan timeout, long enough to read 8 GiB from a typical disk. A scan that times out reports no damage. */
 const searchMsMax = 60_000;
 
 /** Returns a description of the damage, or undefined if none was found. */

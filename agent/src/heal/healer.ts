@@ -1,6 +1,6 @@
 /**
- * The healing loop: observe, plan, execute one step, repeat. A step that changes the membership is planned again from a
- * fresh observation under the cluster lock, and runs only if the result is identical.
+ * The healing loop: observe, plan, execute one step, repeat. Before changing the membership, the healer acquires the
+ * cluster lock, then observes and plans again. It proceeds only if the new plan has the same step.
  *
  * Correctness does not depend on in-memory state (durations, open clients), which is lost when the process exits.
  */
@@ -130,9 +130,9 @@ export class Healer {
   }
 
   /**
-   * Suspends observations until the returned function is called. Used while an operator starts a new member, when there
-   * is nothing to heal. The first observation loads the etcd client and connects to every node, which would compete
-   * with the first election for CPU.
+   * Suspends observations until the returned function is called. Used while an operator starts a new member, since
+   * there is nothing to heal yet. The first observation is expensive: it loads the etcd client and connects to every
+   * node. That work would compete for CPU with etcd's first leader election.
    */
   rest(): () => void {
     const untilMs = this.nowMs + restMsMax;
@@ -180,8 +180,8 @@ export class Healer {
   }
 
   /**
-   * Why etcd must not start on its data, or undefined if it may.
-   * @param stoppedPid the etcd process that the caller has just stopped
+   * Returns the reason why etcd must not start with its current data, or undefined if it is safe to start.
+   * @param stoppedPid PID of the etcd process that the caller has just stopped
    */
   async objectionToStart(stoppedPid?: number): Promise<string | undefined> {
     const spec = await this.spec();
@@ -202,7 +202,7 @@ export class Healer {
     this.observer.noteStart();
   }
 
-  /** Returns the reason why this etcd version must not start on the local data, if any. */
+  /** Returns the reason why this etcd version must not start with the local data, or undefined if it is safe to start. */
   async objectionToVersion(version: string): Promise<string | undefined> {
     const spec = await this.spec();
     return spec && this.observer.versionObjection(spec, version);

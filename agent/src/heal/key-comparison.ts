@@ -2,8 +2,8 @@
  * Checks that all members have the same keys. Hashing reads the entire store and blocks writes for about one second per
  * gigabyte, so it runs in the background.
  *
- * While a CORRUPT alarm is active, all voters are compared repeatedly. Otherwise the local member is compared with one
- * peer, hourly and after any member starts. Only if that pair differs are all voters compared, twice.
+ * While a CORRUPT alarm is active, all voters are compared repeatedly. Otherwise, the local member is compared with
+ * just one peer, every hour and after any member starts. If the two hashes differ, all voters are compared twice.
  */
 import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
@@ -17,9 +17,9 @@ import { type ComparedMembers, pairToCompare } from './plan/pair-to-compare.js';
 const hashMsMax = 60_000;
 /** Comparison interval while an alarm is active. It is short so that the alarm can be cleared promptly. */
 const alarmedMs = 5_000;
-/** Retry delay after an inconclusive comparison, caused by a running compaction or an unreachable member. */
+/** Retry delay when a comparison is inconclusive because a compaction is running or a member is unreachable. */
 const retryMs = 60_000;
-/** Delay before rechecking a mismatch, which may only mean that one member has not finished compacting. */
+/** Delay before rechecking a mismatch. Hashes can differ simply because one member has not finished compacting. */
 const againMs = 5_000;
 
 export class KeyComparison {
@@ -70,7 +70,7 @@ export class KeyComparison {
     return this.facts;
   }
 
-  /** Runs a comparison. If `compare` returns undefined, the result is inconclusive and it is retried later. */
+  /** Runs a comparison. If `compare` returns undefined, the comparison was inconclusive and is retried later. */
   private async begin(compare: () => Promise<HashFacts | undefined>): Promise<void> {
     const { about } = this;
     this.running = true;

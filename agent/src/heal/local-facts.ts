@@ -1,6 +1,6 @@
 /**
- * Reads the local facts that healing needs: the service, data directory, etcd files, certificates and disk. Each is
- * read independently, and a failed read returns the reason.
+ * Reads the local state that healing needs: the service, data directory, etcd files, certificates and disk. Each item
+ * is read independently. If a read fails, its result contains the reason.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -148,9 +148,9 @@ export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefin
 export const noExits: ExitFacts = { corruptInARow: 0, code: '', text: '' };
 
 /**
- * Reads the entire etcd database and returns the read error, if any. This takes seconds per gigabyte, so it runs only
- * once, after etcd crashes with a memory fault in the database. It distinguishes a failing disk from corrupt pages,
- * since both cause that fault.
+ * Reads the entire etcd database and returns the read error, if any. Both a failing disk and corrupt pages can crash
+ * etcd with a memory fault in the database, and this check tells them apart. It takes seconds per gigabyte, so it runs
+ * only once, after such a crash.
  */
 export async function findDatabaseReadError(
   files: Pick<Files, 'readRange'>,
@@ -197,7 +197,7 @@ export async function exitFacts(
     corruptInARow: countWhile(runs, isCorrupt),
     unexplained: countWhile(runs, (run) => run.kind === 'unknown' || isCorrupt(run)),
     code: last.kind === 'known' ? last.code : '',
-    // Omit the last log line if etcd was killed or has only just started, because it does not explain an exit.
+    // If etcd was killed or has only just started, the last log line is not an exit reason, so omit it.
     text: last.kind === 'running' ? '' : last.text,
     logMark: createHash('sha256').update(words).digest('hex'),
   };
@@ -209,8 +209,8 @@ function countWhile<T>(list: readonly T[], blocks: (one: T) => boolean): number 
 }
 
 /**
- * Returns the etcd log from the last timestamped line onward, or '' if there is no such line. The timestamp makes the
- * text unique, because etcd logs the same message each time it hits the same corruption.
+ * Returns the etcd log from the last timestamped line onward, or '' if there is no such line. etcd logs the same
+ * message each time it hits the same corruption, so the timestamp is needed to make the text unique.
  */
 export async function tailOfLog(host: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
   const words = await lastWords(host);
@@ -240,8 +240,8 @@ export async function findTempDatabaseFile(
 }
 
 /**
- * Whether a joining member has received a snapshot that already contains its own name. etcd waits to apply the raft
- * entry that publishes its name, but never receives that entry if the snapshot covers it.
+ * Whether a joining member has received a snapshot that already contains the member's name. At startup, etcd waits for
+ * the raft entry that publishes its name. If the snapshot already includes that entry, the entry never arrives.
  */
 export async function snapshotContainsOwnName(
   host: Pick<AgentHost, 'files' | 'clock'>,
@@ -338,7 +338,7 @@ export async function filesFacts(
   return which.length === 0 ? { kind: 'intact' } : { kind: 'damaged', which };
 }
 
-/** Separates the certificate from its key in the cache key. It cannot occur in PEM text. */
+/** Separator between the certificate and the private key in the cache key. NUL cannot occur in PEM text. */
 const apart = '\0';
 const belongs = memoizeByText((pair) => {
   const [certificate, key] = pair.split(apart);

@@ -8,7 +8,7 @@ import type { AgentHost } from '../host/agent-host.js';
 import { readDatabase } from '../member/read-database.js';
 import type { ClusterFacts, RowFacts } from './plan/observed-state.js';
 
-/** Interval between checks of the member rows, which can change with the membership or when etcd restarts. */
+/** Interval between checks of the member rows. The rows can change after a membership change or an etcd restart. */
 const readMs = 60_000;
 /** Time allowed for etcd to commit an update to its database. */
 const writtenMs = 1_000;

@@ -6,8 +6,8 @@ import { type EtcdAdmin, EtcdError, type Member, type MemberId, ownKeyPrefix } f
 import type { EndpointObservation } from './observe-cluster.js';
 
 /**
- * Returns the healthy voters except `but`. The leader comes first, because it has the best view of which members are
- * connected.
+ * Returns the healthy voters, excluding the member given in `but`. The leader comes first, because it has the best view
+ * of which members are connected.
  */
 export function healthyVotersExcept(
   endpoints: readonly EndpointObservation[],
@@ -32,8 +32,8 @@ export function healthyVotersExcept(
 }
 
 /**
- * Returns the voters through which to acquire the lock. The local member may be about to stop, so it is used only if no
- * other voter is available.
+ * Returns the voters to contact when acquiring the lock. The local member may be about to stop, so it is used only if
+ * no other voter is available.
  */
 export function votersForLock(
   endpoints: readonly EndpointObservation[],

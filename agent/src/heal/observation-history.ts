@@ -47,14 +47,14 @@ export class ObservationHistory {
   /** When the conditions were last evaluated. */
   private lookedMs = Number.NEGATIVE_INFINITY;
 
-  /** Whether the last evaluation is too old to assume that conditions have stayed true since. */
+  /** Whether so much time has passed since the last evaluation that the conditions may have changed unnoticed. */
   hasGap(nowMs: number): boolean {
     return nowMs - this.lookedMs > gapMsMax;
   }
 
   /**
-   * Returns how long each named condition has been true, and resets all others. `fromMs` gives the start time of any
-   * new condition that is known to have started before now.
+   * Returns how long each condition in `names` has been true, and resets the timers of all other conditions. A new
+   * condition is timed from now, unless `fromMs` gives an earlier start time for it.
    */
   durations(
     names: readonly string[],

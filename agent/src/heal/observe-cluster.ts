@@ -1,6 +1,6 @@
 /**
- * Queries every etcd endpoint and every peer agent. A full observation queries them concurrently, and a light
- * observation sequentially. Failures are returned with their reasons; interpreting the results is left to the caller.
+ * Queries every etcd endpoint and every peer agent. Queries run concurrently in a full observation and sequentially in
+ * a light one. Failures are returned with their reasons. The caller interprets the results.
  */
 import {
   type Alarm,
@@ -55,9 +55,9 @@ export interface ObservationOptions {
   /** Whether the local etcd is running. If not, no connection is attempted. */
   readonly ownRuns: boolean;
   /**
-   * Fetch the member list only from the local etcd, and send the other members just a linearizable read. This halves
-   * the cost and is enough to confirm health, but not to act on. Requests run sequentially, because a CPU burst would
-   * delay etcd writes on the same cores.
+   * Fetch the member list only from the local etcd, and check the other members with just a linearizable read. This
+   * halves the cost. The result can confirm that the cluster is healthy, but any action requires a full observation.
+   * Requests run sequentially, because a CPU burst would delay etcd writes on the same cores.
    */
   readonly light: boolean;
 }

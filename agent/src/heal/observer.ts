@@ -54,7 +54,7 @@ const repeatedSteps: readonly HealStep['kind'][] = ['checkDisk', 'startEtcd', 'p
 type Stored = Awaited<ReturnType<Observer['readStored']>>;
 
 export class Observer {
-  /** A copy of the host that caches file reads. Used for rarely changing files that every observation reads. */
+  /** A copy of `host` with cached file reads. Used for files that are read in every observation but rarely change. */
   private readonly watched: AgentHost;
   private readonly clients: EtcdClients;
   private wasUnwanted = false;
@@ -114,8 +114,9 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
-    // Reconnect if this node was removed from the cluster. Open connections survive certificate revocation, so a
-    // re-added node could otherwise use them to add a member that cannot start yet.
+    // Reconnect if this node was removed from the cluster, because open connections survive certificate revocation.
+    // Otherwise, if the node is re-added, the agent could use an old connection to add its member before etcd is able
+    // to start.
     if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;
     const observation = await this.askCluster(spec, identity, stored, mode);

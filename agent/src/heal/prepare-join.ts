@@ -12,7 +12,8 @@ import { binaryToJoinWith } from './plan/join-version.js';
 
 /**
  * Cancels an active downgrade or switches the etcd binary, if that is needed for the member to join. Call it after
- * adding the member, because etcd cannot raise the cluster version while a member's version is unknown.
+ * adding the member. The new member's version is still unknown at that point, which keeps etcd from raising the cluster
+ * version.
  */
 export async function prepareJoin(
   host: AgentHost,
@@ -52,8 +53,8 @@ export async function prepareJoin(
 }
 
 /**
- * Cancels etcd's downgrade mode and returns whether it was enabled. In that mode, etcd rejects a new member of either
- * version as "incompatible with current running cluster".
+ * Cancels etcd's downgrade mode and returns whether it was enabled. In that mode, a join fails with "incompatible with
+ * current running cluster", whether the member runs the current version or the target version.
  */
 async function cancelDowngrade(host: AgentHost, endpoint: string): Promise<boolean> {
   const credentials = await clientCredentials(host);

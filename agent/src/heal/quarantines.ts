@@ -1,7 +1,8 @@
 /**
- * Prunes quarantined data by age and size. The newest quarantine is always kept. If that repair took several attempts,
- * its first quarantine is kept too, because later ones contain only partial joins. A directory is deleted only if it is
- * in this agent's history and its replacement member was verified as a voter.
+ * Prunes quarantined data directories by age and size. The newest directory is always kept. If the repair that created
+ * it took several attempts, the directory from the first attempt is kept too, because the later ones hold only data
+ * from incomplete joins. A directory is deleted only if it appears in this agent's repair history and the replacement
+ * member was confirmed to be a voter.
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';

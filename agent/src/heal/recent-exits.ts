@@ -8,11 +8,14 @@ import { exitFacts, findDatabaseReadError, type LoggedExits, noExits, tailOfLog 
 import type { ExitFacts, ServiceFacts } from './plan/observed-state.js';
 import { corruptExitsMin } from './plan/rejoin-evidence.js';
 
-/** Interval between reads of the etcd log. Reads are limited because each one spawns a process under systemd. */
+/** Interval between reads of the etcd log. Reads are rate-limited because, on systemd hosts, each one spawns a process. */
 const exitsMs = 1_000;
-/** Shorter log polling interval for just after a failure, because the next start depends on the cause of that failure. */
+/**
+ * Log polling interval right after a failure. It is shorter because the agent needs the cause before it starts etcd
+ * again.
+ */
 const lastExitMs = 200;
-/** Stop polling this long after a failure, when the log is assumed to be complete. */
+/** How long to keep polling after a failure. After that, the log is assumed to be complete. */
 const lastWordsMs = 5_000;
 /** If a scan finds nothing and etcd keeps exiting, scan again after this long. */
 const searchAgainMs = 10 * 60_000;
@@ -27,7 +30,7 @@ interface Reading {
 export class RecentExits {
   private said: LoggedExits = nothingSaid;
   private atMs = Number.NEGATIVE_INFINITY;
-  /** `exitId` identifies the latest etcd exit, and `explainedId` the latest exit for which the log has been read. */
+  /** `exitId` identifies the latest etcd exit. `explainedId` identifies the latest exit whose log output has been read. */
   private exitId = '';
   private explainedId = '';
   private startedMs = Number.NEGATIVE_INFINITY;
@@ -81,7 +84,7 @@ export class RecentExits {
     this.damage = undefined;
   }
 
-  /** Clears the exit history and ignores the log so far, because both refer to the previous data. */
+  /** Clears the exit history and ignores all existing log lines, because both refer to the old data. */
   async forgetData(): Promise<void> {
     this.formerTail = (await tailOfLog(this.host)) || this.formerTail;
     this.atMs = this.nowMs;

@@ -24,8 +24,8 @@ export class ReportedClaim {
 }
 
 /**
- * Tracks when the lock was unavailable. Alarms can be raised and cleared during repairs, so an agent that holds the
- * lock can overlap with one that proceeds without it.
+ * Tracks when the lock was unavailable. Alarms can be raised and cleared during repairs, so one agent may hold the lock
+ * while another is still acting without it.
  */
 export class LockRefusals {
   private firstMs = Number.NEGATIVE_INFINITY;

@@ -1,10 +1,10 @@
 /**
- * Tracks the latest time at which this node's data is known to have included every acknowledged write. A linearizable
- * read waits until the member has applied all writes acknowledged before the read began. It is therefore enough to
- * record the start time of the last successful read and an index that the member reached afterward.
+ * Tracks when this node's data was last known to include every acknowledged write. A linearizable read waits until the
+ * member has applied all writes acknowledged before the read began. It is therefore enough to record the start time of
+ * the last successful read and an index that the member reached afterward.
  *
- * The index comes from the next observation. It is accepted once a third observation confirms that the process is
- * unchanged, because a restarted etcd may report a lower index.
+ * The index comes from the observation after the read. A restarted etcd may report a lower index, so the index is
+ * accepted only after one more observation confirms that etcd has not restarted.
  */
 import type { EndpointObservation } from './observe-cluster.js';
 

@@ -22,8 +22,8 @@ export class ServedVersion {
   }
 
   /**
-   * Returns the reason why version `wanted` (by default, the installed version) must not start on this cluster's data.
-   * Returns undefined if it may start or if either version is unknown.
+   * Returns the reason why etcd version `wanted` must not start with this cluster's data. `wanted` defaults to the
+   * installed version. Returns undefined if the start is allowed, or if `wanted` or the previous version is unknown.
    */
   async objection({ cluster }: MemberSpec, wanted?: string): Promise<string | undefined> {
     const [version = '', clusterId] = (await this.read()).split(' ');

@@ -66,7 +66,7 @@ export class ServiceHistory {
     return { exits: this.recentExits.facts(), crashes: this.crashes };
   }
 
-  /** Records a start attempt. For the purpose of backoff, it counts as a failure until etcd has stayed up. */
+  /** Records a start attempt. The backoff counts the attempt as a failure until etcd has stayed up long enough. */
   noteStart(): void {
     this.failedStarts += 1;
     this.recentExits.noteStart();

@@ -64,7 +64,7 @@ export interface AgentHost {
   readonly cancelDowngrade: (connection: EtcdConnection) => Promise<boolean>;
 }
 
-/** The account that etcd runs as. Its user owns the data, and its group can read the keys. */
+/** The account that etcd runs as. The user owns etcd's data, and the group can read the private keys. */
 export type EtcdAccount =
   | { readonly kind: 'own' }
   | { readonly kind: 'account'; readonly name: string; readonly owner: Owner }

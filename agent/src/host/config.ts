@@ -134,9 +134,9 @@ export function pathsOf(config: AgentConfig) {
     healing: state('healing.json'),
     positions: state('positions.json'),
     repair: state('repair.json'),
-    /** The etcd version that last served on this node. */
+    /** The etcd version that last ran on this node. */
     servedVersion: state('served-version'),
-    /** The last working configuration, kept while a new one is being tested or has been rolled back. */
+    /** The last working configuration. It is kept while a new configuration is being tested, and after a rollback. */
     trial: state('trial.json'),
     /** Records a package installation in progress. */
     packageInstall: state('package-install.json'),

@@ -60,7 +60,8 @@ export async function openEvents({ files, clock, log, path }: Options): Promise<
       events.push(event);
       if (events.length > memoryMax) events.splice(0, events.length - memoryMax);
       log.info({ event }, message);
-      // Log write errors instead of throwing, so that a full disk cannot block a repair that might free up space.
+      // If the write fails, log the error instead of throwing. A full disk must not block a repair that might free up
+      // space.
       line = line
         .then(() => append(JSON.stringify(event)))
         .catch((error: unknown) => log.error({ err: error }, 'cannot write to the event log'));

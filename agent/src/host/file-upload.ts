@@ -1,6 +1,6 @@
 /**
- * Resumable file uploads. Chunks are appended to a file named after its SHA-256 in a dedicated directory, so a dropped
- * connection or an agent crash loses only one chunk.
+ * Resumable file uploads. Chunks are appended to a file in a dedicated directory. The file is named after the SHA-256
+ * of the complete upload. At most one chunk is lost if the connection drops or the agent crashes.
  */
 import { join } from 'node:path';
 import { appendAt, type Files } from '@etcd-agent/platform';

@@ -17,7 +17,7 @@ export async function explainInaccessible(
   const closed = await sandboxRestrictionOn(path);
   if (closed === undefined) return undefined;
   const directory = '/etc/systemd/system/etcd-agent.service.d';
-  // Use one drop-in per setting, because other paths may be blocked by other settings.
+  // Use a separate drop-in for each systemd setting, because another path may need a different setting disabled.
   const file = `${directory}/${closed.setting}.conf`;
   return {
     why: `the agent cannot use ${path} because ${closed.setting}= in etcd-agent.service restricts access to ${closed.mountPoint}`,

@@ -37,11 +37,11 @@ export const journalSchema = z.strictObject({
   /** The member ID returned by `member add`. */
   newId: id.optional(),
   /**
-   * True once the new member has been allowed to start. It may have run and written data, so it must never start on an
-   * empty directory under this ID again.
+   * True once the new member has been allowed to start. From then on it may have written data, so this member ID must
+   * never be used with an empty data directory again.
    */
   joining: z.boolean(),
-  /** Number of times that adding the new member was rolled back. */
+  /** Number of join attempts that were rolled back. */
   attempts: z.int().min(0),
 });
 export type Journal = z.infer<typeof journalSchema>;

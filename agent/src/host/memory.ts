@@ -1,7 +1,7 @@
 /**
- * Healing state that survives agent restarts: the member ID since the last repair, the data directory's file system,
- * pauses, replacement requests, repair history and counters. The journal of an active repair is stored in a separate
- * file.
+ * Healing state that survives agent restarts: the member ID assigned by the last repair, the data directory's file
+ * system, pauses, replacement requests, repair history and counters. The journal of an active repair is stored in a
+ * separate file.
  */
 import type { Files } from '@etcd-agent/platform';
 import { hexIdSchema, pauseSchema, positionSchema, uint64Schema } from '@etcd-agent/protocol';
@@ -53,8 +53,8 @@ export type RememberedPosition = z.infer<typeof positionsSchema>['members'][numb
 export type StoredObservations = Pick<z.infer<typeof positionsSchema>, 'members' | 'served'>;
 
 /**
- * A replacement request expires if it cannot start within this time, because a later replacement would surprise the
- * operator.
+ * A replacement request expires if the repair cannot start within this time. The operator would not expect the member
+ * to be replaced long after the request.
  */
 const orderMsMax = 10 * 60_000;
 

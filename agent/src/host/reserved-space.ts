@@ -1,7 +1,7 @@
 /**
- * A file that reserves space in the state directory and is deleted when the disk is full. This lets the agent write its
- * lock after a reboot, or its journal during a repair. The reserve can be used once. The agent recreates it at startup
- * if there is enough space.
+ * A file that reserves space in the state directory. If the disk fills up, the agent deletes the file to make room for
+ * its lock file after a reboot, or for its journal during a repair. The reserve can be used only once. The agent
+ * recreates it at startup if there is enough space.
  */
 import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
@@ -12,7 +12,7 @@ import { FileError, type Files } from '@etcd-agent/platform';
  * journal.
  */
 const reserveBytes = 256 * 1024;
-/** If less than this is free, the reserve is released before writing. */
+/** If free space is below this threshold, the reserve is released before a write. */
 const freeBytesMin = 4 * reserveBytes;
 
 /** Runs `write`, releasing the reserve if the disk is full. `spent` is true if the reserve was released. */
@@ -27,7 +27,8 @@ export async function withReserve<T>(
     await files.remove(path);
   };
   if ((await files.freeBytes(dirname(path))) < freeBytesMin) await spend();
-  // Still handle a full disk here, because the free space check does not account for quotas or inode exhaustion.
+  // The write can still fail for lack of space, because the free space check does not account for quotas or inode
+  // exhaustion.
   return { value: await retryWithoutReserve(write, spend), spent };
 }
 

@@ -1,6 +1,7 @@
 /**
- * Checks that the state directory is new, empty or already in use by this agent before its permissions are restricted.
- * A mistaken `--state-dir /tmp` must not lock other users out of /tmp. See store.ts for the directory's contents.
+ * Before restricting the state directory's permissions, the agent checks that the directory is new, empty or already
+ * its own. Passing `--state-dir /tmp` by mistake must not lock other users out of /tmp. See store.ts for the
+ * directory's contents.
  */
 import type { Files } from '@etcd-agent/platform';
 

@@ -41,10 +41,10 @@ const dataDirRecordSchema = z.strictObject({
   ino: z.number(),
   bootstrapId: z.uuid(),
   /**
-   * - `claimed`: the agent claimed the directory while it was empty.
+   * - `claimed`: the directory was empty when the agent claimed it.
    * - `begun`: a WAL was observed, so the member exists and must never start with an empty directory again.
-   * - `retired`: the directory has been or is about to be moved aside. No further empty start is allowed for this
-   *   bootstrap.
+   * - `retired`: the directory has been or is about to be moved aside. etcd must not start with an empty directory
+   *   again under this bootstrap ID.
    */
   stage: z.enum(['claimed', 'begun', 'retired']),
 });
@@ -56,7 +56,10 @@ const trialSchema = z.strictObject({
   good: etcdSettingsSchema,
   /** The last known good binary, if the change replaces it. */
   program: z.strictObject({ choice: z.string(), version: z.string() }).optional(),
-  /** Progress of the change. It is `pending` until etcd serves requests with it. The other values track a rollback. */
+  /**
+   * Progress of the change. The stage is `pending` until etcd serves requests with the new configuration. The other
+   * values track a rollback.
+   */
   stage: z.enum(['pending', 'reverting', 'reverted', 'rolledBack']),
   why: z.string().optional(),
 });

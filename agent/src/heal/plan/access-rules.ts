@@ -1,7 +1,7 @@
 /**
  * Rules for clusters with authentication enabled (`etcdctl auth enable`). etcd identifies the agent by the CN of its
- * client certificate. Without the root role, the agent can read the member list but not change it, so it does not start
- * repairs that it cannot finish.
+ * client certificate. Without the root role, the agent can read the member list but not change it. These rules keep the
+ * agent from starting a repair that it cannot finish.
  */
 import type { Guard } from './guard.js';
 import type { ObservedState } from './observed-state.js';
@@ -13,7 +13,8 @@ export function accessDenied({ access, me }: ObservedState): HealOutcome {
   return report(
     'accessDenied',
     `${refusal(access)}; members cannot be repaired, added, promoted or removed until that user has the root role`,
-    // The coordinator uses these values to suggest a fix. Like learners, passwordless users require etcd 3.4 or later.
+    // The coordinator uses these values to suggest a fix. Learner support implies support for passwordless users,
+    // because both were added in etcd 3.4.
     { user: access.user, passwordless: me.learners },
   );
 }

@@ -1,4 +1,4 @@
-/** Cluster-wide rules: alarms, orphaned member entries, and conditions that are only reported. */
+/** Cluster-wide rules for alarms, orphaned member entries, and conditions that the agent reports but does not fix. */
 
 import { quorum } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';

@@ -55,7 +55,7 @@ export function unreachableQuorumPeers({
   return silent.length > 0 && silent.length + 1 >= quorum(others.length + 1) ? silent : [];
 }
 
-/** Returns the peers that can be part of a quorum, which excludes permanently removed nodes. */
+/** Returns the peers that count toward quorum. Permanently removed nodes are excluded. */
 function wanted({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedState['peers'] {
   return peers.filter(({ node }) => !me.unwanted.includes(node));
 }
@@ -85,8 +85,8 @@ export function stoppedByHand({ service }: Pick<ObservedState, 'service'>): bool
 }
 
 /**
- * Whether etcd should be running but needs this agent's approval: the unit's start condition failed, or etcd exited
- * while the agent was down.
+ * Whether etcd is waiting for this agent to approve a start. This happens if the unit's start condition failed, or if
+ * etcd exited while the agent was down.
  */
 export function isStartRequested(observed: Pick<ObservedState, 'service'>): boolean {
   const { kind } = observed.service;
@@ -99,8 +99,8 @@ export function isStopped({ service }: Pick<ObservedState, 'service'>): boolean 
 }
 
 /**
- * Whether the WAL has disappeared from the data directory. This is true even if etcd still has the deleted files open,
- * because they are lost when it exits.
+ * Whether the WAL has disappeared from the data directory. Deleted files count as gone even if etcd still has them
+ * open, because they will be lost when etcd exits.
  */
 function dataIsGone({ data }: Pick<ObservedState, 'data'>): boolean {
   return data.begun && data.kind !== 'unknown' && data.wal.kind === 'none';

@@ -1,6 +1,6 @@
 /**
  * Plans the next step of a running repair from its journal and the observed state. No other state is used, so an agent
- * that is killed between two steps resumes with the same next step.
+ * that is killed between two steps resumes where it left off.
  *
  * The sequence is: transfer leadership, stop etcd, remove the old member, quarantine the data, add a new member, start
  * it, promote it, verify. Each step lists its preconditions. Every membership call is revalidated against a fresh
@@ -29,7 +29,10 @@ import type { ObservedState } from './observed-state.js';
 import { startChecked } from './own-rules.js';
 import { block, type HealOutcome, type HealStep, step } from './step.js';
 
-/** How long a blocked repair waits before starting the old member again, if its data is still usable. */
+/**
+ * How long a repair can be blocked before the old member is restarted. Applies only if the member's data is still
+ * usable.
+ */
 const blockedMsMax = 10_000;
 /** Upper bound for a leader election on a healthy network. */
 const electionMsMax = 3_000;
@@ -37,7 +40,7 @@ const electionMsMax = 3_000;
 const leadingMsMax = 5_000;
 /** How long a new member may take to write its WAL before it is considered hung. It normally takes under a second. */
 const walMsMax = 60_000;
-/** How long to wait for a joining member to respond after its name appears in its database, before restarting it. */
+/** Once a joining member's name appears in its database, the member has this long to respond before it is restarted. */
 const nameMsMax = 200;
 /** Initial delay before adding the member again. It doubles after each failed join. */
 const retryMsFirst = 5_000;
@@ -97,8 +100,8 @@ function replacedByHand(
 }
 
 /**
- * Whether the data directory still contains the data that this repair marked for quarantine. It matches on either the
- * WAL or the directory's device and inode, because device numbers can change across reboots.
+ * Whether the data directory still contains the data that this repair marked for quarantine. Compares both the WAL and
+ * the directory's device and inode numbers. Either match is enough, because device numbers can change across reboots.
  */
 export function isMarkedForQuarantine(
   { data }: Pick<ObservedState, 'data'>,
@@ -122,8 +125,8 @@ function beforeRemoval(
   const serves = own.kind === 'answers' && own.memberId === oldId && own.healthy;
   if (journal.rule === 'rejoinCorrupt' && serves)
     return act(journal, { kind: 'abandonRepair' }, 'etcd is serving requests again with its existing data');
-  // Abandon the repair if etcd denied the removal. Otherwise, the member would be stopped again each time the cached
-  // denial expires.
+  // Abandon the repair if the removal failed with "permission denied". Otherwise, the agent would stop the member again
+  // each time the cached error expires.
   if (journal.stage === 'removing' && serves && access.kind === 'refused')
     return act(journal, { kind: 'abandonRepair' }, guardAccess(observed).reason);
   if (journal.rule === 'rejoinHashDiffers' && observed.hashes.kind === 'equal')
@@ -146,7 +149,8 @@ function beforeRemoval(
       : block(`resumeRepair/${causeOf(failed, observed)}`, formatGuardReasons(failed), {}, true);
   }
   const leads = own.kind === 'answers' && own.leader === own.memberId;
-  // Do not transfer leadership to a member that is also about to be replaced, since it would transfer it back.
+  // Do not transfer leadership to a member that is also about to be replaced, since that member would hand leadership
+  // back.
   const leaving = observed.peers.flatMap((peer) =>
     peer.kind === 'up' && peer.view.intent !== 'none' ? [peer.node] : [],
   );
@@ -216,8 +220,8 @@ function beforeAdd(
 }
 
 /**
- * Removes a started voter that has this node's peer URL but an unknown ID, which happens if the node ran on a different
- * disk in the meantime. The voter must have been inactive for `replaceMs`.
+ * Removes a started voter that has this node's peer URL but an unknown ID. Such a voter exists if the node temporarily
+ * ran with a different disk. The voter must have been inactive for `replaceMs`.
  */
 function removeFormer(
   observed: ObservedState,
@@ -329,7 +333,8 @@ function afterAdd(
  * Returns a reason to restart a joining member whose startup is delayed, or undefined if no restart is needed.
  *
  * etcd starts serving clients once it applies the raft entry that publishes its name. If that entry arrives inside a
- * snapshot, etcd retries only after 5 s plus two election timeouts. A restart makes it retry immediately.
+ * snapshot, etcd misses it and waits 5 s plus two election timeouts before publishing the name again. A restart avoids
+ * this wait.
  *
  * The member is restarted at most once, and only if it has the complete snapshot, has never responded, and is not
  * needed for quorum.
@@ -347,7 +352,8 @@ function startsLate(
 
 /**
  * Undoes a failed join by stopping and removing the new member, provided that the other voters have quorum without it.
- * If disk space is low, a learner's data is deleted before the removal, while its role can still be verified.
+ * If disk space is low and the member is a learner, its data is deleted too. The deletion comes first, because the
+ * member's role cannot be verified after the removal.
  */
 function takeBack(
   observed: ObservedState,
@@ -362,7 +368,7 @@ function takeBack(
   if (!isStopped(observed)) return act(journal, { kind: 'stopEtcd' }, why);
   const room = guardFreeSpace(observed, cluster);
   const isLearner = cluster.members.some(({ id, role }) => id === newId && role === 'learner');
-  // Never delete a voter's data, because it may have counted toward a commit.
+  // Never delete a voter's data, because the voter may have been part of the quorum that committed a write.
   if (!room.ok && isLearner && dataOf(observed, newId))
     return act(
       journal,
@@ -421,9 +427,9 @@ function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState):
 }
 
 /**
- * Returns a reason to continue undoing a failed join if the repair has already stopped the new member, since the
- * original failure is then no longer visible and the data may be partly deleted. The other voters must still have
- * quorum without the new member.
+ * Detects a partly undone join, and returns a reason to finish undoing it. Once the repair has stopped the new member,
+ * the original failure is no longer visible and the data may be partly deleted. Returns undefined if the other voters
+ * need the new member for quorum.
  */
 function isAbandoned(
   observed: ObservedState,
@@ -437,7 +443,7 @@ function isAbandoned(
     : undefined;
 }
 
-/** Whether the data is safe to start on, judging by the rule that triggered the repair. */
+/** Whether etcd can safely start with the existing data. This depends on which rule triggered the repair. */
 function usable({ rule, newId }: Journal): boolean {
   return newId !== undefined || !['rejoinCorrupt', 'rejoinRolledBack'].includes(rule);
 }
@@ -447,8 +453,8 @@ function dataOf({ data, me }: ObservedState, id: MemberId): boolean {
 }
 
 /**
- * Whether to start a stopped member with intact data while the repair is blocked, since the cluster may need it for
- * quorum. Returns true only after a delay, so that any running election can finish first.
+ * Whether to start a stopped member while the repair is blocked. If the member's data is intact, the cluster may need
+ * the member for quorum. Returns true only after a delay, so that any election in progress can finish first.
  */
 function mayServe(observed: ObservedState, journal: Journal): boolean {
   const id = (journal.newId ?? journal.oldId) as MemberId;

@@ -1,4 +1,7 @@
-/** Maps etcd exit causes other than data corruption to the wait causes reported to the operator, who must resolve them. */
+/**
+ * Maps etcd exit reasons to the wait causes shown to the operator. These failures need manual intervention. Data
+ * corruption is handled separately.
+ */
 import type { OtherExitCause } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import type { ObservedState } from './observed-state.js';

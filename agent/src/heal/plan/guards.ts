@@ -58,8 +58,9 @@ export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Gu
 }
 
 /**
- * Checks that a member can be added. A second voter is never added directly: the cluster would lose quorum until that
- * voter starts, and starting it requires a quorum read of the member list.
+ * Checks that a member can be added. A single-voter cluster must not add another voter directly, because that would
+ * deadlock. The cluster would have no quorum until the new voter starts, but the new voter needs a quorum read of the
+ * member list to start.
  */
 export function guardAdd(
   cluster: KnownClusterFacts,
@@ -180,8 +181,8 @@ export function guardPause({ pause }: ObservedState): Guard {
 
 /**
  * Predicts whether the member can be added back after its removal. Older etcd versions add a member only if every voter
- * is connected. An unreachable voter does not block the repair if its agent is about to replace it too, because both
- * are then removed first.
+ * is connected. An unreachable voter does not block the repair if its own agent is about to replace it. In that case,
+ * both members are removed before either is added back.
  */
 export function guardForecast(
   { me, peers }: ObservedState,

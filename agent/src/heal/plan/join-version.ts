@@ -5,9 +5,9 @@ import { compareVersions, type EtcdVersion, isOlderMinor } from '@etcd-agent/etc
  * Returns the etcd binary that this node must switch to before joining, or undefined if no switch is needed or
  * possible.
  *
- * Removing the last member of an older minor version raises the cluster version, after which the older version cannot
- * join. Only versions that a voter already runs are considered, because the host also keeps binaries that `upgrade`
- * uploaded and then rejected.
+ * When the last member running the older minor version is removed, etcd raises the cluster version. From then on, a
+ * member with the older binary cannot join. Only versions that a voter already runs are considered, because the host
+ * may also have binaries that `upgrade` uploaded but then rejected.
  */
 export function binaryToJoinWith<Binary extends { readonly version: EtcdVersion }>(
   installed: EtcdVersion,

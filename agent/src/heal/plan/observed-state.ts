@@ -32,7 +32,7 @@ export interface ObservedState {
   readonly fencedBy: number | undefined;
   /** Set if an operator has requested a repair of this node. */
   readonly order: { readonly by: string } | undefined;
-  /** Time since the current repair last made progress in its stage, applied index or data size. */
+  /** Time since the current repair last made progress, meaning a change in the stage, applied index or data size. */
   readonly stalledMs: number;
   /** How long each condition in conditions.ts has been continuously true, in milliseconds. False conditions are omitted. */
   readonly durations: Readonly<Record<string, number>>;
@@ -92,9 +92,9 @@ export interface ServiceFacts {
   readonly upMs: number;
   /** Time spent in the current state. */
   readonly forMs: number;
-  /** Number of consecutive times that this agent started etcd and it failed to stay up. */
+  /** Number of consecutive starts by this agent after which etcd failed to stay up. */
   readonly failedStarts: number;
-  /** Number of times that the agent has restarted a hung etcd since it last responded. */
+  /** Number of times that the agent has restarted a hung etcd. Reset when etcd responds. */
   readonly vainRestarts: number;
   /** Whether this member has responded at any time since the agent started. */
   readonly hasAnswered: boolean;
@@ -113,20 +113,23 @@ export interface DataFacts {
     | { readonly kind: 'none' }
     | { readonly kind: 'present'; readonly clusterId: ClusterId; readonly memberId: MemberId }
     | { readonly kind: 'unreadable'; readonly why: string };
-  /** Whether the member has had a WAL since this bootstrap, according to either this agent or the member list. */
+  /**
+   * Whether the member has had a WAL at any time since the cluster was bootstrapped. Based on this agent's records and
+   * the member list.
+   */
   readonly begun: boolean;
   /** Like `begun`, but based only on this agent's records. */
   readonly begunHere: boolean;
-  /** Whether etcd initialized this directory while configured for a cluster that an operator has since replaced. */
+  /** Whether etcd initialized this directory for a previous cluster, which an operator has since replaced. */
   readonly begunForOther: boolean;
   /**
-   * The temporary file or announced maintenance that shows etcd is defragmenting or receiving a snapshot. Empty if
-   * there is none.
+   * Evidence that etcd is defragmenting or receiving a snapshot: either a temporary file name or a description of
+   * announced maintenance. Empty if there is none.
    */
   readonly busy: string;
   /**
-   * Whether a joining member is stuck waiting for the raft entry that publishes its name, because it received that
-   * entry as part of a snapshot.
+   * Whether a joining member is stuck waiting for the raft entry that publishes its name. This happens if the entry was
+   * already included in a snapshot and so is never sent separately.
    */
   readonly nameCame: boolean;
   readonly fileSystem: 'same' | 'other' | 'neverSeen';
@@ -166,7 +169,10 @@ export type RowFacts =
       readonly learners: readonly MemberId[];
       /** Removed members that the database still lists. */
       readonly former: readonly MemberId[];
-      /** Whether the agent can correct the rows. This requires a recent etcd version, and stops at the retry limit. */
+      /**
+       * Whether the agent can correct the rows. False if the etcd version is too old or the retry limit has been
+       * reached.
+       */
       readonly writes: boolean;
     };
 
@@ -231,7 +237,7 @@ export type HashFacts =
   | { readonly kind: 'notAsked' }
   | { readonly kind: 'unclear'; readonly why: string }
   | { readonly kind: 'equal'; readonly voters: number }
-  /** A quorum of voters has the same hash, but the members in `others` do not. */
+  /** A quorum of voters agrees on the hash. The members in `others` have a different hash. */
   | { readonly kind: 'differ'; readonly others: readonly MemberId[]; readonly agreeing: number };
 
 /** The causes of recent etcd exits, according to its log. */
@@ -251,7 +257,7 @@ export interface CrashFacts {
   readonly inARow: number;
   /** Why the binary could not be executed, or undefined if it ran. */
   readonly notStarted: string | undefined;
-  /** Time until the next start. Undefined if etcd is running or restarts immediately. */
+  /** Time until the next start. Undefined if etcd is running or will be restarted immediately. */
   readonly againInMs: number | undefined;
 }
 

@@ -16,17 +16,18 @@ import { guardPromote, guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from './step.js';
 
-/** How long a disk check remains valid for starting etcd. */
+/** Maximum age of the disk check when etcd is started. */
 const comparedMsMax = 10_000;
 /**
- * How long to wait for a peer agent before starting etcd if the other members have quorum. The wait can be short,
- * because those members already have every committed write.
+ * How long to wait for a peer agent before starting etcd. Applies when the other members have quorum. The wait can be
+ * short, because those members already have every committed write.
  */
 const askMsMax = 5_000;
 /**
- * How long to wait for peer agents before starting etcd if there is no quorum. Without their check, a member with a
- * stale disk could form a quorum with a lagging member and lose committed writes. The limit allows for hosts that boot
- * minutes apart after a power failure, without keeping the cluster down forever.
+ * How long to wait for peer agents before starting etcd. Applies when there is no quorum. The peers' recorded positions
+ * show whether this member's disk is stale. Without that check, a stale member could form a quorum with a lagging
+ * member, and committed writes would be lost. The timeout allows for hosts that boot minutes apart after a power
+ * failure, but does not keep the cluster down forever.
  */
 const unaskedMsMax = 5 * 60_000;
 /**
@@ -35,9 +36,12 @@ const unaskedMsMax = 5 * 60_000;
  */
 const someUnaskedMsMax = 60_000;
 const backoffMsMax = 60_000;
-/** Above this I/O pressure (in percent), an unresponsive etcd is attributed to the disk. */
+/** If I/O pressure exceeds this percentage and etcd is unresponsive, the disk is assumed to be the cause. */
 const ioPressureMax = 60;
-/** Number of consecutive unexplained crashes before they are reported. etcd recovers from a single crash automatically. */
+/**
+ * Minimum number of consecutive unexplained crashes before the agent reports a problem. etcd recovers from a single
+ * crash automatically.
+ */
 const unknownCrashesMin = 3;
 /** Uptime after which etcd is assumed to have started successfully, even on a busy host. */
 const crashMsMax = 5_000;
@@ -107,8 +111,8 @@ export function restoreFiles(observed: ObservedState): HealOutcome {
 
 /**
  * Starts etcd if it is down with no restart pending. The WAL must belong to this member and must not be behind any
- * recorded position, and enough peers must have responded or timed out. A manually stopped service is started after
- * `stoppedMs`. A disabled or masked service is never started.
+ * recorded position. The agent first waits, up to a timeout, for enough peers to respond. A manually stopped service is
+ * started after `stoppedMs`. A disabled or masked service is never started.
  */
 export function startEtcd(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;
@@ -118,7 +122,7 @@ export function startEtcd(observed: ObservedState): HealOutcome {
       ? report('startEtcd/dataDirUnseen', reason)
       : block('startEtcd/dataDirUnseen', reason);
   }
-  // Start etcd even if the WAL header is unreadable, because its exit message shows whether a repair is needed.
+  // Start etcd even if the WAL header is unreadable. If etcd then exits, its error shows whether a repair is needed.
   const damaged = data.wal.kind === 'unreadable' && data.begunHere;
   if (!isStopped(observed) || (data.wal.kind !== 'present' && !damaged)) return nothing;
   if (data.wal.kind === 'present' && data.wal.memberId !== observed.me.memberId)
@@ -288,8 +292,8 @@ export function etcdCrashes(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Returns the command that shows the etcd log, for use in the coordinator's advice. It is omitted if etcd logs to the
- * systemd journal.
+ * Returns the command for viewing the etcd log, which the coordinator includes in its advice. The command is omitted if
+ * etcd logs to the systemd journal.
  */
 function whereItSays({ service }: ObservedState): Evidence {
   return service.logCommand === undefined ? {} : { log: service.logCommand };

@@ -1,4 +1,4 @@
-/** Decides which members' keys to compare, and when, while no alarm is active. */
+/** Schedules the routine key comparisons that run when no alarm is active, and selects the members to compare. */
 import type { MemberId, MemberStatus } from '@etcd-agent/etcd';
 import { comparedBytesMax } from '@etcd-agent/protocol';
 import type { ObservedState } from './observed-state.js';
@@ -16,9 +16,9 @@ export type ComparedMembers = Pick<
 >;
 
 /**
- * Returns the local member and the most recently started peer if their keys are due to be compared. A comparison is due
- * hourly, or if either member has started since the last comparison (`sinceMs` ago). Both must run the same version,
- * because even patch releases can hash the same keys differently.
+ * If a key comparison is due, returns the pair to compare: the local member and the most recently started peer. A
+ * comparison is due every hour, and also if either member has started since the last one (`sinceMs` ago). Both members
+ * must run the same etcd version, because even patch releases can hash the same keys differently.
  */
 export function pairToCompare(
   { access, cluster, own, service, peers, me, journal }: ComparedMembers,

@@ -114,8 +114,8 @@ const servesAbandoned = ['fence', 'stopFormer'];
 const startsIt: readonly HealStep['kind'][] = ['adoptMember', 'restoreFiles', 'startEtcd'];
 
 /**
- * Reports a step instead of running it if healing is paused or in watch mode. A repair that has already removed its
- * member still continues, and a start requested at boot or by an operator is still allowed.
+ * If healing is paused or in watch mode, reports the step instead of running it. There are two exceptions. A repair
+ * continues if it has already removed the old member. etcd may also start at boot or at an operator's request.
  */
 function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutcome {
   if (outcome.kind !== 'step' || observed.journal !== undefined || outcome.step.kind === 'checkDisk')

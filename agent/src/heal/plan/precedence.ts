@@ -1,11 +1,12 @@
 /**
- * Ensures that only one agent at a time stops a voter while etcd rejects writes and the lock is unavailable.
+ * Ensures that only one agent at a time stops a voter when the lock is unavailable because etcd is rejecting writes.
  *
  * An agent that intends to stop its member first publishes a claim in its peer view, then reads the other agents'
  * views. If two agents do this, at least one sees the other's claim:
- * - An agent that sees no other claim proceeds immediately. Any later claimant will see its claim.
- * - If there are several claims, members that are not serving go first, and ties are broken by name. The winner waits
- *   until any agent that missed its claim has either stopped its own member or must observe again.
+ * - An agent that sees no other claim proceeds immediately. Any later claimant will see this agent's claim.
+ * - If there are several claims, members that are not serving go first, and ties are broken by name. Another agent may
+ *   have missed the winning claim, so the winner waits before acting. By the end of the wait, either the other agent
+ *   has stopped its member, or its observation has expired and it must observe again.
  *
  * A claim lasts until the repair finishes, because an agent does not update its view while it is stopping etcd.
  */
@@ -17,18 +18,21 @@ import type { ObservedState, PeerFacts } from './observed-state.js';
 export type Claim = 'ofSilent' | 'ofServing' | 'none';
 const order: readonly Claim[] = ['ofSilent', 'ofServing', 'none'];
 
-/** This node's published claim, and how long peers have been able to see a claim of at least this precedence. */
+/** This node's published claim. `forMs` is how long this claim, or one of higher precedence, has been visible to peers. */
 export interface OwnClaim {
   readonly claim: Claim;
   readonly forMs: number;
 }
 
-/** The absence of a claim. Operator restarts use it because they are not announced, so they yield to all other agents. */
+/**
+ * The absence of a claim. Used for operator-initiated restarts, which are not announced to peers and therefore have the
+ * lowest precedence.
+ */
 export const noClaim: OwnClaim = { claim: 'none', forMs: 0 };
 
 /**
- * How long a contested claim must be visible before the agent acts on it. This equals the lock TTL, and covers the 4.5
- * s in which another agent may start a step plus 2 s for its etcd to exit.
+ * How long a contested claim must be visible before the agent acts on it. The value equals the lock TTL. It allows 4.5
+ * s for another agent to start a step, plus 2 s for that agent's etcd to exit.
  */
 export const claimMsMin = 10_000;
 

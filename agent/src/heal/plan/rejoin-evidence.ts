@@ -65,9 +65,9 @@ function rejoinFormer(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Detects that etcd was started on an empty directory to join a different cluster, but joined the current one instead.
- * This happens if the peers switch clusters during the join, and leaves etcd with an existing member's ID but none of
- * its data.
+ * Detects an accidental join: etcd started with an empty data directory to join a different cluster, but joined the
+ * current one instead. This happens if the peers switch clusters during the join. etcd ends up with an existing
+ * member's ID but none of that member's data.
  */
 function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
   const { wal } = data;
@@ -135,7 +135,8 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
  * - Three consecutive starts failed with a known corruption error, or one failed with the `tocommit` panic (lost log
  *   entries).
  * - Three starts failed with an unrecognized error, and a scan found corruption.
- * - etcd is stopped, its WAL is damaged, and an agent recorded a position beyond the point where etcd may truncate it.
+ * - etcd is stopped, its WAL is damaged, and an agent has recorded a position past the damage. etcd may truncate the
+ *   WAL at the damaged record.
  */
 function rejoinCorrupt(observed: ObservedState): RejoinFinding {
   const { disk, exits, service } = observed;
@@ -234,8 +235,8 @@ function rejoinBehind(
 }
 
 /**
- * Detects that this member was removed although its node still belongs in the cluster. The member must have been
- * missing from two other endpoints' linearizable member lists for `removedMs`.
+ * Detects that this member was removed although its node should still be in the cluster. For at least `removedMs`,
+ * linearizable reads from two other endpoints must show that the member is no longer listed.
  */
 function rejoinRemoved(observed: ObservedState): RejoinFinding {
   const { durations, policy, me } = observed;
@@ -261,8 +262,8 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Whether the peers have dropped this node from their topology. That revokes its certificates, so it cannot learn of
- * the removal from etcd.
+ * Whether the peers have dropped this node from their topology. A dropped node's certificates are revoked, so it cannot
+ * detect the removal by querying etcd.
  */
 function isDropped({ me, cluster, peers }: ObservedState): boolean {
   if (me.unwantedBy === undefined || cluster.kind !== 'unknown') return false;
@@ -315,9 +316,11 @@ function replaceMember(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Returns the member that a repair should remove. This is normally the node's known ID, even if it is no longer listed.
- * If a different started voter has this node's peer URL, returns that voter once it is known to be the local etcd or
- * has been inactive for `replaceMs`, and undefined until then.
+ * Returns the ID of the member that a repair should remove. This is normally the node's known member ID, even if that
+ * ID is no longer listed.
+ *
+ * If a different started voter has this node's peer URL, that voter is removed instead. It must either be the local
+ * etcd or have been inactive for `replaceMs`. Otherwise, the result is undefined.
  */
 function memberToReplace(observed: ObservedState): MemberId | undefined {
   const id = myId(observed);

@@ -1,7 +1,7 @@
 /**
  * Repairs the member rows that etcd 3.5 keeps in its database alongside the authoritative member list. Versions 3.5.1
  * to 3.5.19 never write promotions to these rows, and a restore with 3.3 or 3.4 leaves stale rows behind. etcd 3.6
- * relies on the rows: it fails to start if two are learners, and it lists removed members again.
+ * relies on the rows. It fails to start if they show two learners, and stale rows make removed members reappear.
  */
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
@@ -9,7 +9,7 @@ import { type HealOutcome, nothing, report, step } from './step.js';
 /** How long member rows must be incorrect before they are repaired. This is well above etcd's 100 ms commit interval. */
 const wrongMsMin = 3_000;
 
-/** Corrects member rows that have been wrong for `wrongMsMin` by issuing a member update for one of the voters. */
+/** Issues a member update for one of the voters to correct the member rows, once they have been wrong for `wrongMsMin`. */
 export function memberRows({ rows, cluster, durations, journal }: ObservedState): HealOutcome {
   if (rows.kind !== 'wrong' || cluster.kind === 'unknown' || journal !== undefined) return nothing;
   if ((durations.rowsWrong ?? 0) < wrongMsMin) return nothing;

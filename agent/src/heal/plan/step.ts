@@ -22,13 +22,13 @@ export type HealStep =
   | { readonly kind: 'startJoin'; readonly id: MemberId }
   /** Remove this node's unstarted member or learner, so that the join can be retried. */
   | { readonly kind: 'takeBack'; readonly id: MemberId }
-  /** Forget the added member and its data, because it is no longer in the member list. */
+  /** Forget the added member and its data, because the member is no longer in the member list. */
   | { readonly kind: 'forgetEntry'; readonly id: MemberId }
   /** Delete the data that a failed learner received, to free disk space for the next attempt. */
   | { readonly kind: 'removeReceived'; readonly id: MemberId }
   | { readonly kind: 'promote'; readonly id: MemberId }
   | { readonly kind: 'finishRepair'; readonly id: MemberId }
-  /** Replace the stored member ID with the ID in the WAL, which the cluster has confirmed. */
+  /** Replace the stored member ID with the ID in the WAL. The cluster has already confirmed the new ID. */
   | { readonly kind: 'adoptMember'; readonly id: MemberId }
   /** Compare the last WAL position with the positions that the agents have recorded. */
   | { readonly kind: 'checkDisk' }
