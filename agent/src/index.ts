@@ -1,4 +1,4 @@
-/** The agent's public API, which runs a local agent as a separate process. Used by the playground. */
+/** Public API for running a local agent as a separate process. Used by the playground. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -30,7 +30,10 @@ export interface LocalAgent {
   enrol(token: string): Promise<void>;
   /** Returns this agent's etcd process, or undefined if etcd is not running. */
   etcd(): Promise<ProcessIdentity | undefined>;
-  /** Stops this agent's etcd gracefully, and sends SIGKILL after `deadlineMs`. The agent must already have exited. */
+  /**
+   * Stops this agent's etcd gracefully. Sends SIGKILL if etcd is still running after `deadlineMs`. The agent must
+   * already have exited.
+   */
   stopEtcd(deadlineMs: number): Promise<void>;
 }
 

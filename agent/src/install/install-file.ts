@@ -34,13 +34,16 @@ export interface FileInstall {
   readonly etcds: string;
   readonly sha256: string;
   /**
-   * Runs the symlink switch under the mutex, and throws if installation has become blocked in the meantime. If
-   * undefined, the new version is not activated.
+   * Runs `change`, which switches the symlink, while holding the mutex. Throws if installation is no longer allowed. If
+   * this callback is undefined, the new version is not activated.
    */
   readonly whenFree: ((change: () => Promise<void>) => Promise<void>) | undefined;
 }
 
-/** Finds the etcd installed from the file with this checksum. Returns undefined if it is missing or incomplete. */
+/**
+ * Finds the etcd installation that came from the file with this checksum. Returns undefined if the installation is
+ * missing or incomplete.
+ */
 export async function findInstalled(
   files: Files,
   etcds: string,
@@ -63,7 +66,10 @@ export async function listInstalled(
   return installed;
 }
 
-/** Returns the source file of the active version, or undefined if the agent did not install it from a file. */
+/**
+ * Describes the file that the active version was installed from. Returns undefined if the agent did not install that
+ * version from a file.
+ */
 export function installedFile(files: Files, etcds: string): Promise<InstalledFile | undefined> {
   return sourceOf(files, join(etcds, 'current'));
 }
@@ -157,8 +163,8 @@ const wrongFile =
   'specify a different file in the topology: an etcd release archive for Linux (.tar.gz) or an etcd binary';
 
 /**
- * Renames the staged directory to its version. Appends a checksum prefix if that version was already installed from a
- * different file.
+ * Moves the staged directory into place and names it after the etcd version. If that version was already installed from
+ * a different file, the start of the checksum is appended to the name.
  */
 async function publish(
   { files, etcds }: FileInstall,

@@ -1,8 +1,10 @@
 /**
- * Installs etcd with the distribution's package manager, run as a transient systemd unit. Debian's package immediately
- * starts etcd with the same ports and unit name as ours, and systemd presets may start other packages at the next boot.
- * The service is therefore masked before installation and disabled before unmasking. The agent records its mask first,
- * so that it can clean up after a power failure.
+ * Installs etcd by running the distribution's package manager in a transient systemd unit.
+ *
+ * Debian's package starts etcd immediately, with the same ports and unit name that the agent uses. On other
+ * distributions, systemd presets may start etcd at the next boot. The agent therefore masks the service during
+ * installation, then disables and unmasks it. Before masking the service, the agent saves a record so that it can clean
+ * up after a power failure.
  */
 import {
   runProgram,
@@ -34,8 +36,8 @@ const recordSchema = z.strictObject({
   /** Whether the agent masked etcd.service and must therefore unmask it. */
   masked: z.boolean(),
   /**
-   * Whether the agent has already disabled the service. It does so only once, in case the service is deliberately
-   * re-enabled.
+   * Whether the agent has already disabled the service. The agent disables it only once, because it may be re-enabled
+   * on purpose later.
    */
   disabled: z.boolean(),
 });
@@ -95,14 +97,14 @@ export class PackageInstaller {
   }
 
   /**
-   * Cleans up an interrupted installation at agent startup, without installing anything new. A partially installed
-   * package stays masked until the operator retries the installation.
+   * Cleans up an interrupted installation at agent startup, without installing anything new. If the package is only
+   * partially installed, the service stays masked until the operator retries the installation.
    */
   async finishInterrupted(): Promise<void> {
     const record = await this.readRecord();
     if (record === undefined) return;
     if (record.disabled) return this.unmaskService();
-    // Wait for steps that are still running, but do not start the others.
+    // Wait for any running steps to finish, but do not start new ones.
     for (const { name } of packageSteps(record.manager, true)) await this.transient.waitForEnd(name);
     if (record.manager === 'apt') await this.transient.run(this.unit(aptConfigureEtcd));
     await this.unmaskWhereComplete(record.manager);
@@ -125,21 +127,21 @@ export class PackageInstaller {
   }
 
   /**
-   * Whether the agent is responsible for masking etcd.service. False if something else already prevents it from
-   * starting.
+   * Whether the agent is responsible for masking etcd.service. False if something else already prevents the service
+   * from starting.
    */
   private async maskIsOurs(former: InstallRecord | undefined): Promise<boolean> {
     if (former?.masked === true) return true;
     const unit = await this.services.readUnit();
     // If an operator has already masked the service, leave that mask in place.
     if (unit.kind === 'masked') return false;
-    // The agent's own unit needs no mask, because its drop-in already prevents a start on an empty data directory.
+    // The agent's own unit needs no mask. Its drop-in already prevents etcd from starting with an empty data directory.
     return (await this.ownUnit()) === 'none';
   }
 
   /**
-   * Determines who owns the unit file by reading it directly, because systemd may be unable to load it. A mask reads as
-   * an empty file.
+   * Determines whether the agent wrote the unit file. Reads the file directly, because systemd may be unable to load
+   * it. A masked unit appears as an empty file.
    */
   private async ownUnit(): Promise<'none' | 'ours' | 'foreign'> {
     if (this.host.services.kind !== 'systemd') return 'none';
@@ -182,15 +184,16 @@ export class PackageInstaller {
   }
 
   /**
-   * Disables the service before unmasking it, so that a reboot in between cannot start etcd. If the host has become a
-   * member in the meantime, the service stays enabled, and our drop-in prevents a start on an empty data directory.
+   * Disables the service and then unmasks it. In this order, a reboot between the two steps cannot start etcd. If the
+   * host has joined a cluster in the meantime, the service stays enabled. The agent's drop-in then prevents etcd from
+   * starting with an empty data directory.
    */
   private async unmaskService(): Promise<void> {
     const record = await this.readRecord();
     if (record === undefined) return;
     if (record.masked && !record.disabled) {
       const isMembers = (await this.host.store.spec()) !== undefined;
-      // The unit may be missing if the power failed before it was masked or the package was installed.
+      // The unit may not exist if the host lost power before the agent masked the service or installed the package.
       const isThere = (await this.services.readUnit()).kind !== 'missing';
       if (isThere && !isMembers) await this.services.disable();
       await this.saveRecord({ ...record, disabled: true });

@@ -24,7 +24,7 @@ export class Installer {
 
   constructor(
     private readonly host: AgentHost,
-    /** The agent-wide mutex, which keeps the loops from running during the final installation step. */
+    /** The agent-wide mutex. It blocks the agent's background loops during the final installation step. */
     private readonly mutex: Mutex,
     private readonly transient: TransientUnits = transientUnits(),
   ) {

@@ -1,7 +1,7 @@
 /**
- * Extracts the etcd binaries from an uploaded release archive or bare binary. Other archive entries are skipped, and a
- * suspicious entry aborts the extraction. The SHA-256 has already been verified; these checks guard against the
- * operator approving the wrong file.
+ * Extracts the etcd binaries from an upload, which is either a release archive or a standalone binary. Skips other
+ * archive entries and aborts if an entry looks suspicious. The SHA-256 checksum has already been verified, but the
+ * operator may have approved the wrong file.
  */
 import { constants, createReadStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';

@@ -22,8 +22,9 @@ export async function beginEtcdUpload(files: Files, etcds: string, file: Announc
 }
 
 /**
- * Lets the etcd account reach its binary, even if the parent directory was created with a restrictive umask. If the
- * parent is the agent's state directory, it stays private, because etcd then runs as the agent's user.
+ * Makes the etcd binary accessible to the etcd user, even if the parent directory was created with a restrictive umask.
+ * The agent's state directory is never opened up: if the binary is stored there, etcd runs as the same user as the
+ * agent.
  */
 async function makeReadable(files: Files, etcds: string): Promise<void> {
   if (etcds === sharedDirectory) await files.makeDirectory(dirname(etcds), { mode: 0o755 });

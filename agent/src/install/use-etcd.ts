@@ -30,9 +30,9 @@ export async function resolveEtcdChoice(
 }
 
 /**
- * Switches to the etcd binary `program` and writes etcd.conf and the unit for it. If `program` is undefined, rewrites
- * them for the active binary, which the package manager may have just replaced. After a power failure, the agent
- * rewrites etcd.conf to match whichever binary is active.
+ * Switches to the etcd binary `program` and updates etcd.conf and the systemd unit to match. If `program` is undefined,
+ * both files are regenerated for the active binary, which the package manager may have just replaced. After a power
+ * failure, the agent rewrites etcd.conf to match whichever binary is active.
  */
 export async function useEtcd(
   host: AgentHost,
@@ -44,7 +44,7 @@ export async function useEtcd(
   await host.services.install(await etcdUnit(host, spec));
 }
 
-/** Switches the binary only. The caller writes etcd.conf and the unit for it. */
+/** Switches only the binary. The caller must update etcd.conf and the systemd unit to match. */
 export async function selectEtcd(host: AgentHost, program: EtcdChoice): Promise<void> {
   if (program === 'package') await host.files.remove(currentEtcd(host));
   else

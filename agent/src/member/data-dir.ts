@@ -1,6 +1,6 @@
 /**
- * Determines who owns the data directory, claims it, and moves it aside. This module never deletes data and never
- * writes to a data directory that etcd-agent did not create.
+ * Functions to classify, claim and quarantine the data directory. They never delete data, and they never write to a
+ * data directory that etcd-agent did not create.
  */
 import { basename, dirname, join } from 'node:path';
 import { isWalSegment, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
@@ -31,7 +31,8 @@ export async function classifyDataDir(
   const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unseen);
   if (wal.kind === 'unknown') return wal;
   if (wal.kind === 'present') return judgeWal(wal, spec);
-  // A recorded directory is ours unless it is retired and empty, like a mount point whose contents were moved aside.
+  // A directory that matches the record is ours, unless it is both retired and empty. For example, a mount point is
+  // left in that state after its contents are moved aside.
   if (recorded && (record.stage !== 'retired' || content.length > 0)) {
     return { kind: 'ours', bootstrapId: record.bootstrapId, wal };
   }
@@ -48,8 +49,8 @@ function unseen(error: unknown): { readonly kind: 'unknown'; readonly why: strin
 }
 
 /**
- * Classifies a WAL as ours only if both its cluster ID and member ID match the spec. Otherwise, a copy of another
- * node's data could start a second etcd with that node's member ID.
+ * Classifies a WAL as ours only if both its cluster ID and member ID match the spec. Without this check, the agent
+ * could start etcd on a copy of another node's data, and two processes would share one member ID.
  */
 function judgeWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec | undefined): DataDirView {
   if (spec?.cluster.clusterId === wal.clusterId && spec.memberId === wal.memberId) {
@@ -101,7 +102,7 @@ export async function recordDataDir(
 ): Promise<void> {
   const { dataDir } = spec.etcd;
   const status = await files.stat(dataDir);
-  // Use inode 0 for a missing directory, because it never matches a real one.
+  // Record inode 0 if the directory is missing. No real directory has that inode number.
   const { dev, ino } = status.kind === 'directory' ? status : { dev: 0, ino: 0 };
   if (status.kind !== 'directory' && stage !== 'retired') {
     throw new Fault('failed', `data directory ${dataDir} is missing or is not a directory`);
@@ -110,9 +111,9 @@ export async function recordDataDir(
 }
 
 /**
- * Moves the data directory to a sibling path on the same file system. If it is a mount point, moves its contents into a
- * subdirectory instead. Returns the destination, or null if there was nothing to move. `beforeMove` receives the
- * destination first, so that the caller can record it.
+ * Moves the data directory to a sibling path on the same file system. If the directory is a mount point, its contents
+ * are moved into a subdirectory instead. Returns the destination, or null if there was nothing to move. Calls
+ * `beforeMove` with the destination so that the caller can record it in advance.
  */
 export function quarantineDataDir(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,
@@ -164,8 +165,9 @@ function notOurs(dataDir: string): string {
 type WalView = Extract<DataDirView, { kind: 'ours' }>['wal'];
 
 /**
- * Reads the cluster and member IDs from the newest WAL segment (every segment repeats them). Throws a FileError if
- * access is denied or a symlink points to an unmounted volume, because that does not prove that the WAL is missing.
+ * Reads the cluster and member IDs from the newest WAL segment (every segment contains them). Throws a FileError if
+ * access is denied or a symlink points to an unmounted volume. In both cases the WAL may still exist, so it must not be
+ * reported as missing.
  */
 export async function readWal(files: Files, walDir: string): Promise<WalView> {
   const status = await files.stat(walDir);
@@ -196,7 +198,7 @@ function latin1({ buffer, byteOffset, length }: Uint8Array): string {
   return Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 
-/** Throws if the directory cannot be inspected, because its contents are then unknown rather than missing. */
+/** Throws if the directory cannot be inspected, so that unreadable data is not mistaken for missing data. */
 async function inspectAll(files: Files, directory: string): Promise<void> {
   const status = await files.stat(directory);
   if (status.kind !== 'missing' && status.kind !== 'directory') throw cannotTell(directory, status);

@@ -1,7 +1,8 @@
 /**
- * Applies local overrides to the coordinator's member spec. The spec contains the member ID from bootstrap. A repair
- * changes that ID, so it comes from the journal while the member rejoins, and from the healing state afterward. After a
- * rollback, the last known good etcd settings apply.
+ * Applies local overrides to the member spec from the coordinator:
+ * - Member ID: the spec contains the ID assigned at bootstrap, but a repair assigns a new one. The current ID is read
+ *   from the journal during a rejoin, and from the healing state afterward.
+ * - etcd settings: after a rollback, the last known good settings replace those in the spec.
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';

@@ -196,8 +196,8 @@ async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string
 }
 
 /**
- * Returns the version to render etcd.conf for. The installed version takes precedence, because hosts are upgraded one
- * at a time and the spec only records the cluster's version when the spec was created.
+ * Returns the etcd version that etcd.conf should target. The installed version takes precedence over the version in the
+ * spec. Hosts are upgraded one at a time, and the spec only reflects the cluster version at the time it was created.
  */
 async function versionToStart(host: AgentHost, spec: MemberSpec): Promise<EtcdVersion> {
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');

@@ -33,7 +33,10 @@ export function currentEtcd(host: Where): string {
   return join(etcdVersionsDirectory(host), 'current');
 }
 
-/** Returns the binary to start. The path goes through the symlink, so that upgrades do not change the unit. */
+/**
+ * Returns the path of the binary to run. For file-based installations, the path uses the `current` symlink so that the
+ * systemd unit stays the same across upgrades.
+ */
 export async function etcdProgram(host: Where & Pick<AgentHost, 'files'>): Promise<string> {
   const { etcdBinary } = host.config;
   if (etcdBinary !== 'auto') return etcdBinary;
@@ -42,7 +45,7 @@ export async function etcdProgram(host: Where & Pick<AgentHost, 'files'>): Promi
   return (await host.files.exists(current)) ? join(current, 'etcd') : packagedEtcd;
 }
 
-/** Inspects the binary that the next start will use. */
+/** Inspects the binary that will be used the next time etcd starts. */
 export async function etcdFacts(host: Where & Pick<AgentHost, 'files'>): Promise<EtcdProgram> {
   return inspectEtcdBinary(await etcdProgram(host));
 }

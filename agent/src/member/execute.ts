@@ -1,4 +1,7 @@
-/** Executes plan steps without making decisions. A step kind that lacks an executor is a compile error. */
+/**
+ * Executes the steps of a plan and contains no decision logic. Adding a step kind without an executor causes a compile
+ * error.
+ */
 
 import type { AgentHost } from '../host/agent-host.js';
 import { recordDataDir } from './data-dir.js';

@@ -13,7 +13,7 @@ export async function findQuarantine(
   const { sibling, inside } = quarantinePaths(dataDir, operation);
   for (const path of [sibling, inside]) {
     if ((await files.stat(path)).kind !== 'directory') continue;
-    // If `member` is missing, no etcd data was moved here, or it has been moved back.
+    // If there is no `member` subdirectory, the etcd data was either never moved here or has since been moved back.
     if (!(await files.exists(join(path, 'member')))) continue;
     const wal = await readWal(files, join(path, 'member', 'wal')).catch(() => undefined);
     const ids = wal?.kind === 'present' ? wal : { clusterId: null, memberId: null };

@@ -1,14 +1,15 @@
 /**
- * Reports the etcd version that the next start will use. The package manager can replace the binary at any time, so
- * this is called on every `etcd.conf` check. The binary is executed only if it has changed.
+ * Reports the version of the installed etcd binary, which is used the next time etcd starts. The package manager can
+ * replace the binary at any time, so the agent looks up the version whenever it checks `etcd.conf`. The binary is
+ * executed only if it has changed.
  */
 
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdProgram, versionAt } from './etcd-program.js';
 
 /**
- * Creates a function that returns the installed etcd version, or undefined if no working binary has been found. While
- * the binary is being replaced, it returns the previous version.
+ * Creates a function that returns the installed etcd version, or undefined if no working binary has been found. The
+ * function keeps returning the previous version while the binary is being replaced.
  */
 export function installedEtcd(
   host: Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>,

@@ -6,7 +6,10 @@ import type { AgentHost } from '../host/agent-host.js';
 import { firstStartKeys } from './etcd-files.js';
 import { etcdUnit } from './etcd-unit.js';
 
-/** Returns the changes that a restart would apply, or undefined if no start was recorded or a file cannot be read. */
+/**
+ * Returns the changes that a restart would apply. Returns undefined if there is no record of etcd's last start or if a
+ * file cannot be read.
+ */
 export async function pendingRestart(
   host: AgentHost,
   spec: MemberSpec,

@@ -15,8 +15,8 @@ export function databaseOf(dataDir: string): string {
 }
 
 /**
- * Reads the etcd database. Throws {@link BoltError} if it is corrupt or changed during every attempt, and FileError if
- * it cannot be read.
+ * Reads the etcd database. Throws {@link BoltError} if the database is corrupt or if every attempt overlaps a commit.
+ * Throws FileError if the file cannot be read.
  */
 export async function readDatabase(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,

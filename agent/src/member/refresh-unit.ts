@@ -1,6 +1,6 @@
 /**
- * Rewrites the etcd unit at agent startup. The unit may come from a different agent version, or removing the agent
- * package may have stripped the agent-specific conditions from the drop-in.
+ * Rewrites the etcd unit at agent startup. The existing unit may have been written by a different agent version. Its
+ * drop-in may also lack the agent's start conditions, which are removed when the agent package is uninstalled.
  */
 import { recordStart } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';

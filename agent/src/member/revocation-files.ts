@@ -75,8 +75,8 @@ export async function readSignedLists(
   given: Readonly<Record<keyof Revocations, string>>,
 ): Promise<Revocations> {
   const lists = listsOf(host);
-  // Accept a signature from either CA, because if one CA's key is held externally, the other signs both lists. Include
-  // the node's certificate chains, which contain any intermediate CAs.
+  // Accept a signature from either CA. If the key of one CA is managed externally, the other CA signs both lists. Also
+  // read the node's certificate chains, because they contain any intermediate CAs.
   const authorities = await Promise.all(
     Object.values(lists).flatMap(({ authority, signed }) => [
       host.files.readText(authority),

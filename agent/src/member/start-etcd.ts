@@ -1,6 +1,6 @@
 /**
- * Starts etcd and enforces the primary safety rule: only the spec's own bootstrap may start etcd on an empty data
- * directory, only once, and only with a permit for that member.
+ * Starts etcd and enforces the main safety rule: etcd may start with an empty data directory only once, during the
+ * bootstrap named in the spec. That start requires a first-start permit for this member.
  */
 import { observeUntil } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
@@ -23,7 +23,10 @@ const startMsMax = 5_000;
 export async function startEtcd(
   host: AgentHost,
   bootstrapId: string,
-  /** Returns a reason not to start on the existing WAL, such as being behind the position that other agents recorded. */
+  /**
+   * Returns a reason why etcd must not start with the existing WAL, if there is one. For example, the WAL may be behind
+   * the Raft position that other agents recorded for this member.
+   */
   objection: () => Promise<string | undefined> = async () => undefined,
 ): Promise<{ started: boolean }> {
   const { store, files, services, paths } = host;
@@ -78,7 +81,10 @@ export async function startEtcd(
   return { started: true };
 }
 
-/** Records the file system now, so that data deleted right after the start is not mistaken for an unmounted volume. */
+/**
+ * Records which file system holds the data directory. If the data is deleted right after etcd starts, the agent can
+ * then distinguish that from an unmounted volume.
+ */
 async function rememberFileSystem({ machine, heal }: AgentHost, dataDir: string): Promise<void> {
   const { id } = await machine.fileSystemOf(dataDir);
   const { fileSystem: known } = await heal.read();
@@ -91,7 +97,7 @@ export async function markDiskVerified(host: AgentHost): Promise<void> {
   await writeForThisBoot(host, host.paths.diskVerified, await host.machine.bootId());
 }
 
-/** Writes a marker file that is valid only until the next reboot, and therefore needs no fsync. */
+/** Writes a marker file. No fsync is needed, because the marker is valid only until the next reboot. */
 async function writeForThisBoot(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   path: string,
@@ -114,8 +120,9 @@ export async function waitForStartJob({ services, clock }: AgentHost): Promise<v
 }
 
 /**
- * Stops etcd and moves this bootstrap's data directory aside. Refuses to touch any other data. The directory is
- * recorded as retired before the move, so that no member of this bootstrap can start empty on this host again.
+ * Stops etcd and moves aside the data directory that belongs to `bootstrapId`. Refuses to touch any other data. The
+ * directory is marked as retired before the move. This prevents the same bootstrap from starting etcd with an empty
+ * data directory on this host again.
  */
 export async function quarantine(host: AgentHost, bootstrapId: string): Promise<{ movedTo: string | null }> {
   const { store, files, services, paths } = host;

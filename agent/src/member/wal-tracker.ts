@@ -85,7 +85,10 @@ export class WalTracker {
     }
   }
 
-  /** Returns a change tag for the disk verification record and its inputs, or undefined if any of them changed recently. */
+  /**
+   * Returns a fingerprint for detecting changes to the disk verification record, the data directory and the WAL.
+   * Returns undefined if any of them was modified recently.
+   */
   private async stateOf({ pid, dataDir, memberId }: Serving): Promise<string | undefined> {
     const { files, paths, clock } = this.host;
     if (this.mark === undefined) return undefined;
@@ -102,9 +105,9 @@ export class WalTracker {
     const cleared = await readDiskVerified(files, paths.diskVerified);
     if (cleared === undefined) return;
     if (cleared.mark !== undefined && !(await dataDirMatchesMark(files, { dataDir }, cleared.mark))) {
-      // The WAL no longer matches the recorded position. If etcd has restarted since, it truncated the WAL itself:
-      // versions up to 3.6 mistake some corruption for the end of the log. Otherwise, the WAL was replaced while etcd
-      // was running, and the next start must wait for a disk check.
+      // The WAL no longer matches the recorded position. If etcd has restarted in the meantime, etcd itself truncated
+      // the WAL: versions up to 3.6 mistake some kinds of corruption for the end of the log. If etcd has not restarted,
+      // the WAL was replaced underneath it, and the disk must be verified before the next start.
       const isNewRun = cleared.mark.pid !== undefined && cleared.mark.pid !== pid;
       if (isNewRun && cleared.mark.member === memberId) this.cutAtStart = memberId;
       return;
@@ -133,8 +136,8 @@ export class WalTracker {
   }
 
   /**
-   * Whether the WAL that process `pid` served from is still in place and undamaged. A restart after a crash uses the
-   * same check.
+   * Whether the WAL used by etcd process `pid` is still in place and undamaged. The same check runs before etcd
+   * restarts after a crash.
    */
   async isIntact(dataDir: string, pid: number): Promise<boolean> {
     const {
@@ -153,7 +156,10 @@ export class WalTracker {
     }
   }
 
-  /** Whether this member's running etcd discarded previously observed WAL entries at startup. */
+  /**
+   * Whether the running etcd truncated this member's WAL at startup, losing entries that the agent had already
+   * observed.
+   */
   hasForgotten(memberId: string): boolean {
     return this.cutAtStart === memberId;
   }

@@ -1,6 +1,6 @@
 /**
- * Restores the operation's snapshot to replace the quarantined data. The data is staged in a hidden subdirectory of the
- * data directory, and renamed into place once its WAL is verified.
+ * Replaces the quarantined data with data restored from the operation's snapshot. The restored data is staged in a
+ * hidden subdirectory of the data directory, and renamed into place once its WAL is verified.
  */
 import { join } from 'node:path';
 import { clusterIdOf, type MemberId } from '@etcd-agent/etcd';
@@ -15,8 +15,8 @@ import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData } from './quarantine.js';
 
 /**
- * Restores the snapshot into the data directory. It is safe to retry, and reuses data that an interrupted run finished
- * staging.
+ * Restores the snapshot into the data directory. Safe to retry: if an earlier attempt finished staging the data, that
+ * data is reused.
  */
 export async function installRestoredData(
   { host, snapshots, mutex }: { host: AgentHost; snapshots: Pick<Snapshots, 'restore'>; mutex: Mutex },
@@ -87,7 +87,7 @@ async function restoreDataDir(
   );
 }
 
-/** Records that the data is installed. The member must never start empty after this point. */
+/** Records that the restored data is in place. From now on, the member must never start with an empty data directory. */
 async function recordRestored(host: AgentHost, spec: OperationSpec<'restore'>, made: string): Promise<void> {
   await recordDataDir(host, spec, 'begun');
   await installConf(host, spec, 'existing');

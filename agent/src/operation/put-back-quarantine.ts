@@ -13,8 +13,8 @@ import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData, quarantineForOperation, stopEtcd } from './quarantine.js';
 
 /**
- * Moves the data that a restore quarantined back into place. If there is none, as on a node added after the restore,
- * only stops etcd. Such a node rejoins through a normal repair once the undo completes.
+ * Moves the original data back from quarantine. If the node has no quarantined data (for example, it was added after
+ * the restore), this function only stops etcd. The node then rejoins through a normal repair once the undo completes.
  */
 export async function putBackQuarantine(host: AgentHost, operation: string): Promise<{ putBack: boolean }> {
   const spec = await requireOperationSpec(host, operation, 'undo');
@@ -39,8 +39,8 @@ export async function putBackQuarantine(host: AgentHost, operation: string): Pro
 }
 
 /**
- * Records that the original data is back in place. The member ID comes from the WAL, because a repair may have made the
- * ID in the spec outdated.
+ * Records that the original data is back in place. The member ID is read from the WAL, because the ID in the spec may
+ * be stale after a repair.
  */
 async function recordPutBack(host: AgentHost, spec: OperationSpec<'undo'>): Promise<void> {
   const { bootstrapId, clusterId } = spec.cluster;

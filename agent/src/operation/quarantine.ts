@@ -1,6 +1,6 @@
 /**
- * Moves a node's data aside for an operation. The destination is derived from the operation ID, so an interrupted step
- * can find it without stored state.
+ * Moves a node's data aside during an operation. The destination path is derived from the operation ID, so a retry can
+ * find the data without any saved state.
  */
 import { type ClusterOperation, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import { walTail } from '../heal/local-facts.js';
@@ -68,8 +68,8 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
       // This is the directory that the agent recorded, so any remaining files are ours.
       return (await files.list(dataDir)).some(isContent) ? { kind: 'former' } : { kind: 'none' };
     case 'foreign': {
-      // During an undo, data with the target cluster ID is already in place. If its member ID differs, the healing
-      // rules deal with that later.
+      // During an undo, a matching cluster ID means that the original data is already in place. If the member ID does
+      // not match, the healing rules handle the mismatch later.
       if (spec.hold?.kind === 'undo' && view.clusterId === spec.cluster.clusterId) return 'own';
       const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === view.clusterId) === true;
       return isFormer ? { kind: 'former' } : { kind: 'foreign', why: view.why };
@@ -80,8 +80,8 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
 }
 
 /**
- * Throws if the data directory is on a different file system than before. Its volume may be unmounted, in which case
- * anything written now would be hidden once it is mounted again.
+ * Throws if the data directory is on a different file system than before. The data volume may be unmounted, and
+ * remounting it would hide any files written in the meantime.
  */
 async function refuseOtherDisk(host: AgentHost, spec: MemberSpec): Promise<void> {
   if ((await fileSystemOf(host, spec)) !== 'other') return;

@@ -1,6 +1,7 @@
 /**
- * Finds environment variables that will have no effect on etcd: proxy settings, which it never uses, and values in
- * operator drop-ins (systemctl edit etcd) that etcd.conf overrides.
+ * Finds environment variables that will have no effect on etcd:
+ * - proxy settings, which etcd never uses
+ * - variables that are set in an operator's drop-in (`systemctl edit etcd`) but overridden by etcd.conf
  */
 import { parseEnvFile, parseUnit, requiredConfVariables } from '@etcd-agent/etcd';
 import { conflictingVariables, proxyVariablesIn, type UnitReading } from '@etcd-agent/platform';

@@ -1,6 +1,6 @@
 /**
- * Observes this host for the planner and the coordinator, and returns plain JSON. If one part cannot be read, it
- * reports the reason and the other parts are still returned.
+ * Collects this host's state as plain JSON for the planner and the coordinator. If part of the state cannot be read,
+ * the result contains the reason in place of that part.
  */
 import { EtcdError } from '@etcd-agent/etcd';
 import { hostFacts } from '@etcd-agent/platform';

@@ -1,6 +1,6 @@
 /**
- * Runs the agent's two background loops, for local files and for healing, independently of the listener. Stopping the
- * agent never stops etcd.
+ * Runs the agent's two background loops: one reconciles local files and the other heals the member. Both run
+ * independently of the listener. Stopping the agent never stops etcd.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { Healer, type HealParts, healParts } from '../heal/healer.js';
@@ -18,7 +18,7 @@ import { type LocalView, observeLocal } from './observe.js';
 
 /** Polling interval for local files while idle. */
 const idleMs = 1_000;
-/** Polling interval after a start, until the WAL appears. */
+/** Polling interval from the time etcd is started until its WAL appears. */
 const busyMs = 100;
 /** Maximum duration of fast polling after a start. A failed first start may be retried within the same window. */
 const busyForMs = 60_000;
@@ -27,9 +27,9 @@ export interface Reconciler {
   readonly mutex: Mutex;
   readonly healer: Healer;
   readonly trial: TrialWatch;
-  /** Returns the reasons why the rules for local files are waiting. */
+  /** Reports what each rule in the local file loop is waiting for. */
   waiting(): readonly Waiting[];
-  /** Call when an operator has started etcd, to poll more often for a while. */
+  /** Temporarily speeds up polling. Call this after an operator starts etcd. */
   onStart(): void;
   /** When each loop last started an iteration. */
   heartbeats(): readonly LoopHeartbeat[];
@@ -104,15 +104,16 @@ export async function startReconciler(
   }
 
   /**
-   * Removes the disk verification record while etcd is stopped, because the disk could then be swapped, for example for
-   * a backup. The unit refuses to start until this agent has checked the disk again, even if healing is paused.
+   * Removes the disk verification record if etcd is stopped, because a stopped member's disk could be replaced or
+   * restored from a backup. The unit then refuses to start until the agent has verified the disk again. This applies
+   * even if healing is paused.
    */
   async function withdrawDiskVerified(seen: string): Promise<void> {
     const isStopped = (service: string) => service === 'inactive' || service === 'failed';
     if (!isStopped(seen) || clock.monotonicMs() < busyUntilMs) return;
     if (!(await host.files.exists(host.paths.diskVerified))) return;
-    // Check again in case etcd has just started, because without the verification record systemd could not restart it
-    // immediately after a crash.
+    // Check again in case etcd has just started. A running etcd must keep its verification record so that systemd can
+    // restart it immediately after a crash.
     if (isStopped((await services.observe()).kind)) await host.files.remove(host.paths.diskVerified);
   }
 
@@ -148,8 +149,8 @@ export async function startReconciler(
 }
 
 /**
- * Requires a new disk check if etcd is down when the agent starts. Either the host has rebooted or etcd exited
- * unobserved, so the disk may have been rolled back.
+ * Forces a new disk check if etcd is down when the agent starts. Either the host has rebooted or etcd exited while the
+ * agent was not running. In both cases, the disk may have been rolled back.
  */
 async function noteUncheckedDisk({ services, files, paths }: AgentHost): Promise<void> {
   const { kind } = await services.observe();

@@ -68,8 +68,8 @@ async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
 }
 
 /**
- * Checks whether another program is using one of this member's ports. It connects instead of binding, because binding
- * the port would crash a member that is just starting.
+ * Checks whether another program is using one of this member's ports. The check connects to the port, because binding
+ * it would crash etcd if it were starting at that moment.
  */
 async function ownPortState(host: AgentHost, endpoint: EndpointAddress): Promise<PortState> {
   if ((await probeListen(endpoint.host, 0)).kind === 'notLocal') return { kind: 'notLocal' };

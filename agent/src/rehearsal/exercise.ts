@@ -6,10 +6,7 @@ import { membershipLock } from '../heal/cluster-lock.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { ThrowawayEtcd } from './throwaway-etcd.js';
 
-/**
- * Timeout for the whole test. It normally takes about 0.2 s, so only a hung etcd reaches this limit, even on an
- * overloaded host.
- */
+/** Overall timeout. The test normally takes about 0.2 s. Even on an overloaded host, it times out only if etcd hangs. */
 const serveMsMax = 60_000;
 const callMsMax = 15_000;
 const pollMs = 15;
@@ -64,8 +61,8 @@ export async function exercise(
 export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnType<Requests> {
   const addLearner = async () => {
     if (!featuresOf(version).learners || (await admin.memberList({ linearizable: false })).length > 1) return;
-    // etcd will connect to the learner's peer URL, so point it at the throwaway etcd itself to avoid contacting
-    // anything else.
+    // etcd will connect to the learner's peer URL. Use the throwaway etcd's own address so that no other server is
+    // contacted.
     await admin.memberAdd([admin.endpoint], 'learner');
   };
   const expectNoAlarm = async () => {

@@ -138,8 +138,9 @@ async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertifica
 }
 
 /**
- * Returns the CA bundles to test against: the requested ones, plus the bundle loaded by the running etcd unless it has
- * expired or already includes a requested one.
+ * Returns the CA bundles to test against. These are the requested bundles and, if `running` is set, the bundle that the
+ * running etcd has loaded. The loaded bundle is omitted if it has an expired CA or contains one of the requested
+ * bundles.
  */
 async function trustsOf(
   host: AgentHost,

@@ -41,8 +41,9 @@ export async function rehearse(
 }
 
 /**
- * If mlock is enabled, checks that the locked memory limit exceeds the database quota. A lower limit would pass with
- * the empty test database, but crash all members once the real database outgrew it.
+ * If mlock is enabled, checks that the locked memory limit exceeds the database quota. With a lower limit, the
+ * throwaway etcd would run normally because its database is empty. However, every member would crash once the real
+ * database outgrew the limit.
  */
 async function memoryLockProblem(
   etcd: ThrowawayEtcd,

@@ -39,7 +39,7 @@ interface Candidate {
 export interface ThrowawayEtcd extends Omit<Throwaway, 'stop'> {
   readonly clientPort: number;
   readonly credentials: TemporaryCredentials;
-  /** The reason that etcd logged for its exit. */
+  /** Returns the exit reason from etcd's log. */
   exitMessage(): Promise<string | undefined>;
   log(): Promise<string>;
 }
@@ -71,7 +71,7 @@ function scratchDirectory({ services, paths }: AgentHost): string {
 }
 
 /**
- * Launches a throwaway etcd, calls `use` without waiting for it to be ready, and cleans up afterward. Throws
+ * Launches a throwaway etcd, calls `use`, and then cleans up. etcd may not be ready yet when `use` is called. Throws
  * EtcdConfError for invalid settings.
  */
 async function withThrowawayEtcd<T>(

@@ -29,8 +29,8 @@ export async function beginSettingsTrial(
 }
 
 /**
- * Preserves the last working settings across a restore, which starts all members at once and may need to fall back to
- * them. The URLs come from the new spec, because they must match the restored member list.
+ * Preserves the last working settings across a restore. A restore starts all members at once, and they may need to fall
+ * back to those settings. The URLs come from the new spec, because they must match the restored member list.
  */
 async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: MemberSpec): Promise<void> {
   const trial = await store.trial();
@@ -45,8 +45,8 @@ async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: Me
 }
 
 /**
- * Saves the settings and binary to roll back to before an operator-requested restart. If a configuration was rolled
- * back earlier, the restart tries it again.
+ * Before an operator-requested restart, records which settings and binary to roll back to. If a configuration was
+ * rolled back earlier, the restart tries it again.
  */
 export async function beginRestartTrial(
   host: AgentHost,

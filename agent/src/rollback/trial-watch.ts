@@ -1,6 +1,6 @@
 /**
- * Monitors a new configuration until etcd serves a write with it, and rolls it back if it fails. This works without the
- * coordinator.
+ * Monitors etcd after a configuration change until it serves a write. If the new configuration fails, the agent rolls
+ * it back without involving the coordinator.
  */
 import { EtcdError, effectiveQuota } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -29,7 +29,10 @@ export class TrialWatch {
     private readonly onStart: () => void,
   ) {}
 
-  /** Runs the next step in testing or rolling back a new configuration, if any. The caller must hold the agent's mutex. */
+  /**
+   * Runs the next step of a configuration trial or rollback, if one is in progress. The caller must hold the agent's
+   * mutex.
+   */
   async advance(assess: () => Promise<Assessment | undefined>): Promise<void> {
     const { host, healer } = this;
     const trial = await host.store.trial();
@@ -78,8 +81,8 @@ export class TrialWatch {
 }
 
 /**
- * Tests a write through this member. A write rejected because of an alarm counts as a success, unless the change may
- * have caused the alarm.
+ * Sends a test write to this member. If an alarm blocks the write, the test still passes, unless the configuration
+ * change may have caused the alarm.
  */
 async function serves(
   { spec, observation, observed }: Assessment,
@@ -90,8 +93,8 @@ async function serves(
   try {
     await proveWrite(own.admin, spec.node);
     if (!lowersQuota) return true;
-    // Check the database size as well as the alarms, because etcd raises NOSPACE only some time after rejecting a
-    // write.
+    // Check the database size as well as the alarms, because there is a delay between etcd rejecting a write and
+    // raising NOSPACE.
     return (
       (own.status?.dbSizeBytes ?? 0) < effectiveQuota(spec.etcd) && (await own.admin.alarms()).length === 0
     );

@@ -78,8 +78,8 @@ async function install({ host, reconciler }: CallContext, issued: IssuedCertific
   await installCertificates(host, issued);
   host.log.info(fingerprints(issued), 'certificates installed');
   const spec = await effectiveSpec(host);
-  // Restart etcd if a CA that it loaded has expired. It reads CAs only at startup, so it would keep rejecting new
-  // connections.
+  // Restart etcd if it is running with an expired CA certificate. etcd loads CAs only at startup, so it would otherwise
+  // keep rejecting new connections.
   if (
     (await hasLoadedCaExpired(host)) &&
     spec !== undefined &&
@@ -95,8 +95,10 @@ async function install({ host, reconciler }: CallContext, issued: IssuedCertific
 }
 
 /**
- * Connects to the local etcd with the agent's client certificate, the server certificate (as etcd's JSON gateway does)
- * and the peer certificate. Returns the first failure, if any.
+ * Connects to the local etcd with each of these certificates, and returns the first failure, if any:
+ * - the agent's client certificate
+ * - the server certificate, which etcd's JSON gateway uses as a client certificate
+ * - the peer certificate
  */
 async function connectionProblem(host: AgentHost): Promise<string | undefined> {
   const [spec, pems, client] = await Promise.all([

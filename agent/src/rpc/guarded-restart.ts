@@ -83,8 +83,9 @@ export async function guardedRestart(
 
 /**
  * Evaluates the restart guards: the cluster must keep quorum, the member must be a responsive follower, and no other
- * change may be in progress. With fewer than three voters, the operator can accept downtime instead. The returned
- * `voters` are the clients to acquire the lock through, or undefined if no lock is needed.
+ * change may be in progress. With fewer than three voters, the operator can still restart etcd by accepting
+ * downtime. In the result, `voters` lists the etcd clients used to acquire the lock. It is undefined if no lock is
+ * needed.
  */
 async function judge(
   healer: Healer,
@@ -137,8 +138,8 @@ async function judge(
   ];
   // Treat the restart as a repair, with relaxed guards, only if the member is still unhealthy.
   const isRepair = repair === true && !('healthy' in own && own.healthy);
-  // A repair skips the lock if etcd is stopped, or if the cluster lacks quorum or has fewer than three members. Being
-  // unresponsive is not enough, because the member may still be voting.
+  // A repair skips the lock if etcd is stopped, or if the cluster lacks quorum or has fewer than three members. The
+  // lock is still required if the member is merely unresponsive, because it may still be voting.
   if (isRepair && (!isEtcdRunning(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
     return { ...seen, voters: undefined, guards };
   if (cluster.kind === 'unknown')

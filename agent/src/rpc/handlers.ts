@@ -99,8 +99,8 @@ const answers: Handlers<AgentMethods, CallContext> = {
     mutex.run(async () => {
       const isFirst = (await host.store.spec()) === undefined;
       const changed = await applySpec(host, identity, spec);
-      // Suspend healing while the coordinator starts a new member, except on a reinstalled host, where healing starts
-      // etcd.
+      // Suspend healing while the coordinator starts a new member. A reinstalled host is the exception, because it
+      // relies on the healing loop to start etcd.
       if (isFirst && spec.replaces === undefined) onFirstStart();
       onSpec(spec);
       return { changed };
@@ -175,8 +175,8 @@ export async function applySpec(
       `configuration generation ${spec.generation} was already applied with different content`,
     );
   }
-  // Reject a spec from a different bootstrap while the old data is still in place. The exception is a cluster that
-  // replaces the old one, as in a restore, because the old data is then moved aside later.
+  // Reject a spec from a different bootstrap while the old data is still in place, unless the new cluster replaces the
+  // old one (as in a restore). In that case, a later step moves the old data aside.
   const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
   if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isFormer !== true) {
     const record = await host.store.dataDirRecord();

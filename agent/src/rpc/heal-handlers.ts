@@ -100,7 +100,8 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     const accepted = !dryRun && failing(guards).length === 0;
     if (accepted) {
       const at = host.clock.now().toISOString();
-      // Check again under the mutex. A request stored after a repair has started would replace the member twice.
+      // Check again under the mutex. If a repair has started in the meantime, storing the request would cause the
+      // member to be replaced twice.
       await mutex.run(async () => {
         const begun = await host.heal.journal();
         if (begun?.bootstrapId === observed.me.bootstrapId) throw underWay(begun);

@@ -1,6 +1,6 @@
 /**
- * Admits connections to the link and enrolment endpoints, and derives the caller's role from its certificate. Link
- * calls are authorized by role and method, never by a sender named in the message.
+ * Accepts connections on the link and enrolment endpoints, and derives the caller's role from its certificate. RPC
+ * authorization depends only on that role and the method. A sender name in the message is never trusted.
  */
 import { certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
 import {
@@ -178,8 +178,8 @@ function serverIdentityOf({ certificate, key, agentCa }: StoredIdentity): Server
 }
 
 /**
- * Creates a self-signed placeholder, because TLS requires a certificate even before enrolment. No client needs to trust
- * it.
+ * Creates a self-signed placeholder certificate, because TLS requires a certificate even before enrolment. Clients do
+ * not need to trust it.
  */
 async function temporaryIdentity(host: AgentHost): Promise<ServerIdentity> {
   const authority = await createAuthority({

@@ -1,6 +1,6 @@
 /**
- * RPC handlers for cluster-wide operations. Each step runs under the agent's mutex, and only for the operation in the
- * spec.
+ * RPC handlers for cluster-wide operations. Each step runs under the agent's mutex and must belong to the operation
+ * named in the spec.
  */
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';

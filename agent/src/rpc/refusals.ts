@@ -41,8 +41,8 @@ export function recordRefusals<T extends MethodTable>(
 }
 
 /**
- * Records the guards that blocked a request, such as `member 8e9e05c52164694d not removed (requested by ann): quorum: 1
- * of 3 ...`.
+ * Records an event that lists the guards that blocked a request. For example:
+ * `member 8e9e05c52164694d not removed (requested by ann): quorum: 1 of 3 ...`
  */
 export async function recordRefusal(
   events: EventLog,

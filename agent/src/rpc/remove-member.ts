@@ -1,5 +1,5 @@
 /**
- * `member.remove` lets an operator remove the member of a permanently lost host. It uses the same quorum guard and
+ * `member.remove` lets an operator remove a member whose host is permanently lost. It uses the same quorum guard and
  * cluster lock as a repair, and does not touch the member's data.
  */
 import { type EtcdAdmin, EtcdError, type MemberId } from '@etcd-agent/etcd';
@@ -13,8 +13,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { recordRefusal } from './refusals.js';
 
 /**
- * How long to retry a removal. It exceeds the 5 s for which etcd rejects membership changes with "unhealthy cluster"
- * after a voter reconnects.
+ * How long to keep retrying a removal. For 5 s after a voter reconnects, etcd rejects membership changes with
+ * "unhealthy cluster", so this must be longer than that.
  */
 const unsettledMsMax = 8_000;
 const againMs = 500;
@@ -102,8 +102,8 @@ async function judge(id: MemberId, healer: Healer): Promise<Judgement> {
 }
 
 /**
- * Checks that the removal preserves quorum. Unlike an automatic repair, it allows going from two voters to one,
- * provided that both are healthy and can commit the removal.
+ * Checks that the removal preserves quorum. Unlike an automatic repair, a manual removal may shrink the cluster from
+ * two voters to one. Both voters must be healthy so that they can commit the change.
  */
 function guardRemoval(cluster: KnownClusterFacts, id: MemberId): GuardView {
   const { n, healthy } = countsWithout(cluster, undefined);

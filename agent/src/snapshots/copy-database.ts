@@ -19,8 +19,8 @@ const againMs = 1_000;
 const chunkBytes = 1024 * 1024;
 
 /**
- * Copies the database into the snapshot store. Throws a `busy` Fault if it keeps changing, or a `failed` Fault if it is
- * corrupt.
+ * Copies the database into the snapshot store. Throws a `busy` Fault if the database keeps changing, or a `failed`
+ * Fault if it is corrupt.
  */
 export async function copyDatabase(
   host: Pick<AgentHost, 'files' | 'clock'>,

@@ -1,6 +1,7 @@
 /**
- * Checks that this host can store and restore snapshots. A restore tool must be installed, and the agent's systemd
- * sandbox must allow access to the directory. For example, files in a private /tmp would be lost on restart.
+ * Checks that this host can store and restore snapshots. A restore tool must be installed, and the snapshot directory
+ * must be usable from the agent's systemd sandbox. For example, /tmp is unsuitable because the sandbox has a private
+ * /tmp that is cleared on restart.
  */
 import { Fault, type PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';

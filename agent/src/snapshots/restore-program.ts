@@ -23,8 +23,8 @@ export interface RestoreProgram {
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
 /**
- * Finds a restore tool that matches the etcd version, in etcd's directory or on the default PATH. Throws a Fault with a
- * suggested fix if there is none.
+ * Searches the etcd binary's directory and the default PATH for a restore tool that matches the etcd version. Throws a
+ * Fault with a suggested fix if none is found.
  */
 export async function findRestoreProgram(host: Where): Promise<RestoreProgram> {
   const etcd = await etcdFacts(host);

@@ -1,6 +1,6 @@
 /**
- * Restores a snapshot to a data directory with etcdutl or etcdctl. The directory is built under a temporary name and
- * renamed after syncing, so it is complete if it exists.
+ * Restores a snapshot to a data directory with etcdutl or etcdctl. The directory is built under a temporary name,
+ * synced and then renamed, so the destination never contains a partial restore.
  */
 import { featuresOf, type InitialMember, renderInitialCluster } from '@etcd-agent/etcd';
 import {

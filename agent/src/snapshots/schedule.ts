@@ -1,7 +1,7 @@
 /**
- * Takes snapshots according to the policy in the member spec, without a coordinator. Every few seconds, it passes the
- * healer's latest observation to `planSnapshot`. If a snapshot is due, it acquires an etcd lock to exclude other agents
- * and re-evaluates the decision.
+ * Takes scheduled snapshots according to the policy in the member spec. No coordinator is required. Every few seconds,
+ * the scheduler passes the healer's latest observation to `planSnapshot`. If a snapshot is due, the scheduler acquires
+ * an etcd lock to exclude other agents, then confirms that the snapshot is still needed.
  */
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';

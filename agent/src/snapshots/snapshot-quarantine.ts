@@ -1,8 +1,10 @@
 /**
- * Creates a snapshot from a member's quarantined data for cluster recovery. The database may lag behind the WAL, and no
- * peers are available to confirm which entries were committed. The most up-to-date log in a majority contains every
- * acknowledged write, so all its entries are treated as committed. A single-member etcd replays them on a copy, leaving
- * the original data untouched.
+ * Creates a snapshot from a member's quarantined data for cluster recovery.
+ *
+ * The database may lag behind the WAL, and no peers are available to confirm which entries were committed. In any
+ * majority of members, the one with the most up-to-date log has every acknowledged write. Recovery therefore treats all
+ * entries in that log as committed. A single-member etcd replays them on a copy of the data, leaving the original
+ * untouched.
  */
 import { constants } from 'node:fs';
 import { cp, open } from 'node:fs/promises';
@@ -67,7 +69,10 @@ export async function snapshotQuarantine(
   }
 }
 
-/** Copies a member's data. Symlinks are dereferenced, so that writes to the copy cannot modify a symlinked original WAL. */
+/**
+ * Copies a member's data, following symlinks. Otherwise, a symlinked WAL would be shared with the copy, and writes to
+ * the copy would modify the original.
+ */
 export function copyMember(from: string, to: string): Promise<void> {
   // Use reflinks if the file system supports them.
   const mode = constants.COPYFILE_FICLONE;

@@ -168,7 +168,10 @@ export class Snapshots {
     );
   }
 
-  /** Adds an uploaded file to the store. A corrupt file is removed, because a retry with it would also fail. */
+  /**
+   * Adds an uploaded file to the store. Deletes the file if it is corrupt, because retrying with the same file would
+   * fail again.
+   */
   private async acceptUpload(store: SnapshotStore, sha256: string): Promise<StoredSnapshot> {
     const { files, clock } = this.host;
     const part = partialPath(store.uploadDir, sha256);

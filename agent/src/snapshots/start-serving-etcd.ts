@@ -17,7 +17,10 @@ const pollMs = 50;
 /** Maximum number of start attempts. Retries are needed because another program can take a port before etcd binds it. */
 const startsMax = 3;
 
-/** Starts a temporary etcd and waits for it to serve reads. If it does not, kills the process and throws a Fault. */
+/**
+ * Starts a temporary etcd and waits for it to serve reads. If etcd fails to become ready, this function kills it and
+ * throws a Fault.
+ */
 export async function startServingEtcd(
   host: Pick<AgentHost, 'clock'>,
   place: TemporaryEtcdOptions,
@@ -39,7 +42,10 @@ export async function startServingEtcd(
   }
 }
 
-/** Waits for etcd to serve a read. Returns undefined on success, or the reason if etcd exits or times out. */
+/**
+ * Waits for etcd to serve a read. Returns undefined on success, or an error message if etcd exits or the wait times
+ * out.
+ */
 async function waitUntilServing(
   { clock }: Pick<AgentHost, 'clock'>,
   etcd: TemporaryEtcd,

@@ -1,6 +1,7 @@
 /**
- * Runs a single-member etcd in a temporary directory. It listens on loopback and requires single-use certificates that
- * exist only in this process and that directory, so other local users cannot read the cluster's data through it.
+ * Runs a single-member etcd in a temporary directory. To keep other local users from reading the cluster's data, this
+ * etcd listens on loopback and requires a client certificate. The credentials are single-use and exist only in the
+ * agent's memory and the temporary directory.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
 /**
- * Sends readiness, watchdog pings and the node status to systemd. If a loop hangs, the pings stop so that the watchdog
- * restarts the agent, which then resumes from its state on disk.
+ * Sends readiness notifications, watchdog pings and the node status to systemd. If a loop hangs, the pings stop and
+ * systemd restarts the agent. The new process resumes from the state on disk.
  */
 import type { Clock, Logger, Notify } from '@etcd-agent/platform';
 import { findStall, type LoopHeartbeat, type Stall } from './stalled-loops.js';
@@ -18,7 +18,7 @@ const pingsPerWatchdog = 3;
  */
 const watchdogsPerHeartbeat = 3;
 /**
- * Number of consecutive checks that must find an overdue heartbeat before a stall is reported. One is not enough,
+ * A stall is reported only after this many consecutive checks find an overdue heartbeat. A single check is not enough,
  * because every heartbeat briefly appears overdue after the machine resumes from suspend.
  */
 const lateChecksMin = 5;
@@ -30,8 +30,8 @@ const unwatchedMs = 90_000;
 /** Minimum interval between status line updates. */
 const statusMs = 3_000;
 /**
- * Number of initial pings to send in quick succession, because systemd 239 can drop a message whose sender has already
- * exited.
+ * Number of pings sent in quick succession at startup. One is not enough, because systemd 239 can drop a message if the
+ * sending process has already exited.
  */
 const earlyPings = 3;
 

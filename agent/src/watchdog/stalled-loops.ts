@@ -14,8 +14,8 @@ export type Stall =
   | { readonly kind: 'hangs'; readonly why: string };
 
 /**
- * Reports a stall if any heartbeat is older than `turnMsMax`. Only then does it call `waitingForDisk`, which returns a
- * thread that is blocked on disk I/O.
+ * Reports a stall if any heartbeat is older than `turnMsMax`. `waitingForDisk` finds a thread that is blocked on disk
+ * I/O, and is called only if there is a stall.
  */
 export function findStall(
   turns: readonly LoopHeartbeat[],

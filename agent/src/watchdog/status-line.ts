@@ -7,7 +7,7 @@ export interface StatusFacts {
   readonly identity: Pick<StoredIdentity, 'cluster' | 'node'> | undefined;
   /** The last healing round. Undefined before the first round or if there is no spec. */
   readonly seen: StatusInputs | undefined;
-  /** The reasons why the rules for local files are waiting. */
+  /** Wait reasons reported by the local file loop. */
   readonly waiting: readonly Waiting[];
 }
 

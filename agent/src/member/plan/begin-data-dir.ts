@@ -2,8 +2,8 @@
  * Marks a data directory as `begun` once it has a WAL. From then on, the member must never start with an empty
  * directory.
  *
- * Preconditions: a WAL for our cluster exists, and `begun` is not yet recorded. A directory claimed for another cluster
- * is excluded regardless of its WAL; see `rejoinMisled`.
+ * The rule applies if the WAL belongs to our cluster and the directory is not yet marked. It never applies to a
+ * directory that was claimed for another cluster; see `rejoinMisled`.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';

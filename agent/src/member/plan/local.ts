@@ -17,8 +17,8 @@ export interface Local {
   readonly confState: string | undefined;
   readonly firstStartPermit: boolean;
   /**
-   * True if etcd is running, starting, or restarting after a crash within its first minute. The first-start permit may
-   * then still be needed.
+   * True if etcd is running or starting, or if it crashed within its first minute and is being restarted. In these
+   * states, etcd may still need the first-start permit.
    */
   readonly etcdMoves: boolean;
 }

@@ -1,6 +1,7 @@
 /**
- * Revokes the permit to start etcd on an empty data directory once a WAL exists, or once etcd is neither running nor
- * starting. If etcd crashes before writing anything, the permit remains valid for retries during the first minute.
+ * Revokes the first-start permit, which allows etcd to start with an empty data directory. The permit is revoked as
+ * soon as a WAL exists or etcd is neither running nor starting. If etcd crashes before writing anything, the permit
+ * remains valid for retries during the first minute.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';

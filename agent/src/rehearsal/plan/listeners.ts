@@ -12,8 +12,8 @@ export function isUnixSocket(url: string): boolean {
 }
 
 /**
- * Parses a listen URL into a TCP host and port. Returns undefined if etcd could not bind it: the URL must have an IP
- * address or localhost, a port, and no path.
+ * Parses a listen URL into a TCP host and port. Returns undefined if etcd would be unable to listen on the URL. A valid
+ * URL has an IP address or localhost as its host, an explicit port, and no path.
  */
 export function endpointOf(url: string): EndpointAddress | undefined {
   const [, host, port] = /^https?:\/\/(localhost|\d+(?:\.\d+){3}|\[[\da-fA-F:.]+\]):(\d+)$/.exec(url) ?? [];

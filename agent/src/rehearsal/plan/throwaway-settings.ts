@@ -46,8 +46,8 @@ export function throwawayConf(
 }
 
 /**
- * Redirects the metrics and tracing addresses to loopback. JWT key paths in ETCD_AUTH_TOKEN are left unchanged, because
- * etcd only reads those files and a missing one must fail the rehearsal.
+ * Redirects the metrics and tracing addresses to loopback. JWT key paths in ETCD_AUTH_TOKEN are left unchanged so that
+ * the rehearsal fails if a key file is missing. This is safe because etcd only reads those files.
  */
 function isolatedOptions(real: Readonly<Record<string, string>>, ownPort: number): Record<string, string> {
   const options = { ...real };

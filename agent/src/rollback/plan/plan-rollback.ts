@@ -1,4 +1,4 @@
-/** Decides whether to roll back a new configuration because it has failed on this node. */
+/** Decides whether a new configuration has failed on this node and should be rolled back. */
 import { isOlderMinor, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';
 import { loadMsPerByte, timeText } from '@etcd-agent/protocol';
@@ -9,7 +9,7 @@ import type { ObservedState } from '../../heal/plan/observed-state.js';
 export interface TrialFacts {
   /** The state observed after etcd was started with the new configuration. */
   readonly observed: ObservedState;
-  /** How long etcd has run without serving a write while `canServe` was true. */
+  /** How long etcd has been running without serving a write. Only time during which `canServe` was true is counted. */
   readonly failingMs: number;
   readonly databaseBytes: number;
   readonly lowersQuota: boolean;
@@ -23,7 +23,7 @@ interface Versions {
   readonly installed: string | undefined;
   /** The cluster version in the local database. */
   readonly cluster: string | undefined;
-  /** The version of each other member, or undefined if it is unreachable. */
+  /** The versions of the other members. An entry is undefined if that member is unreachable. */
   readonly others: readonly (string | undefined)[];
 }
 
@@ -44,7 +44,7 @@ export function planRollback(facts: TrialFacts): string | undefined {
 }
 
 /**
- * Whether a correctly configured etcd could serve now. If not, a failure to serve cannot be blamed on the
+ * Whether a correctly configured etcd could serve requests right now. If not, failed requests do not indicate a bad
  * configuration.
  */
 export function canServe(observed: ObservedState): boolean {
@@ -52,7 +52,7 @@ export function canServe(observed: ObservedState): boolean {
   if (!isEtcdRunning(observed) || data.busy !== '' || journal !== undefined || !me.certificate.usable)
     return false;
   const others = peers.filter(({ node }) => !me.unwanted.includes(node));
-  // In a cluster of one or two members, do not require quorum, because it depends on this member.
+  // Do not require quorum in a one- or two-member cluster, which cannot have quorum without this member.
   return (
     cluster.kind === 'known' ||
     (others.length < 2 && others.every((peer) => peer.kind === 'up' && peer.view.etcd === 'unhealthy'))
@@ -80,8 +80,8 @@ function crashReason({ observed, versions }: TrialFacts): string | undefined {
 }
 
 /**
- * Whether etcd keeps crashing on the restored data. Earlier crashes are ignored, because a rollback must not start etcd
- * before that data is in place.
+ * Whether etcd keeps crashing with the restored data. Crashes are ignored until that data is in place, because a
+ * rollback would start etcd too early.
  */
 function crashesOnRestoredData({ data: { wal }, me, crashes }: ObservedState): boolean {
   return wal.kind === 'present' && wal.clusterId === me.clusterId && crashes.inARow >= crashesMin;
@@ -93,8 +93,8 @@ function stallReason({ observed: { policy }, failingMs, databaseBytes }: TrialFa
 }
 
 /**
- * Whether the previous etcd binary can still start. It cannot once etcd has raised the cluster version, which happens
- * as soon as every member runs the new minor version.
+ * Whether the previous etcd binary can still start. Returns false once etcd has raised the cluster version, which
+ * happens as soon as every member runs the new minor version.
  */
 function isReversible({ previous, installed, cluster, others }: Versions): boolean {
   const target = parseEtcdVersion(previous);

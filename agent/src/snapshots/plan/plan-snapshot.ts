@@ -1,7 +1,9 @@
 /**
- * Decides whether this agent should take a scheduled snapshot now. Agents take turns, so that losing one host does not
- * lose all snapshots. There is no election: each agent computes its rank from shared observations, and lower-ranked
- * agents wait longer before taking over. An etcd lock prevents concurrent snapshots. Performs no I/O.
+ * Decides whether this agent should take a scheduled snapshot now. Performs no I/O.
+ *
+ * Agents take turns so that some snapshots survive the loss of a host. There is no election: each agent computes its
+ * rank from shared observations, and lower-ranked agents wait longer before taking over. An etcd lock prevents
+ * concurrent snapshots.
  */
 import { type SnapshotPolicy, sizeText, timeText } from '@etcd-agent/protocol';
 
@@ -40,7 +42,10 @@ export type SnapshotDecision =
 
 /** Space for the WAL segments of a test restore, and for database growth when etcd opens it. */
 const testRestoreBytes = 192 * 1024 ** 2;
-/** An agent waits 1/20 of the snapshot interval, clamped to the bounds below, for each agent ranked ahead of it. */
+/**
+ * An agent adds a delay for each agent ranked ahead of it. Each delay is 1/20 of the snapshot interval, clamped to the
+ * bounds below.
+ */
 const precedenceShare = 20;
 const precedenceMsMin = 3_000;
 const precedenceMsMax = 5 * 60_000;

@@ -1,12 +1,12 @@
 /**
- * Maps each situation to its cause and next commands. `status`, `explain`, `check`, `bootstrap`, `events` and refusals
- * all use this table, so their advice is consistent.
+ * Maps each situation to its cause and the commands to run next. To keep advice consistent, this table is shared by
+ * `status`, `explain`, `check`, `bootstrap`, `events` and the error messages for refused requests.
  *
  * To add a row:
  * 1. Name the situation. If it blocks healing, add the name to packages/protocol/src/schemas/waits.ts and report it
  *    from the rule in the agent's `heal/plan`: `hold('startEtcd/masked', ...)`. Otherwise, add it to
  *    `ClusterSituation` in situations.ts.
- * 2. Add the row to waits.ts or situations.ts in this directory; the compiler enforces this. Start commands with
+ * 2. Add the row to waits.ts or situations.ts in this directory; the compiler enforces this. Prefix commands with
  *    `${coordinator()}`, which preserves the user's `--state`.
  * 3. Look it up with `adviceOn('quorumLost', { node })`, or `adviceOnWait(waiting, { node })` for a waiting agent.
  *

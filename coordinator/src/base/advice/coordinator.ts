@@ -25,8 +25,9 @@ export function setCommandArgs(words: readonly string[]): void {
 const omittedOptions = /^(--state=.*|--confirm=.*|--dry-run|--yes|-y)$/s;
 
 /**
- * Returns the running command with `more` appended. Other options are preserved: a pasted `snapshot prune --yes`
- * without its `--keep 20` would delete snapshots that the user meant to keep.
+ * Returns the current command line with `more` appended. The user's options are preserved, except for `omittedOptions`.
+ * For example, dropping `--keep 20` from a suggested `snapshot prune --yes` would delete snapshots that the user meant
+ * to keep.
  */
 export function sameCommand(...more: readonly string[]): string {
   const end = typedWords.includes('--') ? typedWords.indexOf('--') : typedWords.length;

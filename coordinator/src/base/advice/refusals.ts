@@ -1,11 +1,11 @@
 /**
- * Causes and next commands for refused operations, with one file per topic in refusals/.
+ * Causes and suggested commands for refused operations, with one file per topic in refusals/.
  *
  *     throw new Failure({ exit: 'refused', what: `${path} is damaged`, ...refusals.stateDamaged() });
  *
- * Each row is a function of the values that it prints, and omits `cause` if the caller has to supply it. Add new rows
- * to the matching topic file. A new parameter also needs a sample value in advice.test.ts, or that file will not
- * compile. Tests catch nonexistent commands and next steps defined outside this table.
+ * Each row is a function whose parameters are the values to print. If a row omits `cause`, the caller supplies it. Add
+ * new rows to the matching topic file. A new parameter also needs a sample value in advice.test.ts, or that file will
+ * not compile. Tests fail if advice refers to a nonexistent command or is defined outside this table.
  */
 
 import { bootstrapRefusals } from './refusals/bootstrap.js';

@@ -1,7 +1,7 @@
 /**
- * Locates `coordinator`, etcd and etcdctl as the user's shell would. In a source checkout, neither this program nor the
- * etcd unpacked by setup is on the PATH, so the launcher (scripts/setup/run-program.mjs) passes the checkout's location
- * in `COORDINATOR_CHECKOUT`.
+ * Locates `coordinator`, etcd and etcdctl as the user's shell would. In a source checkout, this program is not on the
+ * PATH, and neither are the etcd binaries that the setup script unpacks. The launcher (scripts/setup/run-program.mjs)
+ * therefore passes the checkout's location in `COORDINATOR_CHECKOUT`.
  */
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -11,8 +11,8 @@ const { COORDINATOR_CHECKOUT: named, PATH: path = '', npm_lifecycle_event: npmSc
 const checkout = named === '' ? undefined : named;
 const ownPrograms = checkout === undefined ? undefined : join(checkout, 'node_modules', '.bin');
 /**
- * The directories on the user's PATH. The one that npm adds when running a script is excluded, because the user's shell
- * does not have it.
+ * The directories on the user's PATH. Excludes the directory that npm adds when it runs a script, because the user's
+ * shell does not search it.
  */
 const directories = path
   .split(delimiter)
@@ -22,7 +22,7 @@ export function findOnPath(program: string): string | undefined {
   return directories.map((directory) => join(directory, program)).find(isExecutable);
 }
 
-/** Finds the etcd or etcdctl binary that setup unpacked into the checkout. */
+/** Finds the etcd or etcdctl binary that the setup script unpacked into the checkout. */
 export function findUnpacked(program: string): string | undefined {
   if (checkout === undefined) return undefined;
   const file = join(checkout, '.cache', 'etcd', 'bin', program);

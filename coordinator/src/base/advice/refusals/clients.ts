@@ -48,8 +48,8 @@ function commandsFor({ user, program, lacks, needsPassword }: LockedOutApplicati
     lacks === 'user' ? [`etcdctl user add ${name}${needsPassword ? password : ' --no-password'}`] : [];
   // kube-apiserver needs the root role because it compacts the database, which no other role may do.
   if (program === 'kube-apiserver') return [...add, `etcdctl user grant-role ${name} root`];
-  // Use a required shell variable for the key prefix. A plain placeholder, if pasted unedited, would be accepted as the
-  // actual prefix.
+  // Use a shell variable for the key prefix, so that the command fails until the user sets it. If the user pasted a
+  // plain placeholder without editing it, etcd would accept it as the actual prefix.
   const prefix = program === 'patroni' ? '/service/' : `"\${KEY_PREFIX:?}"`;
   const hint =
     program === 'patroni'

@@ -51,7 +51,10 @@ export const recoveryRefusals = {
       `or, if the hosts are permanently lost: ${sameCommand(...nodes.map((node) => `--give-up ${node}`))}`,
     ].join('\n'),
   }),
-  /** Advice for when no reachable node has data to recover from. `aside` locates any quarantined copy of the data. */
+  /**
+   * Advice for when no reachable node has data to recover from. `aside` is the location of a quarantined copy, if one
+   * exists.
+   */
   noSurvivor: ({ aside }: { aside: { readonly node: string; readonly path: string } | undefined }) => ({
     next: [
       `${coordinator()} snapshot list; ${coordinator()} restore FILE`,
