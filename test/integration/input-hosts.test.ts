@@ -189,7 +189,7 @@ describe('a host', () => {
       check: 'clock',
       next: expect.stringMatching(/^on etcd1: chronyc makestep/),
     });
-    const told = /^\+(\d+\.\d+) s offset from this host \(± (\d+\.\d+) s\)$/.exec(finding!.message);
+    const told = /^\+(\d+\.\d+) s offset from the coordinator \(± (\d+\.\d+) s\)$/.exec(finding!.message);
     const [aheadS, uncertainS] = [Number(told?.[1]), Number(told?.[2])];
     expect(Math.abs(aheadS - 10), finding!.message).toBeLessThanOrEqual(uncertainS + 0.05);
     await refusedBootstrap();

@@ -88,7 +88,7 @@ test('the same snapshot once more goes on above that, and only what was written 
   for (const watch of watches) watch.kill('SIGKILL');
   expect(outcome.code, describeOutcome(outcome)).toBe(0);
   expect(shutdowns(), 'etcd is killed: a graceful shutdown would wait for the watchers').toEqual(before);
-  expect(outcome.stderr).toMatch(/: the \d{1,3} newest revisions will be lost/);
+  expect(outcome.stderr).toMatch(/: the (\d{1,3} )?newest revisions? will be lost/);
   await world.settled();
   expect(await world.revision()).toBeGreaterThan(seen);
 });

@@ -69,7 +69,7 @@ describe('why a call to etcd failed', () => {
       '4 DEADLINE_EXCEEDED: Deadline exceeded after 1.998s,name resolution: 0.019s,remote_addr=10.0.0.1:2379',
       'timed out waiting for a response',
     ],
-    ['4 DEADLINE_EXCEEDED: Deadline exceeded after 2.002s,Waiting for LB pick', 'no connection in time'],
+    ['4 DEADLINE_EXCEEDED: Deadline exceeded after 2.002s,Waiting for LB pick', 'timed out while connecting'],
     ['4 DEADLINE_EXCEEDED: context deadline exceeded', 'timed out waiting for a response'],
     [
       '14 UNAVAILABLE: No connection established. Last error: certificate has expired',

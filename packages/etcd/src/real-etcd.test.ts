@@ -303,7 +303,7 @@ describe('a client of an endpoint without etcd', () => {
     const { port } = server.address() as { port: number };
     const started = performance.now();
     const error = await expectFailure(asClient(`https://127.0.0.1:${port}`), 'unreachable');
-    expect(error.message).toContain('no connection in time');
+    expect(error.message).toContain('timed out while connecting');
     expect(performance.now() - started).toBeGreaterThan(deadlineMs - 100);
     server.close();
   });

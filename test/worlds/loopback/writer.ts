@@ -114,7 +114,7 @@ export class Writer {
 }
 
 function kindOf({ kind, message }: EtcdError, node: Target): EtcdError['kind'] {
-  if (message.includes('no connection in time')) return 'deadline';
+  if (message.includes('timed out while connecting')) return 'deadline';
   // Before a node joins, the preflight check listens on its client port.
   return kind === 'tls' && node.etcdPid !== undefined && node.etcdPid() === undefined ? 'unreachable' : kind;
 }

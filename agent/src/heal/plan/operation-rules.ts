@@ -38,7 +38,7 @@ export function operation({ me: { underOperation } }: ObservedState): HealOutcom
   if (underOperation === undefined) return nothing;
   return block(
     'operation',
-    `healing is suspended until operation ${underOperation.operation} finishes: ${underOperation.command}`,
+    `healing is suspended until operation ${underOperation.operation} finishes; if it was interrupted, run: ${underOperation.command}`,
   );
 }
 

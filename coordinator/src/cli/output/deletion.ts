@@ -32,7 +32,7 @@ export function deletedView(
       seconds,
       snapshot: saved,
     },
-    table: `${head}${deleted} keys deleted in ${seconds.toFixed(1)} s (${transactions} transactions, longest ${Math.round(longestMs)} ms); ${left} left`,
+    table: `${head}${deleted} key${deleted === 1 ? '' : 's'} deleted in ${seconds.toFixed(1)} s (${transactions} transaction${transactions === 1 ? '' : 's'}, longest ${Math.round(longestMs)} ms); ${left} left`,
     exit: interrupted ? 'interrupted' : left === 0 ? 'ok' : 'failed',
     notes: [
       ...(left === 0 || interrupted

@@ -214,7 +214,7 @@ it('the table of all nodes has a row for those that do not answer, and a line fo
     now,
   ).split('\n');
   expect(shown.slice(0, 4).map((line) => line.split(/ {2,}/))).toEqual([
-    ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKED BY'],
+    ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKERS'],
     ['n0', 'heal', 'healthy', 'until 2026-01-01T01:00:00.000Z', '-', '1', '0'],
     ['n1', 'heal', 'healthy', '-', '-', '0', '1'],
     ['n2', 'no response', '-', '-', '-', '-', '-'],

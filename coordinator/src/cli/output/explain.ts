@@ -42,7 +42,7 @@ export function explanation(inputs: ExplainInputs): readonly { head: string; lin
       head: 'Seen by its own agent',
       lines: own.kind === 'silent' ? [`no response: ${own.why}`] : ownWords(own.status),
     },
-    { head: 'Seen by other agents', lines: othersWords(inputs, others, troubles) },
+    { head: 'Reported by the agents', lines: othersWords(inputs, others, troubles) },
     { head: 'Next', lines: nextWords(inputs, now, advice.length + troubles.length === 0) },
     { head: 'Waiting for', lines: (status?.waiting ?? []).map(waitingText) },
     { head: 'Likely cause', lines: advice.map(({ cause }) => cause) },

@@ -32,7 +32,7 @@ export function healingTable(order: readonly string[], answers: Answers<HealStat
         : [`healing on ${name} is paused by ${status.pause.by}: ${status.pause.reason}`];
     return [...pause, ...status.waiting.map((each) => `${name} ${waitingText(each)}`)];
   });
-  const head = ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKED BY'];
+  const head = ['NODE', 'MODE', 'ETCD', 'PAUSED', 'REPAIR', 'REPAIRS 24H', 'BLOCKERS'];
   return [table(head, rows), ...(lines.length === 0 ? [] : ['', ...lines])].join('\n');
 }
 

@@ -46,7 +46,7 @@ export function recoveryScreen(cluster: string, plan: Recovery): string {
     '',
     survivorTable(plan),
     '',
-    `Recommended: ${recommended.survivor.node}: ${reason}.`,
+    `Recommended: ${recommended.survivor.node}, because ${reason}.`,
     ...(isOther ? [`Chosen by --from: ${node}.`] : []),
     '',
     `If you recover from ${node}:`,

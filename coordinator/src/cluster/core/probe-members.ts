@@ -82,7 +82,7 @@ export function contactsOf(endpoints: readonly EndpointView[]): Contact[] {
   }));
 }
 
-const neverConnected = /^(connect|getaddrinfo) E|^no connection in time/;
+const neverConnected = /^(connect|getaddrinfo) E|^timed out while connecting/;
 
 /**
  * Adds `tlsError` to the view if TLS is the reason the endpoint failed. A rejected certificate can look like a dropped

@@ -25,7 +25,7 @@ const swapWarnBytes = 256 * 1024 ** 2;
 
 export function clock({ nodeAddress, clock: { offsetMs, uncertainMs } }: NodeReport): Finding {
   const off = Math.max(0, Math.abs(offsetMs) - uncertainMs);
-  const message = `${offsetMs >= 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s offset from this host (± ${(uncertainMs / 1000).toFixed(2)} s)`;
+  const message = `${offsetMs >= 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s offset from the coordinator (± ${(uncertainMs / 1000).toFixed(2)} s)`;
   const result = off > clockFailMs ? 'fail' : off > clockWarnMs ? 'warn' : 'ok';
   return finding(nodeAddress, 'clock', result, message, refusals.clockOff({ node: nodeAddress.name }));
 }

@@ -99,7 +99,7 @@ describe('the preflight', () => {
     expect(more).toEqual([]);
     expect(finding).toMatchObject({ node: 'n1', check: 'clock', result });
     expect(finding!.message).toContain(
-      `${offsetMs > 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s offset from this host`,
+      `${offsetMs > 0 ? '+' : ''}${(offsetMs / 1000).toFixed(2)} s offset from the coordinator`,
     );
     expect(finding!.next).toMatch(/chronyc|timedatectl/);
   });

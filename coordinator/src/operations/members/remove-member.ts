@@ -186,7 +186,9 @@ function noVoter({ failures }: Reached, { endpoints }: ClusterView): Failure {
   const hasQuorum = endpoints.some(({ health }) => health.kind === 'healthy');
   return new Failure({
     exit: hasQuorum && failures.length > 0 ? 'unreachable' : 'noQuorum',
-    what: 'cannot reach the agent on any healthy voting member',
+    what: hasQuorum
+      ? 'cannot reach the agent on any healthy voting member'
+      : 'cannot remove a member while the cluster has no quorum',
     where: failures.map(({ failure }) => failure.parts.what),
     ...refusals.clusterUnhealthy(),
   });

@@ -110,7 +110,7 @@ export async function recordBefore(state: StateDir, operation: string): Promise<
   if (record !== undefined) return record;
   throw new Failure({
     exit: 'refused',
-    what: `the state directory has no record of the cluster configuration from before operation ${operation}`,
+    what: 'the state directory has no record of a restore that can be undone',
     where: [state.file(recordFileBefore(operation))],
     ...refusals.noRestoreRecorded(),
   });

@@ -27,7 +27,7 @@ export interface UndoRequest {
   readonly auth?: KnownAuth | undefined;
 }
 
-export const undoRefused = 'cannot undo the restore now';
+export const undoRefused = 'cannot undo the restore';
 
 export async function undoByRestoring(
   context: OperationContext,

@@ -54,7 +54,10 @@ export async function checkSnapshotFile(
   });
   const { seal, ...sum } = digest.sum();
   if (seal === 'wrong')
-    throw damaged(path, 'its SHA-256 checksum does not match: the file is corrupt or truncated');
+    throw damaged(
+      path,
+      'its SHA-256 checksum does not match: the file is corrupt, truncated or not a snapshot',
+    );
   return { path, ...sum, seal, backend: await backendOf(path) };
 }
 

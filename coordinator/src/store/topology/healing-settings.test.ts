@@ -53,7 +53,7 @@ it('stands for every number of the policy, once', () => {
 it('docs/healing.md tells the defaults', () => {
   const text = readFileSync(resolve(import.meta.dirname, '../../../../docs/healing.md'), 'utf8');
   const units = { s: 's', min: 'm' } as const;
-  const table = text.slice(text.indexOf('## What is repaired'), text.indexOf('The names in brackets'));
+  const table = text.slice(text.indexOf('## What is repaired'), text.indexOf('The names in parentheses'));
   const told = [...table.matchAll(/(\d+) (s|min) \(`(\w+)`\)/g)].map(([, amount, unit, key]) => [
     key,
     `${amount}${units[unit as keyof typeof units]}`,

@@ -66,7 +66,7 @@ export const healingSchema = z
     replace: durationOf('replace'),
     hold: durationOf('hold'),
     repairsPerDayMax: policy.repairsPerDayMax.describe(
-      'Maximum automatic repairs per node per day. Further repairs require an operator.',
+      'Automatic repair of a node stops after this many repairs in 24 hours were each followed by another failure within the hold time.',
     ),
     joinStall: durationOf('joinStall'),
     quarantine: durationOf('quarantine'),

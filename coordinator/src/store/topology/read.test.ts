@@ -185,7 +185,7 @@ describe('a topology', () => {
     expect(exitCode).toBe(2);
     expect(text).toBe(
       'error: cannot read /nowhere/c.yaml: no such file\n' +
-        '  next:  coordinator template > cluster.yaml, then edit it\n',
+        '  next:  check the file name; to print an example file: coordinator template\n',
     );
   });
 

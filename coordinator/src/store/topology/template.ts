@@ -48,7 +48,7 @@ healing:
   orphan: 15m                        # delay before removing an unstarted member whose host is unreachable
   replace: 10s                       # how long a member must be inactive before a new host can replace it
   hold: 10m                          # a failure this soon after a repair counts as a repeated failure
-  repairsPerDayMax: 3                # per node; further repairs require an operator
+  repairsPerDayMax: 3                # stop repairing a node that fails again after this many repairs
   joinStall: 5m                      # re-add a joining member that makes no progress for this long
   quarantine: 7d                     # retention for quarantined data; data from the last repair is always kept
   quarantineBytesMax: 17179869184    # size limit for older quarantined data (two 8 GiB databases)

@@ -3,7 +3,6 @@ import { adviceOn } from '../advice.js';
 import { coordinator, storedCommand } from '../coordinator.js';
 import type { AdviceContext } from '../row.js';
 import { bootstrapRefusals } from './bootstrap.js';
-import { stateRefusals } from './state.js';
 
 /** The option that excludes a node: `--without` for `restore`, `--give-up` for `recover`, and none for `apply`. */
 export type ExcludeNodeOption = '--without' | '--give-up' | undefined;
@@ -67,7 +66,7 @@ export const restoreRefusals = {
     next: `the other nodes no longer have the previous data, so restore a snapshot instead (${coordinator()} snapshot list; ${coordinator()} restore FILE)`,
   }),
   noRestoreRecorded: () => ({
-    cause: 'no restore was run, or this copy of the state directory predates the restore',
-    ...stateRefusals.stateOlder(),
+    cause: 'no restore was run, it has already been undone, or this copy of the state directory predates it',
+    next: `${coordinator()} audit list`,
   }),
 };

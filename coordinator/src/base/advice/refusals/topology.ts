@@ -5,7 +5,7 @@ import { shellWord } from '../shell-word.js';
 type OfFile = { readonly file: string };
 
 export const topologyRefusals = {
-  noTopology: () => ({ next: 'coordinator template > cluster.yaml, then edit it' }),
+  noTopology: () => ({ next: 'check the file name; to print an example file: coordinator template' }),
   notUtf8: ({ file }: OfFile) => ({ next: `save ${file} as UTF-8 in your editor` }),
   topologyWrong: ({ file }: OfFile) => ({
     next: `edit ${file}; coordinator template describes every key`,

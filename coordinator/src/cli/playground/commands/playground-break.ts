@@ -105,7 +105,7 @@ async function requireAgent(dir: string, { nodeAddress }: Victim): Promise<void>
 }
 
 function undoText({ topology }: Cluster, { etcd }: Victim): string {
-  return `to resume etcd: kill -CONT ${etcd.pid}; otherwise the agent restarts etcd after ${topology.healing.hang} without a response`;
+  return `to resume etcd: kill -CONT ${etcd.pid}; otherwise the agent restarts etcd after ${topology.healing.hang} without a response, unless healing is paused`;
 }
 
 function brokenView(fault: Fault, { nodeAddress, memberId, etcd }: Victim): View {

@@ -280,7 +280,7 @@ describe('the screen', () => {
       etcd3: abandoned: etcd3 (10.0.0.13:2400) does not answer
       etcd4: abandoned: etcd4 (10.0.0.14:2400) does not answer; etcd is still running
 
-      Recommended: etcd0: it has the highest commit index (160, compared with 158 on etcd1), so it has every write committed on the other surviving members.
+      Recommended: etcd0, because it has the highest commit index (160, compared with 158 on etcd1), so it has every write committed on the other surviving members.
 
       If you recover from etcd0:
         - All writes acknowledged before 2026-01-31T10:00:00.000Z (etcd0's clock) are kept. An unknown number of later writes may be lost.

@@ -228,7 +228,7 @@ function lossesOf({ nodes, snapshot, revisions }: RestoreFacts): string[] {
     const behind = changesSince(String(revision), content.revision, revisions);
     lines.push(
       behind > 0n
-        ? `${name} is at revision ${revision}: the ${behind} newest revisions will be lost`
+        ? `${name} is at revision ${revision}: the ${behind === 1n ? 'newest revision' : `${behind} newest revisions`} will be lost`
         : `${name} is at revision ${revision}: it has no changes newer than the snapshot`,
     );
   }
