@@ -1,9 +1,9 @@
 /**
- * The client interface for a single etcd member: its calls, results and errors. Results are plain values with IDs in
- * hex. etcd3-admin.ts implements it with the etcd3 library; the simulator has its own implementation.
+ * Defines the client interface for a single etcd member, along with its result and error types. Results are plain
+ * values with hexadecimal IDs. The interface is implemented by etcd3-admin.ts and by the simulator.
  *
- * An EtcdAdmin never fails over to another endpoint. Membership changes are sent only once. After a `deadline` error
- * the outcome is unknown, and the caller must read the member list again.
+ * An EtcdAdmin never fails over to another endpoint and never retries a membership change. After a `deadline` error,
+ * the caller must reread the member list to find out whether the change was applied.
  */
 import type { ClusterId, MemberId } from './ids.js';
 
@@ -12,9 +12,9 @@ export interface EtcdAdmin {
   /** The endpoint's URL, e.g. "https://10.0.0.1:2379". */
   readonly endpoint: string;
   /**
-   * Returns this member's status. The request is served locally, so it works without quorum. With authentication
-   * enabled, later 3.5 releases (seen with 3.5.30) require the root role, so even a healthy member can return
-   * `permissionDenied`.
+   * Returns this member's status. The request is served locally, so it works without quorum. If authentication is
+   * enabled, recent 3.5 releases (such as 3.5.30) require the root role for this call, so it can fail with
+   * `permissionDenied` even on a healthy member.
    */
   status(): Promise<MemberStatus>;
   /**
@@ -28,8 +28,9 @@ export interface EtcdAdmin {
   /** Deletes a single key; `deleted` is 0 or 1. */
   delete(key: string): Promise<{ readonly deleted: number }>;
   /**
-   * The same check as `etcdctl endpoint health`: a linearizable read of the key "health". Permission denied counts as
-   * healthy, because that response also requires quorum. Returns the latency and whether the read was permitted.
+   * Checks health by performing a linearizable read of the key "health", as `etcdctl endpoint health` does. A
+   * "permission denied" response counts as healthy, because etcd needs quorum to return it. Returns the latency and
+   * whether the read was permitted.
    */
   linearizableRead(): Promise<{ readonly tookMs: number; readonly permitted: boolean }>;
   /** Lists the active alarms of the whole cluster, as seen by this member. */
@@ -37,11 +38,11 @@ export interface EtcdAdmin {
   /** Clears only the given alarm. */
   disarm(alarm: Alarm): Promise<void>;
   /**
-   * Adds an unstarted member. A voter counts toward quorum immediately; a learner does not vote. Returns the new member
-   * ID and the member list as seen by this endpoint.
+   * Adds a member to the cluster. A new voter counts toward quorum even before it starts; a learner does not. Returns
+   * the new member ID and the member list as seen by this endpoint.
    *
-   * Learners require etcd 3.4 or later. An older server would add the member as a voter, so the client does not send
-   * the request and throws an EtcdError of kind `other`.
+   * Learners require etcd 3.4 or later. Older servers would add a voter instead, so for those the client throws an
+   * EtcdError of kind `other` without sending the request.
    */
   memberAdd(
     peerURLs: readonly string[],
@@ -50,8 +51,8 @@ export interface EtcdAdmin {
   /** Removes a member permanently. Fails with `notFound` if the ID is not in the member list. */
   memberRemove(id: MemberId): Promise<void>;
   /**
-   * Promotes a learner. Must be sent to a voter. Fails with `notReady` while the learner lags behind the leader, and
-   * with `conflict` if it is already a voter.
+   * Promotes a learner. The request must be sent to a voter. Fails with `notReady` if the learner has not caught up
+   * with the leader, or with `conflict` if it has already been promoted.
    */
   memberPromote(id: MemberId): Promise<void>;
   /**
@@ -61,8 +62,8 @@ export interface EtcdAdmin {
    */
   memberUpdate(id: MemberId, peerURLs: readonly string[]): Promise<void>;
   /**
-   * Transfers leadership to the voter `to`. Fails with `notLeader` unless sent to the leader. If `to` is not a member,
-   * fails with `notFound` (`deadline` before etcd 3.4).
+   * Transfers leadership to the given voter. The request must be sent to the leader, or it fails with `notLeader`. If
+   * the target is not a member, the error is `notFound` (`deadline` before etcd 3.4).
    */
   moveLeader(to: MemberId): Promise<void>;
   /**
@@ -128,7 +129,10 @@ export interface Alarm {
  */
 export interface KeyHash {
   readonly hash: number;
-  /** The highest revision covered by the hash: the requested revision, or the member's latest. */
+  /**
+   * The highest revision covered by the hash. This is the requested revision or, by default, the member's latest
+   * revision.
+   */
   readonly revision: string;
   /** The revision of the last compaction, in decimal; "-1" if the store was never compacted. */
   readonly compactRevision: string;

@@ -1,4 +1,4 @@
-/** Client for etcd's authentication status and users, built on the etcd3 library. */
+/** Client for managing etcd authentication and users, built on the etcd3 library. */
 import { randomBytes } from 'node:crypto';
 import type { Etcd3 } from 'etcd3';
 import { type EtcdConnection, openEtcd3 } from './etcd3-client.js';
@@ -16,10 +16,9 @@ export interface AuthSettings {
 }
 
 /**
- * Creates an authentication client with the same connection behavior as `connectEtcd`. Failed calls throw EtcdError.
- * @param oldest the oldest etcd version in the cluster. The client sends only requests that this version supports,
- * because even read-only auth requests are written to the raft log. A member with an unsupported request in its log
- * panics every time it starts.
+ * Creates a client for etcd's auth API. Connections are handled as in `connectEtcd`. Failed calls throw EtcdError.
+ * @param oldest the oldest etcd version in the cluster. The client sends only requests that this version supports. Even
+ * read-only auth requests go through the raft log, and an unsupported log entry makes a member panic on every start.
  */
 export async function connectAuthClient(
   connection: EtcdConnection,

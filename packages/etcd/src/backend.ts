@@ -33,13 +33,13 @@ export interface Backend {
  */
 type BackendMember = Pick<Member, 'id' | 'name' | 'peerURLs' | 'role'>;
 
-/** Maximum number of members to read. The limit guards against a damaged file that lists millions. */
+/** Maximum number of members to read, in case a corrupt file lists millions of them. */
 const membersMax = 100;
 const alarmsMax = 100;
 
 /**
- * Reads the summary of a database, which takes only a few page reads. Throws {@link BoltError} if those pages are
- * damaged or the file is not an etcd database.
+ * Reads a summary of the database. Only a few pages are read. Throws {@link BoltError} if those pages are corrupt or
+ * the file is not an etcd database.
  */
 export async function readBackend(readAt: ReadAt): Promise<Backend> {
   try {
@@ -49,7 +49,7 @@ export async function readBackend(readAt: ReadAt): Promise<Backend> {
       throw new BoltError('the file changed while it was being read');
     return backend;
   } catch (error) {
-    // Report an invalid member ID or a malformed protobuf message as database damage.
+    // Treat an invalid member ID or a malformed protobuf message as database corruption.
     if (error instanceof RangeError || error instanceof Malformed) throw new BoltError(error.message);
     throw error;
   }

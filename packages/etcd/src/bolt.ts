@@ -9,10 +9,10 @@
  * depth and checks that page IDs are below the high-water mark and keys are in ascending order.
  */
 
-/** Reads `length` bytes at `offset`. Returns fewer, possibly none, at the end of the file. */
+/** Reads `length` bytes at `offset`. At the end of the file, the result may be shorter or empty. */
 export type ReadAt = (offset: number, length: number) => Promise<Uint8Array>;
 
-/** The file is damaged or is not a bbolt file. The message gives the location. */
+/** Thrown if the file is corrupt or is not a bbolt file. The message says where the problem was found. */
 export class BoltError extends Error {
   override readonly name = 'BoltError';
 }
@@ -49,8 +49,8 @@ const flags = { branch: 1, leaf: 2, meta: 4 } as const;
 /** Maximum tree depth. This is enough for 2^64 keys even with only two keys per page. */
 const depthMax = 64;
 /**
- * Maximum size of a page including its overflow pages. This is generous, because a large page holds a single value and
- * etcd requests are a few MiB at most.
+ * Maximum size of a page, including its overflow pages. Real pages are far smaller, because an oversized page holds a
+ * single value and etcd limits requests to a few MiB.
  */
 const pageBytesMax = 256 * 1024 * 1024;
 
@@ -104,8 +104,8 @@ export class BoltFile {
   }
 
   /**
-   * Reads and validates every page of every tree once. Throws {@link BoltError} on the first invalid page. Calls
-   * `isLate` before each page and stops early if it returns true.
+   * Validates every page of every bucket. Throws {@link BoltError} on the first invalid page. The `isLate` callback is
+   * checked before each page and can return true to stop the scan early.
    */
   async check(isLate: () => boolean): Promise<'whole' | 'late'> {
     const read = new Uint8Array(Math.ceil(this.meta.end / 8));
@@ -280,8 +280,8 @@ class Page {
 }
 
 /**
- * Reads the most recent valid meta page. The offset of the second meta page depends on the page size of the machine
- * that created the file. If the first meta page is invalid, that size is unknown, so every possible size is tried.
+ * Reads the most recent valid meta page. Locating the second meta page requires the page size, which varies by platform
+ * and is stored in the first. If the first meta page is invalid, all possible page sizes are tried.
  */
 async function readMeta(readAt: ReadAt): Promise<Meta> {
   const first = metaIn(await readAt(0, pageHeadBytes + metaBytes));
@@ -340,7 +340,7 @@ function uint64(view: DataView, at: number): bigint {
   return view.getBigUint64(at, true);
 }
 
-/** Reads a 64-bit page ID as a number. Throws if it exceeds the safe integer range, which indicates damage. */
+/** Reads a 64-bit page ID as a number. Throws if the ID is not a safe integer, since that indicates corruption. */
 function number(view: DataView, at: number): number {
   const value = uint64(view, at);
   if (value > BigInt(Number.MAX_SAFE_INTEGER)) throw new BoltError(`invalid page ID ${value}`);

@@ -1,9 +1,9 @@
 /**
- * Determines the causes of recent etcd exits from the tail of the log. Repairs depend on the result, so only known
+ * Parses the tail of the etcd log to determine why etcd exited. The result drives automatic repairs, so only known
  * fatal messages are matched. Warnings that a healthy member might log are ignored.
  *
- * Callers must pass enough of the log to include the fatal message, which can be followed by tens of kilobytes of
- * goroutine dump.
+ * Callers must pass enough of the log to include the fatal message, which may be followed by a goroutine dump of tens
+ * of kilobytes.
  */
 
 import type { ExitCause } from './exit-patterns.js';
@@ -11,21 +11,24 @@ import { exitPatterns } from './exit-patterns.js';
 import { readLine, variablesStage } from './log-lines.js';
 
 export type ProcessExit =
-  /** The latest run, with no sign of an exit: etcd is still running or was killed. */
+  /** The log shows no exit for the most recent etcd process, so it is either still running or was killed. */
   | { readonly kind: 'running'; readonly text: string }
   /** etcd exited with an unrecognized message, or without any message (for example, after SIGKILL or a power failure). */
   | { readonly kind: 'unknown'; readonly text: string }
   /** etcd exited for a recognized reason. `text` is its log message without the timestamp and source location. */
   | { readonly kind: 'known'; readonly code: ExitCause; readonly text: string };
 
-/** Classifies every run in the log, oldest first. The first run may be incomplete. An empty log yields no runs. */
+/**
+ * Splits the log at each etcd start and classifies how each run ended, oldest first. The start of the first run may be
+ * missing from the log. An empty log yields no runs.
+ */
 export function classifyExits(logTail: string): { readonly runs: readonly ProcessExit[] } {
   const runs = splitRuns(logTail);
   return { runs: runs.map((run, at) => judge(run, at === runs.length - 1)) };
 }
 
 interface Run {
-  /** All messages logged during the run. */
+  /** All messages logged by this etcd process. */
   readonly texts: string[];
   /** The fatal messages in order; one panic often triggers another. */
   readonly lastWords: string[];
@@ -52,8 +55,8 @@ function splitRuns(logTail: string): Run[] {
 }
 
 /**
- * Whether a log line begins a new etcd run. etcd logs its startup stages in order, so it must have restarted if an
- * earlier stage reappears or if a startup message follows a fatal error.
+ * Whether a log line indicates that etcd has restarted. Startup messages appear in a fixed order, so a restart is
+ * detected when that sequence starts over or a startup message follows a fatal error.
  */
 function beginsAnother(run: Run, stage: number): boolean {
   if (stage === 0) return false;

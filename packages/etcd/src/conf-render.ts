@@ -39,8 +39,8 @@ export const requiredConfVariables: readonly string[] = [
 ];
 
 /**
- * Renders the whole file, with a trailing newline, for a member running `version`. Throws {@link EtcdConfError} listing
- * all problems if the settings are invalid or a value cannot be written.
+ * Renders etcd.conf for the given etcd version, including the trailing newline. If any setting is invalid or cannot be
+ * represented in the file, throws an {@link EtcdConfError} that lists every problem.
  */
 export function renderEtcdConf(settings: EtcdConfSettings, version: EtcdVersion): string {
   const problems = checkSettings(settings);
@@ -75,8 +75,8 @@ function memberVariables(settings: EtcdConfSettings, version: EtcdVersion): Vari
     ['ETCD_HEARTBEAT_INTERVAL', String(settings.heartbeatInterval)],
     ['ETCD_ELECTION_TIMEOUT', String(settings.electionTimeout)],
   );
-  // Pre-vote keeps a partitioned member from forcing an election when it reconnects. Pre-vote is enabled by default in
-  // etcd 3.5 and later.
+  // Pre-vote prevents a partitioned member from forcing an election when it reconnects. Enable it explicitly on
+  // versions before 3.5, where it is off by default.
   if (featuresOf(version).preVote === 'offByDefault') variables.push(['ETCD_PRE_VOTE', 'true']);
   return [...variables, ...limitVariables(settings)];
 }

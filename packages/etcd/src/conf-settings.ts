@@ -1,6 +1,6 @@
 /**
- * Defines the settings of an etcd member and validates them in advance, because etcd simply exits if they are invalid.
- * conf-render.ts turns the settings into /etc/etcd/etcd.conf. Topology and host concerns do not belong here.
+ * Defines and validates the settings of an etcd member. They are validated up front because etcd simply exits on an
+ * invalid setting. conf-render.ts renders them as /etc/etcd/etcd.conf. Keep topology and host logic out of this module.
  */
 import { optionPattern, whyReserved } from './options.js';
 
@@ -36,7 +36,10 @@ export interface EtcdConfSettings {
   readonly autoCompactionRetention?: string;
   readonly snapshotCount?: number;
   readonly maxRequestBytes?: number;
-  /** Additional etcd options, keyed by environment variable. options.ts lists the reserved ones. */
+  /**
+   * Additional etcd options, keyed by environment variable name. See options.ts for the options that cannot be set
+   * here.
+   */
   readonly options?: Readonly<Record<string, string>>;
   /** TLS files for the client listener. */
   readonly client: TlsFiles;
@@ -59,8 +62,8 @@ export interface TlsFiles {
   readonly keyFile: string;
   readonly trustedCaFile: string;
   /**
-   * The certificate revocation list (CRL), in DER format. etcd checks the CRL only if this path was set when etcd
-   * started.
+   * Path to the certificate revocation list (CRL), in DER format. etcd checks the CRL only if the path was configured
+   * at startup.
    */
   readonly crlFile?: string | undefined;
 }

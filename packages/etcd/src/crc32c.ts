@@ -1,7 +1,7 @@
 /**
- * CRC-32C (Castagnoli), the checksum used by etcd's WAL. Node provides only the IEEE variant. This implementation
- * processes eight bytes per step because a 64 MiB segment must be verified in well under a second before every etcd
- * start.
+ * Implements CRC-32C (Castagnoli), the checksum used by etcd's WAL. Node.js provides only the IEEE variant. For speed,
+ * this implementation processes eight bytes at a time. The WAL is verified before every etcd start, so a 64 MiB segment
+ * must take well under a second.
  */
 
 /** Computes the CRC-32C of `bytes`. `seed` is the checksum of the preceding bytes, or 0 for the first chunk. */

@@ -1,7 +1,7 @@
 /**
- * Checks a stopped member's database for damage after etcd exits with an unrecognized error. Only internal
- * inconsistencies are reported. Invalid meta pages are ignored, because etcd reports them itself and they could simply
- * indicate a different file format.
+ * Checks a member's database for corruption after etcd exits with an unrecognized error. Only internal inconsistencies
+ * are reported. Invalid meta pages are ignored, because etcd already reports them and they may just indicate a
+ * different file format.
  */
 import { BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 
@@ -10,9 +10,9 @@ const blockBytes = 256 * 1024;
 const blocksMax = 64;
 
 /**
- * Scans the database and returns a description of the damage, or undefined if it finds none. The scan reads every page
- * in use, which takes a few seconds per gigabyte, and stops early if `isLate` returns true. Errors from `readAt`
- * propagate.
+ * Scans the database for corruption. Returns a description of the problem, or undefined if none is found. The scan
+ * reads every page in use and takes a few seconds per gigabyte. It stops early if `isLate` returns true. Read errors
+ * are propagated.
  */
 export async function databaseDamage(readAt: ReadAt, isLate: () => boolean): Promise<string | undefined> {
   const before = await transactionOf(readAt);
@@ -23,7 +23,8 @@ export async function databaseDamage(readAt: ReadAt, isLate: () => boolean): Pro
     return undefined;
   } catch (error) {
     if (!(error instanceof BoltError)) throw error;
-    // Report the damage only if the file is unchanged, because etcd may have started writing to it during the scan.
+    // Report corruption only if the file did not change during the scan. Concurrent writes by etcd could cause a false
+    // positive.
     return before === (await transactionOf(readAt)) ? error.message : undefined;
   }
 }

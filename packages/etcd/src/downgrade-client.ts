@@ -15,7 +15,7 @@ export interface DowngradeClient {
    * the target. After the members are upgraded, the cluster version takes a few seconds to update.
    */
   enable(minor: string): Promise<void>;
-  /** Cancels the downgrade; the cluster keeps or returns to its original version. */
+  /** Cancels the downgrade. If the cluster version was already lowered, it reverts to its original value. */
   cancel(): Promise<void>;
   close(): void;
 }

@@ -11,8 +11,8 @@ import { clusterIdFromUint64, type MemberId, memberIdFromUint64, uint64Of } from
 import { featuresOf, parseEtcdVersion } from './versions.js';
 
 /**
- * Creates a client for `endpoint` that connects on the first call. Throws RangeError if the endpoint is not https or
- * the deadline is not positive, and an EtcdError of kind `tls` if the PEM data is unusable.
+ * Creates an etcd client. The connection is opened lazily on the first call. Throws RangeError if the endpoint is not
+ * https or the deadline is not positive. Throws an EtcdError of kind `tls` if the PEM data is invalid.
  */
 export async function connectEtcd(connection: EtcdConnection): Promise<EtcdAdmin> {
   return new Etcd3Admin(connection.endpoint, await openEtcd3(connection));
@@ -95,8 +95,8 @@ class Etcd3Admin implements EtcdAdmin {
       const reply = await hashKvOf(this.client)({ revision });
       return {
         hash: Number(reply.hash),
-        // The response header always contains the latest revision, so use it only if the caller asked for the latest
-        // ("0").
+        // The response header contains the latest revision, not the hashed one. Use it only if the caller requested the
+        // latest revision ("0").
         revision: revision === '0' ? reply.header.revision : revision,
         compactRevision: reply.compact_revision,
       };
@@ -161,7 +161,8 @@ class Etcd3Admin implements EtcdAdmin {
         .else(this.client.get(key))
         .commit();
       if (taken.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
-      // If we already own the lock, move its key to the new lease so that it does not expire with the old one.
+      // If we already hold the lock, attach the lock key to the new lease so that the key is not deleted when the old
+      // lease expires.
       const renewed = await this.client
         .if(key, 'Value', '==', owner)
         .then(this.client.put(key).value(owner).lease(ID))
@@ -204,7 +205,7 @@ class Etcd3Admin implements EtcdAdmin {
   /** Throws unless the server supports learners. Servers older than 3.4 would silently add a voter instead. */
   private async assertKnowsLearners(): Promise<void> {
     const { version } = await this.client.maintenance.status().catch((error: unknown) => {
-      // If the status request is denied, assume learner support, because versions before 3.5 never deny it.
+      // Only etcd 3.5 and later can deny a status request, so a permission error implies that learners are supported.
       if (toEtcdError(this.endpoint, error).kind === 'permissionDenied') return { version: '3.5.0' };
       throw error;
     });

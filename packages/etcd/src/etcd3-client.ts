@@ -33,18 +33,24 @@ const channelOptions: NonNullable<IOptions['grpcOptions']> = {
   'grpc.service_config_disable_resolution': 1,
 };
 
-/** Preloads the library, because loading it blocks the event loop for about 100 ms. */
+/**
+ * Preloads the etcd3 library. The import blocks the event loop for about 100 ms, so it is best done before the first
+ * request.
+ */
 export async function loadEtcdClient(): Promise<void> {
   await import('etcd3');
 }
 
-/** Creates a library client for this endpoint only. `more` adds gRPC channel options. See `connectEtcd` for errors. */
+/**
+ * Creates an etcd3 client for a single endpoint. `more` holds extra gRPC channel options. Throws the same errors as
+ * `connectEtcd`.
+ */
 export async function openEtcd3(
   connection: EtcdConnection,
   more: NonNullable<IOptions['grpcOptions']> = {},
 ): Promise<Etcd3> {
   assertConnection(connection);
-  // The library is CommonJS, so a bundle exposes only its default export.
+  // etcd3 is a CommonJS module, so only its default export is available after bundling.
   const { Etcd3 } = (await import('etcd3')).default;
   const { endpoint, deadlineMs } = connection;
   try {
@@ -65,7 +71,7 @@ export async function openEtcd3(
   }
 }
 
-/** Replaces the library's retries and circuit breaker: each call is sent once, and the caller handles failures. */
+/** Disables etcd3's retries and circuit breaker. Each request is sent once, and the caller handles failures. */
 type FaultPolicy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>;
 const sendOnce = {
   execute: async (call: (context: { signal: AbortSignal }) => unknown, signal?: AbortSignal) =>

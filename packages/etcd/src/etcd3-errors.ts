@@ -110,11 +110,11 @@ const serverReplies: readonly (readonly [RegExp, EtcdErrorKind])[] = [
 ];
 
 /**
- * Matches a gRPC timeout without a remote address, which means the call never got a connection. etcd's own timeouts are
- * worded differently.
+ * Matches a gRPC timeout that occurred before a connection was established. Such messages have no `remote_addr`.
+ * Server-side etcd timeouts use different wording and do not match.
  */
 const neverConnected = /Deadline exceeded after(?!.*remote_addr=)/;
 
-/** Node TLS errors raised when either side rejects the other's certificate or protocol. */
+/** Matches the TLS errors that Node.js raises when either side rejects the other's certificate or protocol. */
 const tlsTrouble =
   /certificate|altnames|self[- ]signed|unable to (verify|get)|alert|SSL routines|wrong version number|EPROTO|CERT_|ERR_TLS/i;

@@ -9,7 +9,10 @@ import { featuresOf, parseEtcdVersion } from './versions.js';
 const leasesAtOnce = 32;
 
 export interface KeyConnection extends EtcdConnection {
-  /** Maximum response size. A larger page or value fails with `tooLarge` before it is read into memory. */
+  /**
+   * Maximum response size, in bytes. Larger responses are rejected with a `tooLarge` error before they are read into
+   * memory.
+   */
   readonly answerBytesMax: number;
 }
 

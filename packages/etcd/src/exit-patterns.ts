@@ -14,7 +14,7 @@ export type CorruptionCode =
   | 'walCrc'
   /** The WAL is empty or lacks entries that the snapshot requires. */
   | 'walMissing'
-  /** The database that belongs to a raft snapshot is missing. */
+  /** The database file for a raft snapshot is missing. */
   | 'snap'
   /** The database file is invalid or its pages are inconsistent. */
   | 'bolt'
@@ -52,9 +52,12 @@ export type ExitCause = CorruptionCode | OtherExitCause;
 interface ExitPattern {
   readonly code: ExitCause;
   readonly pattern: RegExp;
-  /** Which log lines to search: `last` for fatal lines only, or `any` for every line of the run. */
+  /** Which log lines to search: `last` for fatal messages only, or `any` for everything the etcd process logged. */
   readonly where: 'last' | 'any';
-  /** The minor versions on which the message was observed; empty if it comes from the etcd source. */
+  /**
+   * The etcd minor versions that were seen to log this message. Empty if the pattern was taken from the etcd source
+   * code.
+   */
   readonly seen: readonly EtcdMinor[];
 }
 
@@ -62,7 +65,8 @@ const all = ['3.3', '3.4', '3.5'] as const;
 const untilNow = [...all, '3.6', '3.7'] as const;
 
 export const exitPatterns: readonly ExitPattern[] = [
-  // Disk and host problems. An I/O error is matched even in a warning, because it may have caused any later error.
+  // Disk and host problems. I/O errors count even when logged as warnings, because they may be the root cause of a
+  // later fatal error.
   { code: 'ioError', pattern: /input\/output error/, where: 'any', seen: [] },
   { code: 'noSpace', pattern: /no space left on device|disk quota exceeded/, where: 'last', seen: all },
   { code: 'readOnly', pattern: /read-only file system/, where: 'last', seen: all },
@@ -95,8 +99,8 @@ export const exitPatterns: readonly ExitPattern[] = [
   },
   { code: 'alreadyBootstrapped', pattern: /has already been bootstrapped/, where: 'last', seen: all },
   { code: 'peersUnreachable', pattern: /cannot fetch cluster info from peer urls/, where: 'last', seen: all },
-  // The next two errors can affect every member. A rejoin does not fix them, because the member would receive the same
-  // data from the leader.
+  // The next two errors can affect every member. Wiping and re-adding a member does not help, because it would receive
+  // the same data from the leader.
   { code: 'tooManyLearners', pattern: /too many learner members in cluster/, where: 'last', seen: [] },
   {
     code: 'otherVersion',
@@ -108,8 +112,8 @@ export const exitPatterns: readonly ExitPattern[] = [
   // This message shows that the members' data differs, but not which member has the correct data.
   { code: 'inconsistent', pattern: /found data inconsistency with peers/, where: 'last', seen: [] },
 
-  // Corruption. If a decoding error mentions the object type, it is classified as database corruption. Otherwise it is
-  // classified as WAL corruption.
+  // Data corruption. Decoding errors that name an object type are attributed to the database, and all others to the
+  // WAL.
   {
     code: 'bolt',
     pattern: new RegExp(
@@ -199,7 +203,7 @@ const others: Readonly<Record<OtherExitCause, string>> = {
   stopped: 'it was stopped by a signal',
 };
 
-/** Describes an exit cause as a clause that completes a sentence about an etcd member. */
+/** Returns a short description of an exit cause, for use in a message about an etcd member. */
 export function describeExitCause(code: ExitCause): string {
   return { ...corruptions, ...others }[code];
 }

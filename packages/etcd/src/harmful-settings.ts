@@ -1,6 +1,6 @@
 /**
- * Detects settings that etcd accepts but that break agents or clients. This check runs just before the settings are
- * applied, whereas reserved options (options.ts) are rejected when the topology is read. As a result, a stored topology
+ * Detects settings that etcd accepts but that would break agents or clients. Unlike the check for reserved options
+ * (options.ts), this check runs when settings are applied, not when the topology is read. This way, a stored topology
  * with a harmful setting can still be loaded and corrected.
  */
 
@@ -83,8 +83,8 @@ export function isOptionEnabled(options: Settings['options'], name: string): boo
 }
 
 /**
- * Whether a feature gate list enables an alpha gate. The gate's last assignment wins; if there is none, AllAlpha
- * applies.
+ * Whether a feature gate list enables the given alpha gate. If the gate is listed more than once, the last value wins.
+ * If it is not listed, the value of `AllAlpha` is used.
  */
 function enablesAlphaGate(list: string, gate: string): boolean {
   const pairs = list.split(',').map((pair) => pair.split('=').map((part) => part.trim()));

@@ -1,8 +1,7 @@
 /**
- * Hashes a member's keys at a given revision. On an idle cluster, the latest revision can also be the compaction
- * revision, and that case needs a workaround. Older etcd releases (3.3, 3.4 before 3.4.27, and 3.5 before 3.5.10)
- * reject an explicit request for the compaction revision. Newer releases may serve the request from a cache, but that
- * cache does not survive a restart.
+ * Hashes a member's keys at a given revision. Includes a workaround for idle clusters, where the latest revision may
+ * equal the compaction revision. Older releases (3.3, 3.4 before 3.4.27, and 3.5 before 3.5.10) reject a HashKV request
+ * for that revision. Newer releases may serve it from a cache, but the cache is lost on restart.
  */
 import type { EtcdAdmin, KeyHash } from './admin.js';
 

@@ -41,8 +41,8 @@ export function uint64Of(id: MemberId | ClusterId): string {
 }
 
 /**
- * Computes the member ID that etcd assigns in a static bootstrap. `peerURLs` are the advertised peer URLs, in any order
- * and spelled exactly as in `initial-cluster`; `token` is the initial cluster token.
+ * Computes the member ID that etcd assigns during a static bootstrap. `peerURLs` are the advertised peer URLs. They
+ * must match `initial-cluster` exactly, but their order does not matter. `token` is the initial cluster token.
  */
 export function bootstrapMemberId(peerURLs: readonly string[], token: string): MemberId {
   if (peerURLs.length === 0) throw new RangeError('a member must have at least one peer URL');

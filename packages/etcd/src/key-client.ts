@@ -20,9 +20,8 @@ export interface KeyClient {
    */
   page(range: KeyRange, limit: number, revision: string): Promise<KeyPage>;
   /**
-   * Maps each leased key (see {@link leasedKey}) to its current lease ID, using one request per lease. This is needed
-   * because etcd 3.7 omits lease IDs from `page` results. Returns an empty map on versions where `page` already
-   * includes lease IDs.
+   * Returns the lease ID of every leased key, indexed by {@link leasedKey}. Sends one request per lease. This is needed
+   * because etcd 3.7 omits lease IDs when listing keys. On versions that include them, returns an empty map.
    */
   leases(): Promise<ReadonlyMap<string, string>>;
   /** Fetches a key and its value with a linearizable read. */

@@ -1,6 +1,6 @@
 /**
- * Pure functions on etcd's half-open, byte-ordered key ranges: prefix ranges, range subtraction, and the prefix
- * reserved for etcd-agent.
+ * Pure helpers for etcd key ranges, which are half-open and ordered bytewise. Includes prefix ranges and range
+ * subtraction, and defines the key prefix reserved for etcd-agent.
  */
 
 /** A range of keys. `from` is inclusive and `end` is exclusive; `toLast` means there is no upper bound. */
@@ -38,7 +38,7 @@ export function isInRange(key: Uint8Array, { from, end }: KeyRange): boolean {
   return compareKeys(key, from) >= 0 && isBelow(key, end);
 }
 
-/** Sorts the ranges, merges any that overlap or touch, and excludes etcd-agent's own keys. */
+/** Sorts the ranges, merges overlapping or adjacent ones, and excludes etcd-agent's own keys. */
 export function applicationKeyRanges(ranges: readonly KeyRange[]): KeyRange[] {
   const own = prefixRange(Buffer.from(ownKeyPrefix));
   return merged(ranges).flatMap((range) => without(range, own));

@@ -1,7 +1,7 @@
 /**
- * Parses etcd logs to find the start of each run and any fatal messages, which exit-patterns.ts then classifies.
- * Supports zap JSON, Go runtime output and capnslog ("2026-01-02 03:04:05.678901 C | wal: …"). capnslog is the only
- * logger in etcd 3.3 and older, and the default in 3.4.
+ * Parses etcd logs to find process starts and fatal messages. The messages are classified in exit-patterns.ts. Supports
+ * zap JSON, Go runtime output and capnslog ("2026-01-02 03:04:05.678901 C | wal: …"). capnslog is the only logger in
+ * etcd 3.3 and older, and the default in 3.4.
  */
 
 export interface LogLine {
@@ -11,7 +11,7 @@ export interface LogLine {
   readonly last: boolean;
   /** Whether this is systemd's report that etcd exited. */
   readonly ended: boolean;
-  /** The startup stage that logs this line, counted from 1; 0 if the line can appear at any time. */
+  /** The position of this message in etcd's startup sequence (1-based), or 0 if it is not a startup message. */
   readonly stage: number;
 }
 
@@ -25,7 +25,10 @@ export function readLine(line: string): LogLine {
   return { text: text.length > textCharsMax ? `${text.slice(0, textCharsMax)}…` : text, last, ended, stage };
 }
 
-/** Extracts the reason why etcd exited from the log of one run: the first fatal line, or else the last line. */
+/**
+ * Extracts the exit reason from the log of a single etcd process. Returns the first fatal line, or the last line if
+ * none is fatal.
+ */
 export function exitMessage(log: string): string | undefined {
   const lines = log
     .split('\n')
@@ -44,7 +47,7 @@ const stages: readonly RegExp[] = [
   /^starting an etcd server/,
 ];
 
-/** The startup stage that logs one line per environment variable. */
+/** The startup stage in which etcd logs its environment variables, one per line. */
 export const variablesStage = 2;
 
 interface Words {

@@ -20,8 +20,8 @@ interface MemberCalls extends Pick<EtcdAdmin, 'hashKV' | 'moveLeader'> {
 }
 
 /**
- * Opens a connection for unary gRPC calls. A failed call throws an Error whose message starts with the gRPC status.
- * This function requires host I/O, so the caller must supply the implementation.
+ * Opens a connection for unary gRPC calls. A failed call throws an Error whose message starts with the gRPC status. The
+ * caller supplies the implementation, because it requires network I/O.
  */
 export type OpenUnaryChannel = (server: Omit<EtcdConnection, 'deadlineMs'>) => {
   call(path: string, request: Uint8Array, deadlineMs: number): Promise<Uint8Array>;
@@ -100,8 +100,8 @@ const firstFieldTrue = Uint8Array.of(1 << 3, 1);
 /** A RangeRequest for the key (field 1) that `etcdctl endpoint health` reads. The key need not exist. */
 const healthKey = Uint8Array.of((1 << 3) | 2, 6, ...Buffer.from('health'));
 /**
- * The key for write probes. It is padded to make the request about as large as a small transaction, such as the one
- * that acquires the lock.
+ * The key used for write probes. Padding makes the probe about the same size as a small transaction, such as acquiring
+ * the cluster lock.
  */
 const probeKey = Buffer.from('/etcd-agent/write-probe'.padEnd(100, '-'));
 /**

@@ -1,7 +1,7 @@
 /**
- * Users can set extra etcd options as environment variables, in addition to the dedicated topology keys. This file
- * lists only the options that must not be set. Validation of names and values is left to etcd. For example, `etcd
- * --max-txn-ops=x --version` parses the flag without starting a server.
+ * Lists the reserved etcd options. Users can set any other option as an environment variable in the topology. etcd
+ * itself validates option names and values: for example, `etcd --max-txn-ops=x --version` checks the flag without
+ * starting a server.
  */
 
 /** Reserved options, grouped by reason. Names omit `ETCD_`, and a trailing `*` matches any suffix. */

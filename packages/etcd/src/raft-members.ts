@@ -31,8 +31,8 @@ interface ConfChange {
 }
 
 /**
- * The member records in the database. etcd can reject a membership change at apply time, and the raft log does not show
- * this. These records are used to detect rejected changes.
+ * The member records in the database, used to detect membership changes that etcd rejected at apply time. The raft log
+ * does not record such rejections.
  */
 export interface AppliedRows {
   /** Index of the last raft entry that has been applied to these member records. */
@@ -97,8 +97,8 @@ export function membersAfter(
 }
 
 /**
- * Whether etcd rejected a request to add a member, for example because the peer URL was already in use. This is
- * inferred from the database, which keeps a record of each successfully added member until that member is removed.
+ * Whether etcd rejected a `member add` request (for example, because the peer URL was already in use). The database
+ * lists every successfully added member until it is removed, so it can be used to infer a rejection.
  */
 function wasRefused(
   { index, id, peerURLs }: ConfChange,

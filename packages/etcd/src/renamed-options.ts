@@ -29,8 +29,8 @@ const graduated =
 
 const renames = new Map<string, Rename>([
   ['BACKEND_BBOLT_FREELIST_TYPE', { since: '3.5.0' }],
-  // This option must be converted starting with 3.6. Our etcd.conf always sets the CompactHashCheck feature gate, and
-  // etcd 3.6 rejects the old option when that gate is set.
+  // Convert this option to a feature gate on etcd 3.6 and later. Our etcd.conf always sets the CompactHashCheck gate,
+  // and etcd 3.6 does not allow both the gate and the old option.
   ['COMPACT_HASH_CHECK_ENABLED', { since: '3.6.0', gate: 'CompactHashCheck' }],
   ['ENABLE_LEASE_CHECKPOINT', { since: '3.7.0', gate: 'LeaseCheckpoint' }],
   ['ENABLE_LEASE_CHECKPOINT_PERSIST', { since: '3.7.0', gate: 'LeaseCheckpointPersist' }],
@@ -45,8 +45,8 @@ export function optionsFor(options: Options, version: EtcdVersion): Options {
   for (const [name, { since, gate }] of renames) {
     const value = options[prefix + name];
     if (value === undefined || !isAtLeast(version, since)) continue;
-    // Convert only boolean values to a feature gate, because any other value could inject additional gates. An option
-    // with a non-boolean value keeps its old name, which etcd then rejects.
+    // Convert the option to a feature gate only if its value is a boolean, since an arbitrary string could inject other
+    // gates. Otherwise, leave the option under its old name and let etcd reject it.
     if (gate !== undefined && !/^(true|false|[tf01])$/i.test(value)) continue;
     delete result[prefix + name];
     if (gate === undefined) result[`ETCD_${name}`] ??= value;

@@ -9,7 +9,7 @@ export interface SnapshotChunk {
 
 /**
  * Opens a server-streaming gRPC call and yields messages in batches as they arrive. On failure, throws an Error whose
- * message starts with the gRPC status. This function requires host I/O, so the caller must supply the implementation.
+ * message starts with the gRPC status. The caller supplies the implementation, because it requires network I/O.
  */
 export type OpenStream = (
   call: {
@@ -27,9 +27,9 @@ export type OpenStream = (
 export interface SnapshotClient {
   readonly endpoint: string;
   /**
-   * Streams this member's current database, followed by etcd's checksum. Served locally, so it works without quorum.
-   * The stream is lazy and buffers only a few pieces; ending the iteration cancels the call. Fails with `deadline` if
-   * no data arrives for `stallMs`, and with `unreachable` if `signal` is aborted.
+   * Streams this member's database, followed by etcd's checksum. The request is served locally, so it works without
+   * quorum. Data is fetched on demand with minimal buffering, and stopping the iteration cancels the request. Fails
+   * with a `deadline` error if no data arrives for `stallMs`, or an `unreachable` error if `signal` is aborted.
    */
   snapshot(stallMs: number, signal?: AbortSignal): AsyncIterable<SnapshotChunk>;
   /** Counts the keys at `revision` with a local read. Fails with `compacted` if the revision is too old. */

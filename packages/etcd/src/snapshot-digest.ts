@@ -20,7 +20,7 @@ export interface SnapshotSum {
 
 export class SnapshotDigest {
   private readonly body = createHash('sha256');
-  /** The most recent bytes, held back because they may be the checksum. */
+  /** The last bytes received. They are not hashed yet, because they may be the trailing checksum. */
   private tail: Buffer = Buffer.alloc(0);
   private total = 0;
 

@@ -3,7 +3,7 @@ import type { AuthSettings, EtcdUser } from './auth-client.js';
 import { BoltError, BoltFile, type ReadAt } from './bolt.js';
 import { FieldReader, Malformed } from './wal-record.js';
 
-/** Reads the users and whether authentication is enabled. Throws {@link BoltError} if the file is damaged. */
+/** Reads the user list and authentication status from a database file. Throws {@link BoltError} if the file is corrupt. */
 export async function readStoredAuth(readAt: ReadAt): Promise<AuthSettings> {
   const file = await BoltFile.open(readAt);
   const [auth, authUsers] = await Promise.all([file.bucket('auth'), file.bucket('authUsers')]);

@@ -29,9 +29,9 @@ export interface UnitStyle {
 }
 
 /**
- * Determines how a unit configures etcd. `environmentText` is the unit's environment files concatenated in order, or an
- * empty string if none exist. Pass a proposed etcd.conf to find the conflicts it would cause. If the unit's command
- * does not run etcd, no flags are reported.
+ * Determines how a systemd unit configures etcd. `environmentText` is the concatenated contents of the unit's
+ * environment files, or an empty string if there are none. To check a new etcd.conf for conflicts, pass its contents
+ * instead. No flags are reported if the unit's command does not run etcd.
  */
 export function classifyUnit(unit: EtcdUnit, environmentText: string): UnitStyle {
   const environment = new Map([...Object.entries(unit.environment), ...parseEnvFile(environmentText).values]);

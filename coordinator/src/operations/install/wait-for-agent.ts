@@ -1,4 +1,7 @@
-/** Waits for a newly installed agent to accept a connection, and enrols it if it has an outstanding join token. */
+/**
+ * Waits for a newly installed agent to accept a connection. If the node has an unused join token, also enrols the
+ * agent.
+ */
 import { DialError, observeUntil, systemClock } from '@etcd-agent/platform';
 import type { Failure } from '../../base/failure.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';

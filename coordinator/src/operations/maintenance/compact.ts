@@ -13,7 +13,10 @@ import { memberSizes } from '../../cluster/core/plan/member-states.js';
 import { newestRevision } from '../rolling/newest-revision.js';
 import type { Change } from '../runner/change.js';
 
-/** Compaction timeout. It is long because etcd scans the entire history in batches, pausing for writers in between. */
+/**
+ * Compaction timeout. Compaction can be slow because etcd scans the entire history and pauses between batches to let
+ * writes through.
+ */
 const compactMsMax = 10 * 60_000;
 
 export interface CompactRequest {
@@ -38,7 +41,7 @@ export function compactChange(
   { stateDir, progress }: CommandContext,
   { revision, keep }: CompactRequest,
 ): Change<Observed, string, Compacted> {
-  // Cache the latest revision, so that new writes cannot change the target revision while the operator confirms it.
+  // Cache the latest revision so that new writes do not change the target revision while we wait for confirmation.
   let newest: bigint | undefined;
   return {
     action: 'compact',

@@ -101,8 +101,8 @@ async function observeNodes(
 }
 
 /**
- * Defragments one member. Notifies the member's agent first, so that the agent does not restart etcd while etcd is
- * unresponsive.
+ * Defragments one member. etcd is unresponsive during defragmentation, so the member's agent is first told not to
+ * restart it.
  */
 async function defragOne(
   { progress }: CommandContext,

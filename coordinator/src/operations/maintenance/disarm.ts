@@ -1,4 +1,4 @@
-/** Disarms alarms whose cause has been resolved, then tests a write through every member. */
+/** Disarms alarms whose cause has been resolved, then verifies that every member accepts writes. */
 import { type Alarm, connectEtcd, ownKeyPrefix } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -18,7 +18,7 @@ const callMsMax = 10_000;
 
 interface Observed extends Maintenance, DisarmInputs {}
 
-/** Builds the change for `alarm disarm`. Its result lists the alarms that are still active afterward. */
+/** Builds the `alarm disarm` operation, which returns any alarms that remain active. */
 export function disarmChange(
   { stateDir }: CommandContext,
   type: string | undefined,

@@ -26,8 +26,8 @@ export async function clientsOf(
 type Connected = Omit<MemberClient, 'node'>;
 
 /**
- * Counts application connections by subtracting the cluster's internal ones. Each agent has one connection to every
- * member, and etcd has one to itself for its JSON gateway.
+ * Counts application connections, excluding cluster-internal connections. Each agent keeps one connection to every
+ * member, and etcd keeps one to itself for the JSON gateway.
  */
 export function applicationsIn(
   clients: readonly Connected[],
@@ -42,7 +42,7 @@ export function applicationsIn(
   });
 }
 
-/** Formats notes about the connected clients and their new endpoints. `after` lists the members after the change. */
+/** Formats notes that list the connected clients and the endpoints they should switch to. `after` is the new membership. */
 export function clientNotes(clients: readonly MemberClient[], after: readonly NodeAddress[]): string[] {
   const hosts = after.map(({ clientURL }) => new URL(clientURL).host);
   return [

@@ -4,10 +4,7 @@ import type { HealStatus } from '@etcd-agent/protocol';
 import { repairText, waitingText } from '../../cluster/status/healing-text.js';
 
 const pollMs = 1_000;
-/**
- * If the agent accepts a repair request but the repair is missing from its status for this long, the repair is
- * considered to have failed.
- */
+/** How long an accepted repair may be missing from the agent's status before the repair is considered failed. */
 const quietMsMax = 30_000;
 
 export interface FollowRepairOptions {

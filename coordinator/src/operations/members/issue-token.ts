@@ -1,4 +1,4 @@
-/** Issues a one-time join token. If the host was reinstalled, also records the old member that needs to be replaced. */
+/** Issues a one-time join token. If the host was reinstalled, also marks its old member for replacement. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -44,8 +44,8 @@ const recordStep = 'record the member to replace';
 const issueStep = 'issue a join token';
 
 /**
- * Builds the change that issues a join token. With `replace`, it also marks the member as replaced in the cluster
- * record, which the next bootstrap sends to the agents.
+ * Builds the operation that issues a join token. If `replace` is set, the operation also marks the old member as
+ * replaced in the cluster record. The next bootstrap sends that record to the agents.
  */
 export function tokenChange(
   { stateDir }: CommandContext,
@@ -113,7 +113,8 @@ async function observeReplaced(cluster: Cluster, node: string): Promise<Observed
     });
   }
   const entry = findMemberEntry(nodeAddress, members);
-  // If the member is not listed, it was already removed and the agent only has to add the new one.
+  // If the old member is not in etcd's member list, it has already been removed, and the agent only needs to add the
+  // new member.
   const memberId = entry?.id ?? record.members.find(({ name }) => name === node)!.memberId;
   const answers = endpoints.some(({ name, status }) => name === node && status !== undefined);
   return { record, memberId, isListed: entry !== undefined, answers };

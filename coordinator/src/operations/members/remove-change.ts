@@ -31,8 +31,8 @@ export function removeChange(
   node: string,
 ): Change<RemovalObserved, RemovalFacts, RemovalOutcome> {
   /**
-   * The member shown in the confirmation prompt. It is saved so that we can detect whether a repair changed the member
-   * ID before the operator confirmed.
+   * The member shown in the confirmation prompt. Used to detect whether a repair changed the member ID while the prompt
+   * was open.
    */
   let shown: RemovalFacts | undefined;
   return {

@@ -1,7 +1,7 @@
 /**
- * Removes a member whose host is permanently lost. The node is first marked as unwanted on every agent, so that its own
- * agent does not try to rejoin. The agent on a healthy voter then removes the member, using the same safety checks as a
- * repair.
+ * Removes a member whose host is permanently lost. First, all agents are told that the node no longer belongs to the
+ * cluster, so that the node does not try to rejoin. Then the agent on a healthy voter removes the member, applying the
+ * same safety checks as for a repair.
  */
 import type { Member } from '@etcd-agent/etcd';
 import type { GuardView } from '@etcd-agent/protocol';
@@ -51,15 +51,15 @@ export type RemovalOutcome = { readonly facts: RemovalFacts } & (
   /** The node's member ID changed to `nowId` after the operator confirmed. Nothing was changed. */
   | { readonly kind: 'changed'; readonly nowId: string }
   /**
-   * Outcomes after the node was marked as unwanted. `stillThere` means that a safety check failed or etcd rejected the
-   * removal. `unknown` means that the agent returned no result or the member list cannot be read.
+   * In these outcomes, the node has already been marked for removal. `stillThere` means that a safety check failed or
+   * etcd rejected the removal. `unknown` means that the agent returned no result or the member list could not be read.
    */
   | { readonly kind: 'removed' | 'stillThere' | 'unknown'; readonly published: Published }
 );
 
 /**
- * Marks the node as unwanted and then removes its member. Throws Failure if the member list is initially unavailable.
- * Errors that occur after the node is marked are reported in the outcome instead.
+ * Marks the node for removal, then removes its etcd member. Throws Failure if the initial read of the member list
+ * fails. Once the node is marked, errors are returned in the outcome instead of thrown.
  */
 export async function removeMember(
   removal: Removal,
@@ -77,7 +77,8 @@ export async function removeMember(
         ...record,
         unwanted: [...new Set([...record.unwanted, node])],
         replaces: record.replaces.filter((each) => each.node !== node),
-        // Cancel the deferred removal of other members, because this node may have been intended as their replacement.
+        // Cancel any pending removals of other members, because the node being removed may have been meant to replace
+        // them.
         ...(record.leaving?.includes(node) === true ? {} : { leaving: undefined }),
       },
       reached,
@@ -108,8 +109,8 @@ interface Ended {
 }
 
 /**
- * Removes the node's current entry from the member list. The entry may be new, because a repair in progress may have
- * just re-added the member. The node's agent stops re-adding the member once it is notified that the node is unwanted.
+ * Removes the node from etcd's member list. Its member ID may have changed, because a running repair can re-add the
+ * member until the node's agent is notified of the removal.
  */
 async function removeListed(removal: Removal, reached: Reached, confirmed: RemovalFacts): Promise<Ended> {
   let facts = confirmed;
@@ -128,7 +129,8 @@ async function removeListed(removal: Removal, reached: Reached, confirmed: Remov
     const wasSent = guards.some(({ guard }) => guard === 'etcd');
     return { kind: wasSent ? await recheck(removal, 'stillThere') : 'stillThere', facts };
   } catch (error) {
-    // Return the failure as an outcome, so that the caller can report that the node is already marked as unwanted.
+    // Return the failure instead of throwing it, so that the caller can report that the node is already marked for
+    // removal.
     if (!(error instanceof Failure)) throw error;
     const { exit, what } = error.parts;
     const guards = [...facts.guards, { guard: 'agent', ok: false, reason: what }];
@@ -139,8 +141,8 @@ async function removeListed(removal: Removal, reached: Reached, confirmed: Remov
 }
 
 /**
- * Rereads the member list to find out whether an unconfirmed removal succeeded. If the member is still present, returns
- * the outcome passed in `listed`.
+ * Rereads the member list to check whether an unacknowledged removal succeeded. Returns `listed` if the member is still
+ * present.
  */
 async function recheck(removal: Removal, listed: 'stillThere' | 'unknown'): Promise<Ended['kind']> {
   try {
@@ -164,8 +166,8 @@ async function readList({ observe, cluster }: Removal): Promise<ClusterView> {
 }
 
 /**
- * Reads the member list. Throws Failure if there is no quorum, because the list may then be stale and cannot be used to
- * confirm a removal.
+ * Reads the member list. Throws Failure if there is no quorum, because a potentially stale list cannot confirm a
+ * removal.
  */
 async function readCurrentList(removal: Removal): Promise<ClusterView> {
   const seen = await readList(removal);
@@ -182,7 +184,7 @@ async function remove(voter: NodeLink, memberId: string, dryRun: boolean) {
 }
 
 function noVoter({ failures }: Reached, { endpoints }: ClusterView): Failure {
-  // Quorum loss takes precedence over unreachable agents in the exit code.
+  // If quorum is lost, use the exit code for quorum loss even if agents are also unreachable.
   const hasQuorum = endpoints.some(({ health }) => health.kind === 'healthy');
   return new Failure({
     exit: hasQuorum && failures.length > 0 ? 'unreachable' : 'noQuorum',

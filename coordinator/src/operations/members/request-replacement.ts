@@ -34,8 +34,8 @@ interface Requested {
 const wantedStep = 'allow the removed node to rejoin';
 
 /**
- * Builds the change that replaces a member. Its plan lists any safety checks that failed. The change only starts the
- * repair; use `followRepair` to wait for it to finish.
+ * Builds the operation that replaces a member. The plan is the list of failed safety checks. The operation only starts
+ * the repair, so call `followRepair` to wait for completion.
  */
 export function replaceChange(
   { stateDir }: CommandContext,

@@ -22,8 +22,8 @@ export interface WaitForVoterOptions {
 }
 
 /**
- * Waits for a healthy voter and returns the latest cluster view. A timeout does not throw, so the caller must check
- * whether the view contains a healthy voter.
+ * Waits for a healthy voter and returns the latest cluster view. Does not throw on timeout, so the caller must check
+ * that the view contains a healthy voter.
  */
 export async function waitForVoter({
   observe,

@@ -1,6 +1,6 @@
 /**
- * Moves a cluster that has no quorum to new addresses. The member list cannot be edited without a quorum, so this
- * operation stops all members, takes a snapshot and restores the cluster from it.
+ * Changes the addresses of a cluster that has lost quorum. Updating the member list requires quorum, so this operation
+ * instead stops all members, takes a snapshot and restores it at the new addresses.
  */
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
@@ -36,8 +36,8 @@ export interface ReaddressRequest {
 type Observed = Awaited<ReturnType<typeof observe>>;
 
 /**
- * Placeholder for the snapshot that is taken after the members stop. Its checksum matches no file, so agents cannot
- * restore prematurely. The revision is not bumped because no history is lost.
+ * Placeholder until the members are stopped and the real snapshot is taken. The dummy checksum prevents agents from
+ * restoring too early. No revision bump is needed because no history is lost.
  */
 const pendingSnapshot = { sha256: '0'.repeat(64), bytes: 1, bumpRevision: 0 };
 

@@ -15,7 +15,10 @@ import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
  * slow.
  */
 const reportMsMax = 30_000;
-/** Timeout for etcd requests. It is short because a healthy member responds immediately, except during an election. */
+/**
+ * Timeout for etcd requests. A short timeout is enough because a healthy member responds immediately unless an election
+ * is in progress.
+ */
 const answerMsMax = 3_000;
 
 export async function observeForRecovery(

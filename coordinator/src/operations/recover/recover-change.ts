@@ -24,8 +24,8 @@ import { observeDisks, planRecoveryRestore, restoreFrom, saveSurvivors } from '.
 
 interface Observed extends RecoveryContext {
   /**
-   * The initial observation, from which the plan is built. Later observations only validate that plan, because planning
-   * again could choose a different member if several are equally up to date.
+   * The cluster state that the plan is based on. Later observations are only used to validate the plan, because
+   * replanning could pick a different member in the event of a tie.
    */
   readonly shown: RecoveryInputs;
   readonly disks: RecoveryInputs;

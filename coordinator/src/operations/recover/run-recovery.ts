@@ -1,6 +1,6 @@
 /**
- * Executes a confirmed recovery. It saves and tests snapshots first, then replaces the data using a regular restore.
- * The plan is revalidated twice: before the snapshots are saved, and before any data is moved.
+ * Runs a recovery after the operator confirms it. First saves and verifies snapshots, then performs a regular restore.
+ * The plan is revalidated before the snapshots are saved and again before any data is moved.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';

@@ -1,7 +1,7 @@
 /**
- * Copies each surviving member's data to this host before any data is moved. A stopped member is started first, so that
- * it applies its remaining log entries. Starting the member is safe because it cannot serve clients without a quorum.
- * It cannot serve snapshot requests either, so its agent copies the database file instead.
+ * Backs up each surviving member to this host before any data is moved. Stopped members are started first so that they
+ * apply their remaining log entries. This is safe because a member that starts without quorum does not serve clients.
+ * For the same reason, the snapshot API is unavailable, so the agent copies the database file instead.
  */
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
@@ -18,14 +18,14 @@ import { backendOf } from '../snapshots/snapshot-file.js';
 import type { Survivor } from './plan/survivors.js';
 
 /**
- * Timeout for etcd startup. A large database can take minutes to load, but the timeout is kept short in case the member
- * has crashed.
+ * How long to wait for etcd to start. A large database can take longer to load, but a short timeout avoids a long wait
+ * for a member that has crashed.
  */
 const startMsMax = 30_000;
 const againMs = 250;
 /**
- * The number of consecutive polls that must find the database unchanged before it counts as fully loaded. Each poll
- * takes at least 2 s, which is 20 etcd commit intervals.
+ * The database is considered fully loaded once it is unchanged for this many consecutive polls. Each poll takes at
+ * least 2 s (20 etcd commit intervals).
  */
 const sameMin = 2;
 /** Timeout for copying the database, long enough for 8 GiB on a slow disk. */

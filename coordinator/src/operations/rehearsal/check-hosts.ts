@@ -1,4 +1,4 @@
-/** Checks new addresses and ports against the real hosts. */
+/** Verifies that new addresses and ports are usable on the target hosts. */
 import { randomBytes } from 'node:crypto';
 import type { ProbeTarget } from '@etcd-agent/protocol';
 import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';

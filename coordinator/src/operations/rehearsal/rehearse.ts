@@ -17,7 +17,8 @@ import type { Topology } from '../../store/topology/read.js';
 import { checkHosts, type HostFindings } from './check-hosts.js';
 
 /**
- * Timeout for the rehearsal call. It exceeds the agent's own deadline, so that the agent can return a specific error.
+ * Timeout for the request that tests a configuration on an agent. Longer than the agent's own deadline, so that the
+ * agent has time to return a specific error.
  */
 const answerMsMax = 180_000;
 
@@ -27,7 +28,7 @@ export interface Rehearsal {
   readonly topology: Topology;
   /** The nodes that will start with the target topology. Defaults to all reachable nodes. */
   readonly nodes?: readonly string[];
-  /** SHA-256 of the etcd file to test. The file must already be on the hosts. By default, the installed etcd is tested. */
+  /** SHA-256 of the etcd archive or binary to test (must already be on the hosts). Defaults to the installed etcd. */
   readonly program?: string | undefined;
   /** Whether the current databases will be replaced. If so, their size is not checked against the quota. */
   readonly replacesData?: boolean;
@@ -43,7 +44,8 @@ export async function rehearse(
 ): Promise<string[]> {
   const missing = reached.failures.filter(({ nodeAddress }) => nodes?.includes(nodeAddress.name));
   if (missing.length > 0) throw combineNodeFailures(missing);
-  // The connections may have been opened using the current addresses, so pair each one with its node's target address.
+  // The agent connections may still refer to the nodes' old addresses, so pair each connection with the address in the
+  // target topology.
   const peers = nodeAddressesOf(topology).flatMap((nodeAddress) =>
     reached.links
       .filter((link) => link.nodeAddress.name === nodeAddress.name)
@@ -73,8 +75,8 @@ export async function rehearse(
 }
 
 /**
- * Validates the settings without contacting an agent. If the running cluster already uses a harmful value, the problem
- * is returned instead of thrown. Earlier releases accepted such values, and rejecting them now could block a repair.
+ * Validates the settings locally and throws if a value is unsafe. If the cluster already uses that value, returns the
+ * problem instead of throwing. Earlier releases accepted such values, and rejecting them now could block a repair.
  */
 export async function refuseHarmfulSettings(
   stateDir: string,

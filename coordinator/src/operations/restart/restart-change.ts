@@ -49,7 +49,7 @@ export function restartChange(
         ? undefined
         : rehearse(context, { reached, topology: maintenance.cluster.topology, nodes: changed }),
     async execute({ nodes, repairs }, { maintenance, reached }, operation) {
-      // Before restarting etcd, update any agent that missed a change.
+      // Make sure that every agent has the latest configuration before restarting etcd.
       await operation.step('update the agents', () =>
         publishToAll(maintenance.cluster, maintenance.record, reached),
       );

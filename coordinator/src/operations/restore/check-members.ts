@@ -1,6 +1,6 @@
 /**
- * Verifies a restore or undo: every member accepts a test write, the membership and IDs match the cluster record, and
- * all members have the same keys.
+ * Verifies the cluster after a restore is completed or undone. Checks that every member accepts a test write, that the
+ * membership and IDs match the stored cluster record, and that all members have the same keys.
  */
 import { connectEtcd, type EtcdAdmin, EtcdError, hashAt } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
@@ -16,10 +16,10 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { type VerifyOptions, verify } from '../bootstrap/verify.js';
 import { disarmStaleAlarms } from './stale-alarms.js';
 
-/** Maximum number of key hash comparisons. Retrying gives a lagging member time to apply the latest revision. */
+/** Maximum number of attempts to compare the members' KV hashes. Retrying gives a lagging member time to catch up. */
 const hashTries = 40;
 const hashAgainMs = 250;
-/** Timeout for a hash request. It is long because etcd must read every key. */
+/** Timeout for a HashKV request, which can be slow because etcd reads every key. */
 const hashMsMax = 120_000;
 
 export interface MemberCheck {
@@ -51,8 +51,8 @@ export async function checkMembers({
     again,
     underAlarm: true,
   };
-  // After an undo, require only a quorum, because the previous cluster may have had damaged members. The agents resume
-  // repairing those members when the undo finishes.
+  // When undoing a restore, require only a quorum, because some members may have been damaged before the restore. The
+  // agents resume repairing them afterward.
   if (underWay?.kind !== 'restore') return verify({ ...options, record, anyMembers: true });
   const members = expected(record, underWay.nodes);
   const alarms = await disarmStaleAlarms(
@@ -71,8 +71,8 @@ export async function checkMembers({
 }
 
 /**
- * Returns the expected cluster record for verifying a restore. The record lists only the participating members, with
- * IDs derived from the new cluster token.
+ * Builds the cluster record that the restored cluster is verified against. The record contains only the restored
+ * members. Their IDs are derived from the new cluster token.
  */
 function expected(record: ClusterRecord, nodes: readonly string[]): ClusterRecord {
   const { completedAt: _, ...first } = record;
@@ -108,7 +108,7 @@ async function compareKeys(
 
 interface Hashed {
   readonly minor: string;
-  /** The key hash and the compaction revision. */
+  /** The KV hash and the compaction revision. */
   readonly keys: string;
 }
 
@@ -121,7 +121,10 @@ function areEqual(hashes: readonly Hashed[]): boolean {
   return new Set(hashes.map(({ minor, keys }) => `${minor} ${keys}`)).size === minors.size;
 }
 
-/** Hashes each member's keys at the latest revision they all have. Returns undefined if the caller should retry. */
+/**
+ * Returns each member's KV hash at the highest revision that all members have reached. Returns undefined if the caller
+ * should retry.
+ */
 async function hashesOf(clients: readonly EtcdAdmin[]): Promise<readonly Hashed[] | undefined> {
   try {
     const statuses = await Promise.all(clients.map((client) => client.status()));

@@ -1,4 +1,4 @@
-/** Collects the inputs for planning a restore or undo: the state of each data directory and each member's revision. */
+/** Collects the data directory state and revision of each member. These are needed to plan a restore or to undo one. */
 import { randomUUID } from 'node:crypto';
 import {
   connectEtcd,
@@ -25,9 +25,12 @@ import type { RestorableFile } from './restorable-file.js';
 
 /** Timeout for etcd status requests. It is short so that a hung member does not delay planning. */
 const answerMsMax = 3_000;
-/** Timeout for an agent's disk report, which reads two WAL segments and lists directories on a possibly slow disk. */
+/**
+ * Timeout for an agent's disk report. The agent reads two WAL segments and lists directories, which can take a while on
+ * a slow disk.
+ */
 const reportMsMax = 30_000;
-/** Timeout for a hash request. It is long because etcd must read every key. */
+/** Timeout for a HashKV request, which can be slow because etcd reads every key. */
 const hashMsMax = 60_000;
 
 /**
@@ -92,8 +95,8 @@ async function observeNodes(cluster: Cluster, record: ClusterRecord, reached: Re
 }
 
 /**
- * Collects each node's state for the undo planner. `of` is the ID of the restore to undo, and `former` is the cluster
- * that the restore replaced.
+ * Collects the node state needed to undo a restore. `of` is the restore ID, and `former` is the cluster that the
+ * restore replaced.
  */
 export async function observeForUndo(
   cluster: Cluster,
@@ -139,7 +142,8 @@ export async function observeOrigin(
       losses: [`the snapshot is from this cluster: ${same.node} had identical keys at that revision`],
       warnings: [],
     };
-  // If the keys cannot be compared, for example after a compaction or restore, rely on the snapshot's member addresses.
+  // If the KV hashes cannot be compared (for example, after a compaction or restore), identify the snapshot's cluster
+  // by its member addresses instead.
   if (same === undefined && isFromCluster(backend, cluster.nodeAddresses))
     return { losses: [], warnings: [] };
   const warning =
@@ -150,8 +154,8 @@ export async function observeOrigin(
 }
 
 /**
- * Checks whether a member had the same keys as the snapshot at the snapshot's revision. Returns undefined if no member
- * responds or a later compaction prevents the comparison.
+ * Checks whether the snapshot came from this cluster by comparing its KV hash with a member's hash at the same
+ * revision. Returns undefined if no member responds or a later compaction prevents the comparison.
  */
 async function isOfThisCluster(
   cluster: Cluster,
@@ -173,8 +177,8 @@ async function isOfThisCluster(
 }
 
 /**
- * Returns the member's key hash at the snapshot's revision. Throws EtcdError if the member does not respond in time, or
- * runs a different minor version whose hashes are not comparable.
+ * Returns the member's KV hash at the snapshot's revision. Throws EtcdError if the request times out or the etcd minor
+ * versions differ, since hashes are not comparable across versions.
  */
 async function hashIfItAnswers(
   admin: EtcdAdmin,
@@ -196,8 +200,8 @@ async function hashIfItAnswers(
 }
 
 /**
- * Collects the members' revisions. For a member that does not respond, uses the revision in its database plus the
- * number of unapplied log entries.
+ * Collects each member's revision. If a member does not respond, its revision is estimated as the revision in its
+ * database plus the number of unapplied log entries.
  */
 export async function observeRevisions(
   cluster: Cluster,

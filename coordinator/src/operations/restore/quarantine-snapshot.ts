@@ -42,9 +42,9 @@ export async function withQuarantineSnapshot<T>(
 }
 
 /**
- * Takes a snapshot of the member with the most up-to-date raft log and sends it to every node. If that member fails,
- * tries the next one, provided that the remaining members still make up a quorum. This is safe because the newest log
- * in any quorum contains all acknowledged writes.
+ * Takes a snapshot of the member with the most up-to-date raft log and sends the snapshot to every node. On failure,
+ * falls back to the next member as long as the remaining members form a quorum. This is safe because the newest log in
+ * any quorum contains all acknowledged writes.
  */
 export async function distributeLatestSnapshot(
   state: StateDir,
@@ -85,8 +85,8 @@ export async function distributeLatestSnapshot(
 }
 
 /**
- * Wraps a connection so that calls are retried while the agent is busy, for example with a snapshot requested by an
- * interrupted run.
+ * Wraps an agent connection to retry calls while the agent is busy. For example, the agent may still be taking a
+ * snapshot for an interrupted command.
  */
 function waitingWhileBusy(link: NodeLink): NodeLink {
   const call: NodeLink['call'] = async (...args) => {

@@ -1,6 +1,6 @@
 /**
- * Builds the cluster record for a restore or undo. The record describes the target cluster, the previous clusters and
- * the operation. It is a single file, replaced atomically before any agent is notified.
+ * Builds the cluster record for running or undoing a restore. The record describes the target cluster, the previous
+ * clusters and the operation in progress. It is written atomically to a single file before any agent is notified.
  */
 import { randomBytes } from 'node:crypto';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
@@ -16,9 +16,9 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 type Undigested = Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSha256'>;
 
 /**
- * Builds the record for a new cluster at the same addresses. A new cluster token ensures that its IDs differ from those
- * of every earlier cluster. `operation.nodes` lists the initial members; the other nodes join later. The operation ID
- * becomes the bootstrap ID.
+ * Builds the cluster record for a restore, which creates a new cluster at the same addresses. A new cluster token
+ * ensures that cluster and member IDs are never reused. `operation.nodes` lists the initial members; other nodes join
+ * later. The operation ID is used as the bootstrap ID.
  */
 export function buildRestoreRecord(
   before: ClusterRecord,
@@ -51,7 +51,7 @@ export function buildRestoreRecord(
   };
 }
 
-/** Returns the record from before the restore, with the restored cluster added to `previous`. */
+/** Returns the pre-restore cluster record, with the restored cluster added to its list of previous clusters. */
 export function buildUndoRecord(
   before: ClusterRecord,
   former: ClusterRecord,
@@ -84,7 +84,7 @@ function pinsOf({ pinsKeys }: ClusterRecord): Pick<ClusterRecord, 'pinsKeys'> {
   return pinsKeys === undefined ? {} : { pinsKeys };
 }
 
-/** Returns the record with the in-progress operation cleared. */
+/** Returns a copy of the cluster record with the in-progress operation cleared. */
 export function withOperationCleared({
   underWay: _,
   switchTo: __,
@@ -104,7 +104,10 @@ function unique(clusters: readonly PreviousCluster[]): PreviousCluster[] {
   );
 }
 
-/** Reads the record from before the given operation. Throws Failure if it is not in the state directory. */
+/**
+ * Reads the cluster record that was saved before the given operation. Throws Failure if the file is missing from the
+ * state directory.
+ */
 export async function recordBefore(state: StateDir, operation: string): Promise<ClusterRecord> {
   const record = await state.json(clusterRecordSchema, recordFileBefore(operation));
   if (record !== undefined) return record;
@@ -116,7 +119,7 @@ export async function recordBefore(state: StateDir, operation: string): Promise<
   });
 }
 
-/** Reads the record, even if an operation is in progress. Throws Failure if bootstrap has not finished. */
+/** Reads the cluster record, even if an operation is in progress. Throws Failure if bootstrap has not finished. */
 export async function bootstrappedRecord(state: StateDir): Promise<ClusterRecord> {
   const record = await readClusterRecord(state);
   if (record?.completedAt !== undefined) return record;
@@ -127,7 +130,7 @@ export async function bootstrappedRecord(state: StateDir): Promise<ClusterRecord
   });
 }
 
-/** Whether the peer URL of any member has changed since the record was written. */
+/** Whether any member's peer URL has changed since the cluster record was written. */
 export function hasMovedSince(
   { members, unwanted }: ClusterRecord,
   nodeAddresses: readonly NodeAddress[],

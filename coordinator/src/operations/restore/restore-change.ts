@@ -161,8 +161,8 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
 }
 
 /**
- * Reads the cluster record. Throws Failure if another operation is in progress, unless it is an address change. If an
- * address change cannot finish for lack of usable data, the operator needs a restore to recover.
+ * Reads the cluster record. Throws Failure if another operation is in progress. Address changes are exempt, because a
+ * restore is the only way to recover from an address change that is stuck without usable data.
  */
 export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);

@@ -17,13 +17,16 @@ export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdr
   readonly operation: Extract<ClusterOperation, { kind: 'restore' }>;
   /** The etcd version installed on the participating nodes. */
   readonly etcdVersion: string;
-  /** The revision history to store in the new record. */
+  /** The revision history to store in the new cluster record. */
   readonly revisions: Revisions;
   /** The ID of the earlier restore that this restore undoes. */
   readonly undoes?: string;
 }
 
-/** Records the new cluster and runs the restore. If a step fails, throws a Failure that suggests `restore --resume`. */
+/**
+ * Writes the new cluster record and runs the restore. If a step fails, throws a Failure that suggests `restore
+ * --resume`.
+ */
 export async function restoreCluster(
   context: OperationContext,
   order: RestoreRequest,
@@ -60,8 +63,8 @@ export async function undoRestore(
 }
 
 /**
- * Saves the authentication settings before a restore or undo, so that any change to them can be reported even if the
- * operation is interrupted and resumed.
+ * Saves the authentication settings before a restore is run or undone. This lets us report changes to the settings even
+ * if the operation is interrupted and resumed.
  */
 export async function recordAuth(
   { state }: OperationContext['cluster'],
@@ -72,7 +75,7 @@ export async function recordAuth(
     await audited.step('record the authentication settings', () => recordAuthBeforeRestore(state, auth));
 }
 
-/** Reduces `revisions` to the fields that the record stores. */
+/** Keeps only the `revisions` fields that are stored in the cluster record. */
 function noted<T extends Pick<RestoreRequest, 'revisions'>>(more: T) {
   const { highest, raises, repeated = false } = more.revisions;
   return { ...more, revisions: { highest, raises: [...raises], repeated } };

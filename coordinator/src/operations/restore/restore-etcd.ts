@@ -13,8 +13,8 @@ import { stageEtcdOnNodes } from '../etcd-install/install-on-nodes.js';
 import { chooseEtcd, type EtcdBinary, type RestoreEtcd } from './plan/choose-etcd.js';
 
 /**
- * Determines which etcd version the restore will use. If the topology specifies an etcd file that is not installed, the
- * file is uploaded to the hosts first, because its version can only be determined by running it.
+ * Determines which etcd version the restore will use. If the topology specifies an etcd build that is not yet
+ * installed, uploads it to the hosts first, because the only way to get its version is to run it.
  */
 export async function observeRestoreEtcd(
   { state, topology }: Cluster,
@@ -35,7 +35,8 @@ export async function observeRestoreEtcd(
   const isPinned = answered.some(({ value }) => value.directory === null);
   if (install?.from !== 'file' || isPinned || installed.every(({ program }) => program === install.sha256))
     return choose();
-  // If the archive is missing, as it is after `state import`, use the installed etcd rather than block the restore.
+  // If the etcd archive is missing (for example, after `state import`), use the installed etcd rather than block the
+  // restore.
   if (!(await state.names('etcd')).includes(install.sha256)) return choose();
   const levels = await agentLevels(reached);
   // Keep the installed etcd if any agent is at feature level 1. Those agents are too old to upgrade or downgrade etcd

@@ -1,6 +1,6 @@
 /**
- * Runs or resumes a cluster-wide restore or undo. Every step is idempotent, and agents skip work they have already
- * done. The cluster record is the only state kept between runs.
+ * Runs or resumes `restore` or `restore undo` across the cluster. Every step is idempotent, and agents skip work they
+ * have already done. Only the cluster record is persisted between runs.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { type ClusterOperation, Fault } from '@etcd-agent/protocol';
@@ -25,9 +25,7 @@ import { checkMembers } from './check-members.js';
 import { distributeLatestSnapshot } from './quarantine-snapshot.js';
 import { withOperationCleared } from './record.js';
 
-/**
- * The command that resumes an interrupted operation. It is stored in the record so that error messages can suggest it.
- */
+/** The command to resume an interrupted operation. Stored in the cluster record for use in error messages. */
 export const restoreCommand = 'coordinator restore --resume';
 export const recoverCommand = 'coordinator recover --resume';
 
@@ -35,7 +33,10 @@ export const recoverCommand = 'coordinator recover --resume';
  * Timeout for one step on an agent. The agent may have to finish a health check and then wait 10 s for etcd to exit.
  */
 const stepMsMax = 60_000;
-/** Timeout for restoring the snapshot on a node. A few gigabytes take about a minute, or much longer on a slow disk. */
+/**
+ * Timeout for restoring the snapshot on a node. Restoring a few gigabytes typically takes about a minute, but can take
+ * much longer on a slow disk.
+ */
 const placeMsMax = 60 * 60_000;
 
 export interface OperationContext {
@@ -82,8 +83,8 @@ export async function beginRecord(
 }
 
 /**
- * Runs the operation that the record marks as in progress. On error, throws a Failure that tells the operator how to
- * resume.
+ * Runs the in-progress operation stored in the cluster record. On error, throws a Failure that tells the operator how
+ * to resume.
  */
 export async function runOperation(
   context: OperationContext,
@@ -139,7 +140,8 @@ export async function runOperation(
       await all('Put the previous data back', async (link) => {
         await link.call('operation.putBack', id, stepMsMax);
         const { dataDir } = await link.call('operation.look', { operation: operation.of });
-        // Start only the nodes that have pre-restore data. Nodes that were added later rejoin after the undo finishes.
+        // Start etcd only on nodes that have pre-restore data. Nodes added since the restore rejoin once it has been
+        // undone.
         if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present') dataNodes.push(link);
       });
       if (switchTo !== undefined) await switchEtcd(switchTo);
@@ -164,8 +166,8 @@ export async function runOperation(
 }
 
 /**
- * Starts the members after an undo. An agent may refuse to start etcd if the previous data is damaged; that member is
- * left to automatic repair. Throws Failure if the remaining members cannot form a quorum.
+ * Starts the members after a restore is undone. If an agent refuses to start etcd because the pre-restore data is
+ * damaged, its member is repaired automatically later. Throws Failure if the remaining members cannot form a quorum.
  */
 async function startQuorum(
   links: readonly NodeLink[],
@@ -185,7 +187,7 @@ async function startQuorum(
     throw combineNodeFailures(refusals);
 }
 
-/** Returns the links to the participating nodes. Throws Failure if any of them is unreachable. */
+/** Returns the agent connections for the participating nodes. Throws Failure if any of these nodes is unreachable. */
 function linksTo(
   { links, failures }: Reached,
   nodes: readonly string[],
@@ -197,8 +199,8 @@ function linksTo(
 }
 
 /**
- * Whether the operation is a regular restore, which is the only kind that can be undone. A recovery cannot be undone
- * because the previous cluster had already lost quorum.
+ * Whether the operation can be undone. Only a regular restore qualifies. Undoing a recovery would bring back a cluster
+ * that had already lost quorum.
  */
 export function canUndoOperation(
   { kind, command }: ClusterOperation,
@@ -208,8 +210,8 @@ export function canUndoOperation(
 }
 
 /**
- * Whether an undo is in progress. This covers both methods: moving the previous data back, and restoring from a
- * snapshot of that data.
+ * Whether a restore is being undone, either by moving the pre-restore data back or by restoring a snapshot of that
+ * data.
  */
 export function isUndoing({ underWay, undoes }: Pick<ClusterRecord, 'underWay' | 'undoes'>): boolean {
   return underWay?.kind === 'undo' || (underWay !== undefined && undoes !== undefined);

@@ -26,8 +26,8 @@ export async function sendAndTest(
   links: readonly NodeLink[],
   report: PhaseReport,
   /**
-   * SHA-256 of the etcd file to test with. The file must already be on the hosts. By default, the installed etcd is
-   * used.
+   * SHA-256 of the etcd archive or binary to use for the test restore. The file must already be on the hosts. Defaults
+   * to the installed etcd.
    */
   program?: string,
 ): Promise<SnapshotContent> {
@@ -60,8 +60,8 @@ export async function sendAndTest(
 }
 
 /**
- * Resends the snapshot to nodes that no longer have it. `snapshot prune` or `snapshot verify` may have removed it while
- * the prompt was open.
+ * Uploads the snapshot again to any node that no longer has it. `snapshot prune` or `snapshot verify` may have deleted
+ * the file while we were waiting for confirmation.
  */
 export async function resendWhereMissing(
   file: Pick<RestorableFile, 'path' | 'sha256' | 'bytes'>,

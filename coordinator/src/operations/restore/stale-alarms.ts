@@ -1,6 +1,7 @@
 /**
- * Disarms stale alarms after a restore. A snapshot includes the alarms that were active when it was saved. They refer
- * to members that no longer exist and would block writes indefinitely. If the cause persists, etcd raises a new alarm.
+ * Disarms stale alarms after a restore. A snapshot includes any alarms that were active when it was taken. These alarms
+ * would block writes indefinitely, even though the members that raised them no longer exist. If the cause persists,
+ * etcd raises a new alarm.
  */
 import { type Alarm, connectEtcd, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
@@ -8,8 +9,8 @@ import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 
 const tryMsMax = 2_000;
 /**
- * How long to wait for the new members to elect a leader. A timeout is not an error here, because the health check that
- * follows reports the problem.
+ * How long to wait for the new members to elect a leader. A timeout is ignored here and left for the subsequent health
+ * check to report.
  */
 const waitMsMax = 30_000;
 const againMs = 250;

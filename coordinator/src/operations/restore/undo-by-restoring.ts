@@ -1,7 +1,6 @@
 /**
- * Undoes a restore by restoring a snapshot of the previous data. The revision is bumped past the highest one that
- * clients have seen. The cluster is not modified until the members are stopped. The remaining steps are the same as in
- * a regular restore.
+ * Undoes a restore by taking a snapshot of the pre-restore data and running a regular restore from it. The revision is
+ * bumped past the highest one that clients have seen. Nothing in the cluster changes until the members are stopped.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
 import type { KnownAuth } from '../../cluster/core/plan/authentication.js';
@@ -19,7 +18,7 @@ export interface UndoRequest {
   readonly id: string;
   /** The ID of the restore to undo. */
   readonly of: string;
-  /** The node whose previous data is restored. */
+  /** The node that supplies the pre-restore data. */
   readonly source: string;
   readonly without: readonly string[];
   readonly record: ClusterRecord;

@@ -1,4 +1,4 @@
-/** Undoes the most recent restore, using the data that it quarantined. */
+/** Undoes the most recent restore, using the quarantined pre-restore data. */
 import { featuresOf } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -59,7 +59,7 @@ export function undoChange(
       if (source !== undefined)
         return undoByRestoring(context, { id, of, source, without, record, etcd, auth });
       await recordAuth(cluster, auth, audited);
-      // Count the restored cluster's revisions only if it has served requests, since otherwise no client has seen them.
+      // Ignore the restored cluster's revisions if it never served requests, because no client has seen them.
       const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
       return undoRestore(
         context,

@@ -22,7 +22,10 @@ interface Observed extends RevokeFacts {
   readonly reached: Reached;
 }
 
-/** Builds the change that revokes certificates. Its result lists the members that still accept them. */
+/**
+ * Builds the operation that revokes certificates. The operation returns any members that still accept the revoked
+ * certificates.
+ */
 export function revokeChange(
   { stateDir }: CommandContext,
   target: RevokeTarget,

@@ -1,6 +1,6 @@
 /**
- * Replaces the operator's key and revokes the certificates for all previous keys in one atomic update of the state
- * directory.
+ * Replaces the operator's key and revokes the certificates issued for all previous keys. Both changes are written to
+ * the state directory atomically.
  */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -25,7 +25,8 @@ export async function revokeOperator(cluster: Cluster, operation: Steps): Promis
   const next = await readAdminCredentials(draft);
   await recordCertificates(draft, 'operator', [{ list: 'etcd', pem: next.cert }]);
   await revokePreviousOperatorKeys(draft);
-  // Always revoke the previous certificate, so that the next check fails if the CA has reused its serial number.
+  // Always revoke the previous certificate. If the CA reused that serial number for the new certificate, the check
+  // below will catch it.
   await revokeCertificate(draft, 'etcd', previous.cert);
   await refuseRevoked(draft, 'etcd', next.cert, 'the operator');
 

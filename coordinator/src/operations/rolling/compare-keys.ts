@@ -9,13 +9,16 @@ import { hashMembers } from './hash-members.js';
 import { newestRevision } from './newest-revision.js';
 import { corruptReasons } from './plan/disarm-rules.js';
 
-/** Maximum number of hash comparisons. Hashes can differ briefly until every member has applied a compaction. */
+/**
+ * Maximum number of attempts to compare KV hashes. Hashes can differ briefly after a compaction, until every member has
+ * applied it.
+ */
 const comparisonsMax = 5;
 const againMs = 1_000;
 
 /**
- * The maximum database size for the hash check after a routine restart. Hashing takes 1 to 2 s per gigabyte, so at this
- * size it delays writes by about 0.1 s.
+ * After a routine restart, the hash check is skipped for databases larger than this. Hashing takes 1 to 2 s per
+ * gigabyte, so this limit keeps the write delay to about 0.1 s.
  */
 export const quickHashBytesMax = 64 * 1024 ** 2;
 
@@ -47,7 +50,7 @@ export async function requireConsistentData(
   });
 }
 
-/** Ignores transient errors, because the next health check detects a failed member. */
+/** Ignores transient errors. If the member is really down, the next health check will detect it. */
 function undefinedIfFailed(error: unknown): undefined {
   if (!(error instanceof EtcdError) || !error.retryable) throw error;
   return undefined;

@@ -1,6 +1,6 @@
 /**
- * Exports the logic that changes a running cluster. Connections are injected by the caller, so the simulation can run
- * the same code.
+ * Exports the logic for changing a running cluster. The caller injects the connections, so that simulation tests can
+ * run the same code.
  */
 
 export type { ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';

@@ -5,7 +5,7 @@ import type { MemberState } from '../../cluster/core/plan/member-states.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { MemberHash } from './plan/disarm-rules.js';
 
-/** Timeout for a hash request. It is long because etcd must read the entire keyspace. */
+/** Timeout for a HashKV request, which can be slow because etcd reads the entire keyspace. */
 const hashMsMax = 60_000;
 
 export async function hashMembers(

@@ -1,7 +1,7 @@
 /**
- * Applies new settings and addresses to each member when its turn in the rollout comes. Until then, the member's spec
- * is unchanged, so a member that crashes restarts with its last working configuration. Progress is saved before any
- * agent is updated. This lets a rerun resume the rollout and prevents other commands from reverting it.
+ * Applies new settings and addresses during a rollout. A member's spec does not change until the rollout reaches it, so
+ * if the member crashes earlier, it restarts with its last working configuration. Progress is saved before any agent is
+ * updated, so that the rollout can be resumed and other commands do not revert it.
  */
 import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
 import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
@@ -16,7 +16,7 @@ import { movesOf, withNodeAddress } from '../../store/topology/moves.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
 import type { Topology } from '../../store/topology/read.js';
 
-/** The stored state before a member is updated, kept for rollback. */
+/** The state saved before a member is updated, used for rollback. */
 export interface RolloutCheckpoint extends Pick<Maintenance, 'cluster' | 'record'> {
   readonly text: string;
 }
@@ -47,7 +47,7 @@ export async function beginMemberUpdate(
     record = { ...withPeerURLs(record, [move.after]), moving };
     text = withNodeAddress(text, cluster.topology, target, node);
   }
-  // Write the record first, because it preserves the old address that is about to be removed from the topology.
+  // Write the cluster record first, so that the old address is saved before it is removed from the topology.
   await saveClusterRecord(cluster.state, record, 'next');
   if (text !== before.text) await cluster.state.write(text, 'cluster.yaml');
   const now = await openMaintenance(cluster.state.path);

@@ -27,7 +27,7 @@ export interface RollingChange {
   readonly verb: string;
   /** Performs the operation on one member. `state` is the cluster state immediately beforehand. */
   readonly changeMember: (member: MemberState, state: ClusterState) => Promise<unknown>;
-  /** Additional blocking conditions, checked before each member. */
+  /** Returns any additional reasons not to proceed. Called before each member is processed. */
   readonly moreBlockers: (state: ClusterState) => readonly string[];
   /** Returns the command line that resumes the operation on the remaining nodes. */
   readonly resume: (remaining: readonly string[]) => string;
@@ -60,7 +60,7 @@ export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
     done.push(member.node);
     remaining = remaining.filter((node) => node !== member.node);
   }
-  // Check the cluster's health after the last member too.
+  // Also check cluster health after the last member has been processed.
   await waitUntilUnblocked(parts, [], true);
 }
 

@@ -17,18 +17,19 @@ import { operatorName } from '../../store/audit/operator.js';
 const restartMsMax = 90_000;
 /** How long to wait for a restarted member to become healthy, including the time to replay its WAL. */
 const readyMsMax = 120_000;
-/** How long the agent may be unreachable. This is enough for an agent restart, but not for a host reboot. */
+/** How long to tolerate an unreachable agent. This is long enough for an agent restart, but not for a host reboot. */
 const agentSilentMsMax = 20_000;
 const againMs = 50;
 /**
- * How long to tolerate reports that etcd is crashing. The report may be stale, or the agent may be about to roll back.
+ * Grace period after an agent reports that etcd is crashing. The report may be stale, or the agent may be about to roll
+ * back the change.
  */
 const crashingMsMax = 10_000;
 /** How long to wait for the cluster lock. This is three times the lock's lease duration. */
 const lockedMsMax = 30_000;
 /**
- * How long to keep retrying a failed quorum check. The check can fail briefly until the agent reconnects to a restarted
- * member.
+ * How long to retry a failed quorum check. After a member restarts, the check can fail until the agent reconnects to
+ * that member.
  */
 const unseenMsMax = 8_000;
 const lockedAgainMs = 250;
@@ -41,7 +42,10 @@ export interface RestartMember {
   readonly clock: Clock;
   /** Whether the operator has accepted that this restart will cause an outage. */
   readonly stopsService: boolean;
-  /** The etcd binary to switch to, identified by its file's SHA-256 or by `package`. It must already be on the host. */
+  /**
+   * The etcd build to switch to: either the SHA-256 of an archive or binary, or `package`. The build must already be on
+   * the host.
+   */
   readonly program?: string | undefined;
   /** Whether the member is already down, in which case the restart does not require a quorum. */
   readonly repair?: boolean;
@@ -56,8 +60,8 @@ export interface RestartMember {
 export class RestartRejected extends Failure {}
 
 /**
- * Asks the agent to restart etcd or reboot the host, subject to the agent's own safety checks. Throws Failure if it
- * refuses.
+ * Asks the agent to restart etcd or reboot the host. The agent runs its own safety checks first. Throws Failure if the
+ * agent refuses.
  */
 export async function requestMemberRestart(
   { link, member, generation, clock, stopsService, program, repair }: Omit<RestartMember, 'observe'>,
@@ -154,7 +158,7 @@ export async function waitUntilServing({
           seen === undefined ? 'the agent is not responding' : why || 'etcd is not accepting writes',
         ),
       );
-    // Back off to leave CPU for a member that is loading a large database.
+    // Back off so that polling does not compete for CPU with a member that is loading a large database.
     await clock.sleep(Math.min(500, Math.max(againMs, (nowMs - beganMs) / 50)));
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Restarts members one at a time, ending with the leader. Members that are already down go first. They are restarted
- * together, because all of them may be needed for a quorum. The canary, if any, goes next. The cluster must then stay
- * healthy for the soak period before the remaining members are restarted.
+ * Performs a rolling restart in this order:
+ * - Members that are already down. These are restarted together, because all of them may be needed for quorum.
+ * - The canary, if any. The cluster must then stay healthy for the soak period.
+ * - The remaining members, one at a time, with the leader last.
  */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
@@ -49,21 +50,21 @@ export interface RestartMembers {
    * the topology afterward.
    */
   readonly topology?: Topology | undefined;
-  /** The nodes that may be restarted while they are down. Defaults to all. */
+  /** The nodes that can be restarted even if they are down. Defaults to all nodes. */
   readonly repairs?: readonly string[];
   readonly nodes: readonly string[];
   readonly canary?: Canary | undefined;
-  /** The new etcd binary, and each node's current binary to roll back to if the new one fails. */
+  /** The etcd binary to switch to. `former` maps each node to its current binary, for rollback. */
   readonly program?: { readonly sha256: string; readonly former: ReadonlyMap<string, string> } | undefined;
-  /** Reboot the hosts instead of restarting only etcd. */
+  /** If true, reboot the hosts instead of restarting only etcd. */
   readonly hosts?: boolean | undefined;
   readonly operation: Pick<Operation, 'step'>;
   readonly resume: (remaining: readonly string[]) => string;
 }
 
 /**
- * Performs the rolling restart, and throws Failure at the first problem. All agents must already be up to date with the
- * cluster record.
+ * Performs the rolling restart. Throws Failure at the first error. All agents must already have the configuration from
+ * the current cluster record.
  */
 export async function restartMembers(context: CommandContext, order: RestartMembers): Promise<void> {
   const { nodes, repairs = nodes, canary, operation, resume, maintenance } = order;
@@ -161,17 +162,18 @@ class Rollout {
       await this.reload();
       return after!;
     } catch (error) {
-      // Roll back only a rejected change. A slow start or lost quorum does not mean that the change is bad, and a
-      // member that was already down has no working configuration to restore.
+      // Roll back only if the change was rejected and the member was healthy beforehand. A slow start or quorum loss
+      // does not prove that the change is bad. A member that was already down has no working configuration to roll back
+      // to.
       const isRejected = !isRequested || error instanceof RestartRejected;
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
-      // Do not roll back if the agent is unreachable. It may already have the new spec. After a rollback, its member
-      // would start at an address that is no longer recorded in the state directory.
+      // Do not roll back if the agent is unreachable, because it may already have the new spec. Its member would then
+      // start at the new address, while the state directory would list only the old one.
       if (!(await agentLevels(reached)).has(members[0]!.node)) throw error;
       await rollBackMemberUpdate(before, reached);
       await this.reload();
-      // In a resumed run, the stored state still has the rejected peer URL, so take the last working URL from the
-      // member list.
+      // If this command is being resumed, the stored state still contains the rejected peer URL. Get the last working
+      // URL from etcd's member list instead.
       const address = this.stored.nodeAddresses.find(({ name }) => name === members[0]!.node)!;
       const peerURL = findMemberEntry(address, state.listed)?.peerURLs[0] ?? address.peerURL;
       const now = await this.observe();
@@ -197,8 +199,8 @@ class Rollout {
     };
     if (hosts === true) return rebootHost(cluster, order);
     if ((await agentLevel(link)) >= 3) return restartMember({ ...order, repair: !member.healthy });
-    // Older agents cannot roll back, so the coordinator does it for them. They also start a stopped member
-    // automatically, so that member needs no restart request.
+    // Older agents do not support rollback, so the coordinator handles it. These agents start a stopped member
+    // automatically, so request a restart only if the member is healthy.
     if (program === undefined) return member.healthy ? restartMember(order) : waitUntilServing(order);
     return restartMember(order).catch((error: unknown) =>
       revertProgram(error, { ...order, program: program.former.get(member.node) }),
@@ -206,7 +208,8 @@ class Rollout {
   }
 
   /**
-   * Updates the nodes' revocation lists. A failure only causes a warning, and the member restarts with its old lists.
+   * Updates the certificate revocation lists on the nodes. If an update fails, prints a warning and lets the member
+   * restart with its old lists.
    */
   private async updateRevocations(nodes: readonly string[]): Promise<void> {
     const links = this.order.reached.links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));

@@ -1,4 +1,4 @@
-/** Monitors the cluster after the canary is changed, so that a bad change affects only one member. */
+/** Monitors the cluster after the canary member is updated, to catch a bad change before it reaches the other members. */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';

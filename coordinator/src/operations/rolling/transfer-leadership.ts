@@ -38,7 +38,8 @@ export async function transferLeadership({
   try {
     await admin.moveLeader(memberId(to.memberId ?? ''));
   } catch (error) {
-    // The transfer may have succeeded anyway, or another member may have been elected, so rely on the observed state.
+    // Despite the error, leadership may have moved through the transfer or an election, so check the cluster state
+    // before failing.
     if (!(error instanceof EtcdError)) throw error;
     why = error.message;
   } finally {

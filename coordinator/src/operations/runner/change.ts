@@ -1,4 +1,4 @@
-/** The interface that a command implements to change a cluster through the runner. */
+/** Defines the interface for commands that modify a cluster. The change runner executes these commands. */
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation, OperationPlan } from '../../store/audit/operation.js';
@@ -12,8 +12,8 @@ export interface Change<Observed, Plan, Result> {
   /** The command without its arguments, such as `member remove`. */
   readonly action: string;
   /**
-   * Marks an emergency change. Such a change does not lock the state directory, and it proceeds even if the audit log
-   * cannot be written.
+   * If true, this is an emergency change. It runs without locking the state directory and proceeds even if the audit
+   * log cannot be written.
    */
   readonly urgent?: boolean;
   observe(scope: Scope): Promise<Observed>;
@@ -22,12 +22,12 @@ export interface Change<Observed, Plan, Result> {
   /** Summarizes the plan for the prompt and the audit log. Must be pure. */
   outline(plan: Plan, observed: Observed): Outline;
   /**
-   * Tests the plan without touching any member. Runs once, even in a dry run. Returns warnings, or undefined if there
-   * is nothing to test.
+   * Tests the plan without modifying any member. Called exactly once, including for dry runs. Returns warnings, or
+   * undefined if there is nothing to test.
    */
   rehearse?(plan: Plan, observed: Observed): Promise<readonly string[]> | undefined;
   /**
-   * Carries out the plan. Make every write inside `operation.step`, so that the runner can tell if anything has
+   * Executes the plan. All writes must happen inside `operation.step`, so that the runner can tell whether anything has
    * changed.
    */
   execute(plan: Plan, observed: Observed, operation: Steps): Promise<Result>;
@@ -85,7 +85,10 @@ export type Outcome<Observed, Plan, Result> = {
   readonly observed: Observed;
   readonly plan: Plan;
   readonly steps: readonly string[];
-  /** Messages for stderr if the change did not run: rehearsal warnings and "nothing was changed". */
+  /**
+   * Messages to print to stderr if the change was not executed. These are any preflight warnings and the "nothing was
+   * changed" notice.
+   */
   readonly notes: readonly string[];
 } & (
   | { readonly kind: 'planned' }

@@ -1,4 +1,4 @@
-/** Obtains the operator's consent, from the command line or from a prompt. */
+/** Gets confirmation from the operator, through either command-line flags or a prompt. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { Terminal } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';

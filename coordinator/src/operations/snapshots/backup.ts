@@ -37,7 +37,7 @@ export async function backUp(
     },
     ({ file, node, revision, keys, bytes, sha256 }) => ({ file, node, revision, keys, bytes, sha256 }),
   ).catch((error: unknown) => {
-    // Return the saved snapshot even if the audit log cannot be written, for example because its disk is full.
+    // Return the saved snapshot even if writing to the audit log fails (for example, because the disk is full).
     if (whole === undefined || request.verify || !(error instanceof FileError)) throw error;
     return { ...whole, unlisted: error.message };
   });

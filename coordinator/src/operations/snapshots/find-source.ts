@@ -1,4 +1,4 @@
-/** Queries the members to choose the source of a snapshot. */
+/** Queries the members to decide which one to take a snapshot from. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
@@ -30,8 +30,8 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
 }
 
 /**
- * Builds the snapshot source for a member chosen by the operator. An isolated member is accepted, but its `role` is set
- * to `out of touch`.
+ * Uses the member that the operator specified as the snapshot source. A partitioned member is allowed, but its `role`
+ * is reported as `out of touch`.
  */
 function named({ name, endpoint, health, status }: EndpointView): Source {
   if (status === undefined)

@@ -47,7 +47,7 @@ export function pruneChange(
     async observe(scope) {
       const cluster = await openCluster(stateDir);
       const { state, nodeAddresses } = cluster;
-      // Do not prune during an unfinished restore, because it needs its snapshot in order to resume.
+      // Refuse to prune while a restore is unfinished, because resuming the restore requires its snapshot.
       refuseDuringRestore(await readClusterRecord(state));
       const answers = await askAgents(await scope.agents(cluster, nodeAddresses), async (link) => ({
         link,
@@ -60,7 +60,8 @@ export function pruneChange(
     plan: ({ saved, answered, nowMs }) => [
       ...snapshotsToPrune(saved, request, nowMs).map((note) => ({ where: 'here' as const, ...note })),
       ...answered.flatMap(({ nodeAddress, value }) =>
-        // Scheduled snapshots count toward the number to keep, but only uploaded snapshots are deleted.
+        // Delete only snapshots that the coordinator uploaded to the agent. The agent's scheduled snapshots still count
+        // toward the retention limit.
         snapshotsToPrune(value.snapshots, request, nowMs)
           .filter(({ origin }) => origin === 'received')
           .map((snapshot) => ({ where: nodeAddress.name, file: snapshot.name, ...snapshot })),

@@ -1,6 +1,6 @@
 /**
- * Streams a snapshot from one member into a file. The file gets its final name only after it is synced to disk, its
- * checksum is verified and its revision is read. On failure, the partial file is removed.
+ * Streams a snapshot from one member to a temporary file. Syncs the file, verifies its checksum and reads its revision
+ * before renaming it into place. Removes the partial file on failure.
  */
 import { join } from 'node:path';
 import { connectSnapshots, EtcdError, SnapshotDigest } from '@etcd-agent/etcd';
@@ -10,7 +10,7 @@ import { Failure } from '../../base/failure.js';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import { backendOf } from './snapshot-file.js';
 
-/** Abort the download if no data arrives for this long, which indicates a hung member or a dead connection. */
+/** Idle timeout for the download. Detects a hung member or a dead connection. */
 const stallMsMax = 30_000;
 const callMsMax = 10_000;
 
@@ -29,14 +29,17 @@ export interface SavedSnapshot {
   readonly file: string;
   readonly node: string;
   readonly revision: string;
-  /** The number of keys at that revision, or null if they could not be counted, for example after a compaction. */
+  /**
+   * The number of keys at the snapshot's revision, or null if the count is unavailable (for example, after a
+   * compaction).
+   */
   readonly keys: number | null;
   readonly bytes: number;
   readonly sha256: string;
   readonly at: string;
 }
 
-/** Saves a snapshot of one member's local data, which works even without a quorum. Throws Failure on error. */
+/** Saves a snapshot of one member's local data. Does not require quorum. Throws Failure on error. */
 export async function saveSnapshot(order: SaveSnapshotRequest): Promise<SavedSnapshot> {
   const { endpoint, node, credentials, directory } = order;
   const at = new Date().toISOString();
@@ -52,7 +55,8 @@ export async function saveSnapshot(order: SaveSnapshotRequest): Promise<SavedSna
     if (seal !== 'right') throw cutShort(node, sum.bytes);
     const { revision } = await backendOf(part);
     const keys = await client.countKeys(revision).catch((error: unknown) => {
-      // Counting fails if the revision was compacted or the member is partitioned. The snapshot is still valid.
+      // Counting the keys fails if the revision was compacted or the member is partitioned. The snapshot is still
+      // valid.
       if (error instanceof EtcdError) return null;
       throw error;
     });
@@ -84,7 +88,10 @@ async function receive(
 
 const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted; the partial file was removed' });
 
-/** Throws Failure if the snapshot will not fit, so that the download does not fill a disk that other programs need. */
+/**
+ * Throws Failure if there is not enough free space for the snapshot. This avoids filling a disk that is shared with
+ * other programs.
+ */
 async function assertFreeSpace(directory: string, bytes: number): Promise<void> {
   const free = await linuxFiles.freeBytes(directory);
   if (free > bytes) return;

@@ -27,8 +27,8 @@ export interface SnapshotFile {
 }
 
 /**
- * Reads the whole file and passes each chunk to `look` in order. Throws Failure if the file is corrupt or not a
- * snapshot.
+ * Verifies a snapshot file, passing each chunk to the `look` callback in order. Throws Failure if the file is corrupt
+ * or is not a snapshot.
  */
 export async function checkSnapshotFile(
   file: string,
@@ -84,8 +84,8 @@ export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Pr
 }
 
 /**
- * Whether a member in the snapshot shares a peer URL with one of these nodes. IDs cannot be used, because every repair
- * and restore changes them.
+ * Checks whether the snapshot came from this cluster by looking for a matching peer URL. Member IDs cannot be used,
+ * because repairs and restores change them.
  */
 export function isFromCluster({ members }: Backend, nodeAddresses: readonly NodeAddress[]): boolean {
   const urls = new Set(nodeAddresses.map(({ peerURL }) => peerURL));

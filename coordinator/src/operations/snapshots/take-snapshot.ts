@@ -71,8 +71,8 @@ export async function verifyTakenSnapshot(
 }
 
 /**
- * Records the snapshot, replacing any entry for the same file. The snapshot is kept even if the state directory cannot
- * be written, for example on a full disk.
+ * Records the snapshot in the state directory, replacing any entry for the same file. If this fails (for example,
+ * because the disk is full), the snapshot file is still kept.
  */
 async function note(
   cluster: Cluster,

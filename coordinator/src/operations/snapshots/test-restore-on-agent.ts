@@ -58,8 +58,8 @@ export async function testRestoreFromFile(
         return { ...file, on: link.nodeAddress.name, content: await tryOn(link, file, progress) };
       } catch (error) {
         const failure = nodeFailure(link.nodeAddress, error);
-        // A bad file would fail on every host. Try the next host only if the problem is specific to this one (disk
-        // full, etcd missing, agent busy).
+        // Try the next host only if the error is host-specific (disk full, etcd missing, agent busy). A bad snapshot
+        // would fail on every host.
         if (error instanceof Fault && error.kind === 'refused') throw failure;
         refused.push(failure);
       }

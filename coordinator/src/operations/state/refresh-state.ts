@@ -91,7 +91,8 @@ async function observe(stateDir: string, file: string | undefined) {
   const stored = await readClusterRecord(cluster.state);
   const start = file === undefined ? cluster.nodeAddresses : nodeAddressesOf(readTopology(file).topology);
   const agents = await readSpecs(cluster, start);
-  // Use a draft to avoid writing to disk, because this call also migrates revocations from state format 2.
+  // `addRevocations` also migrates revocations from state format 2, so pass it an in-memory draft to avoid writing to
+  // disk.
   const known = await addRevocations(cluster.state.draft());
   const missing = (list: ListName) =>
     [...agents.answers.values()]
@@ -144,15 +145,15 @@ function changesOf(cluster: Cluster, { stored, newest, topology, enrolled, unide
 }
 
 /**
- * Writes the update to the state directory. The cluster record is written last, so that the directory is still
- * recognized as stale if this is interrupted.
+ * Writes the update to the state directory. The cluster record is written last, so that a partially updated directory
+ * is still detected as stale.
  */
 async function store({ state }: Cluster, update: Update, record: ClusterRecord): Promise<void> {
   for (const node of update.enrolled) {
     await deleteJoinToken(state, node.name);
     await saveNodeRecord(state, node);
   }
-  // Delete outdated agent certificates. Otherwise they would be published, and the other agents would trust them again.
+  // Delete outdated agent certificates so that they are not sent to the other agents and trusted again.
   for (const name of update.unidentified) await state.remove('nodes', `${name}.json`);
   await state.write(update.text, 'cluster.yaml');
   await saveClusterRecord(state, record, update.stored?.bootstrapId === record.bootstrapId ? 'next' : 'new');
@@ -160,8 +161,8 @@ async function store({ state }: Cluster, update: Update, record: ClusterRecord):
 }
 
 /**
- * Stores the digests if the refreshed state reproduces every agent's spec exactly, so that nothing needs to be
- * republished.
+ * Stores the member spec digests if the specs generated from the refreshed state match those on all agents. This avoids
+ * resending unchanged specs.
  */
 async function storeDigests(
   cluster: Cluster,

@@ -66,11 +66,15 @@ export async function enableDowngrade(
     });
 }
 
-/** Enables downgrade mode if necessary, and returns a message for each member that has not converted yet. */
+/**
+ * Enables downgrade mode if necessary. Returns a message for each member that has not yet converted its data to the
+ * older format.
+ */
 async function convert({ observe, credentials }: Maintenance, minor: string): Promise<string[]> {
   const state = await observe();
   const [endpoint] = capableEndpoints(state);
-  // Skip this if a member already runs the older version, because the cluster version is then already at the target.
+  // Do not enable downgrade mode if a member already runs the older version. In that case, the cluster version has
+  // already been lowered.
   if (endpoint !== undefined && !runningVersions(state.members).map(minorOf).includes(minor))
     await withClient(endpoint, credentials, async (member) => {
       const { target } = await member.state();

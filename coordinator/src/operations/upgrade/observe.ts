@@ -32,8 +32,8 @@ export interface ObservedUpgrade extends UpgradeFacts {
 }
 
 /**
- * Collects the inputs for the upgrade planner. Pass the target from an earlier call as `known` to avoid uploading the
- * etcd file again.
+ * Collects the inputs for the upgrade planner. To avoid uploading etcd again, set `known` to the target returned by an
+ * earlier call.
  */
 export async function observeUpgrade(
   context: CommandContext,

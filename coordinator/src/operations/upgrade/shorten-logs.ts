@@ -1,7 +1,7 @@
 /**
- * Clears v2 requests from the raft logs by writing enough entries to trigger a raft snapshot on every member.
- * Restarting with a lower `snapshotCount` would be faster, but would start the new etcd too early if its package is
- * already installed.
+ * Clears v2 requests from the raft logs by writing enough entries to trigger a raft snapshot on every member. Lowering
+ * `snapshotCount` would be faster, but it requires a restart. If the new package is already installed, that restart
+ * would upgrade etcd prematurely.
  */
 import { connectEtcd, ownKeyPrefix } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
@@ -18,7 +18,7 @@ import { inParallel } from '../install/in-parallel.js';
 /** The default value of `--snapshot-count` in etcd 3.5 and earlier. */
 const snapshotCountDefault = 100_000;
 const writesAtOnce = 200;
-/** Number of writes between checks. Each check makes the agents read the raft logs. */
+/** Number of writes between checks for remaining v2 requests. Each check requires the agents to read their raft logs. */
 const writesARound = 10_000;
 const key = `${ownKeyPrefix}upgrade`;
 

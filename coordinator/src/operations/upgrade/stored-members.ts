@@ -24,7 +24,7 @@ export async function storedMembers(
   }
 }
 
-/** Fallback for older agents: reads the list from a snapshot, which is a copy of the member's database. */
+/** Reads the stored member list from a snapshot of the member's database. This is a fallback for older agents. */
 async function fromSnapshot(node: string, endpoint: string, credentials: AdminCredentials) {
   const directory = await mkdtemp(join(tmpdir(), 'etcd-upgrade-'));
   try {

@@ -26,7 +26,7 @@ import { shortenLogs } from './shorten-logs.js';
 export interface UpgradeRequest {
   readonly canary: Canary | undefined;
   readonly snapshot: TakeSnapshotRequest;
-  /** The command that continues an interrupted run. */
+  /** The command to resume an interrupted upgrade. */
   readonly resume: string;
 }
 

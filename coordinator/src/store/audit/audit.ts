@@ -21,7 +21,10 @@ export async function audit(state: StateDir, entry: AuditEntry): Promise<void> {
   );
 }
 
-/** Logs a failed command. Never rejects, so that a full disk cannot mask the original error. */
+/**
+ * Writes a failed command to the audit log. Never throws, so that a write error (such as a full disk) cannot mask the
+ * original error.
+ */
 export async function auditFailure(
   state: StateDir,
   entry: Pick<AuditEntry, 'action' | 'node' | 'detail'>,
@@ -39,7 +42,7 @@ export function outcomeOf(error: unknown): { readonly outcome: 'refused' | 'fail
   };
 }
 
-/** Returns the current user name. Under sudo it also names the invoking user, as in `ann as root`. */
+/** Returns the current user name. Under sudo, the result includes the invoking user, for example `ann as root`. */
 export function userName(environment: NodeJS.ProcessEnv = process.env): string {
   const { username } = userInfo();
   return environment.SUDO_USER === undefined ? username : `${environment.SUDO_USER} as ${username}`;

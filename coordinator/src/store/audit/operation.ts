@@ -1,6 +1,7 @@
 /**
- * Logs a multi-step command: its plan, the outcome of each step, and the final result. Each line is synced before the
- * command continues, so an interrupted operation appears as a start without an end. See audit-log.ts for the reader.
+ * Writes a multi-step command's plan, step outcomes and final result to the audit log. Each line is synced to disk
+ * before the command continues, so an interrupted operation has a start entry but no end entry. The log is parsed in
+ * audit-log.ts.
  */
 import { randomUUID } from 'node:crypto';
 import { commandToStore } from '../../base/advice/coordinator.js';
@@ -9,7 +10,7 @@ import { outcomeOf, userName } from './audit.js';
 
 type OperationOutcome = 'ok' | 'refused' | 'failed';
 
-/** Details logged before the first change. Must not contain secrets. */
+/** Details written to the audit log before the operation changes anything. Must not contain secrets. */
 export interface OperationPlan {
   /** The command name without arguments, such as `snapshot save`. */
   readonly action: string;
@@ -30,8 +31,8 @@ export interface Operation {
   step<T>(name: string, run: () => Promise<T>): Promise<T>;
   finish(outcome: OperationOutcome, after?: Readonly<Record<string, unknown>>): Promise<void>;
   /**
-   * Logs the operation as refused or failed, depending on the error. Never rejects, so that a full disk cannot mask the
-   * original error.
+   * Logs the operation as refused or failed, depending on the error. Never throws, so that a write error (such as a
+   * full disk) cannot mask the original error.
    */
   fail(error: unknown, after?: Readonly<Record<string, unknown>>): Promise<void>;
 }

@@ -25,7 +25,8 @@ export async function recordAbandoned(
 
 export async function revokeAbandoned(state: StateDir): Promise<void> {
   const { abandoned } = await readLedger(state);
-  // Do not revoke the cross-certificate until the abort has finished, because the nodes are still presenting it.
+  // The nodes keep presenting the cross-certificate until the CA rotation is fully aborted, so do not revoke it before
+  // then.
   if (abandoned === undefined || (await readRotation(state))?.stage === 'aborting') return;
   const presented = (await readIssued(state))
     .filter(

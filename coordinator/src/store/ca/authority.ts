@@ -19,8 +19,8 @@ import type { AuthorityName } from './plan/renewal.js';
 import { authorityKeyFiles, readAuthority, saveAuthority } from './signing-authority.js';
 
 /**
- * The key type for coordinator and agent connections. It is always P-256, regardless of the key type configured for
- * etcd, because no external tool uses these keys.
+ * The key type for TLS between the coordinator and agents. No external tool uses these keys, so they are always P-256,
+ * regardless of the key type configured for etcd.
  */
 export const linkKey = { algo: 'ecdsa', size: 256 } as const;
 
@@ -30,7 +30,10 @@ export interface LinkCredentials {
   readonly agentCa: string;
 }
 
-/** Creates the three CAs, the operator's etcd client certificate and the coordinator's link certificate. */
+/**
+ * Creates the three CAs, the operator's etcd client certificate and the certificate that the coordinator presents to
+ * agents.
+ */
 export async function createAuthorities(
   state: StateDir,
   cluster: string,
@@ -42,7 +45,7 @@ export async function createAuthorities(
   await state.makeDirectory('admin');
   const { leaf } = settings;
   const creatingEtcd = initialAuthority(state, 'etcd', settings, now);
-  // Import user-provided CAs sequentially, because each import updates the same record.
+  // Import user-provided CAs sequentially, because each import updates the same file.
   if (settings.own?.etcd !== undefined) await creatingEtcd;
   const [etcd, peer, agent, adminKey, coordinatorKey] = await Promise.all([
     creatingEtcd,
@@ -64,8 +67,8 @@ export async function createAuthorities(
   ]);
   await state.write(adminKey, 'admin', 'etcd-client-key.pem');
   const operator = { name: 'operator', request: await operatorRequest(adminKey, settings) };
-  // With an external signer, the operator certificate is issued during bootstrap. Until then, store a placeholder that
-  // etcd rejects.
+  // With an external signer, the operator certificate is not issued until bootstrap. In the meantime, store a
+  // placeholder certificate that etcd does not trust.
   const signing = ofEtcd.signer === undefined ? ofEtcd : ofAgents;
   await state.write(await issueOperator(signing, settings, operator, now), 'admin', 'etcd-client.pem');
   const coordinator = await issueCoordinator(ofAgents, cluster, await publicKeyOf(coordinatorKey), now);

@@ -1,4 +1,4 @@
-/** Issues certificates. Names always come from the topology; only the public key is taken from the CSR. */
+/** Issues certificates. The subject and SANs always come from the topology; only the public key is taken from the CSR. */
 import { hostProblems, type IssueInput, issue, readRequest, type Subject } from '@etcd-agent/pki';
 import { identityUri } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../topology/node-addresses.js';
@@ -11,7 +11,7 @@ const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth']
 
 /** The lifetime of the certificates that are used only for coordinator and agent connections. */
 export const linkExpiry = '87600h';
-/** The lifetime of the agent CA, which is twice that of the certificates it issues. */
+/** The lifetime of the agent CA. This is twice the lifetime of the certificates it issues. */
 export const agentCaExpiry = '175200h';
 
 /** Issues the certificate that identifies an agent to the coordinator and to other agents. */
@@ -45,7 +45,7 @@ interface Issue extends Omit<IssueInput, 'publicKey'>, Pick<ExternalSigningReque
   readonly request: string;
 }
 
-/** Signs a CSR with the CA's key or its external signer. Returns the certificate followed by its chain. */
+/** Signs a CSR using the CA's private key or an external signer. Returns the certificate followed by its chain. */
 async function issueFor({ name, request, ...input }: Issue): Promise<string> {
   const { signer } = input.authority;
   if (signer !== undefined) return signExternally(signer, input.authority, { ...input, name, request });
@@ -125,9 +125,9 @@ export interface CertificateNames {
 }
 
 /**
- * Returns the names for a member's two certificates. The server certificate covers the node's addresses, DNS names and
- * `pki.defaultHosts`. The peer certificate covers only its IP addresses, which etcd checks against the connection's
- * source address.
+ * Returns the subjects and SANs for a member's server and peer certificates. The server certificate covers the node's
+ * addresses, DNS names and `pki.defaultHosts`. The peer certificate covers only the node's IP addresses, which etcd
+ * checks against the connection's source address.
  */
 export function memberCertificateNames(
   { leaf, defaultHosts }: PkiSettings,
@@ -175,8 +175,8 @@ function serverHosts(
 }
 
 /**
- * Returns the IP addresses for a node's peer certificate. Loopback addresses are omitted unless the node itself runs on
- * loopback, as in a playground.
+ * Returns the IP addresses for a node's peer certificate. Loopback addresses are omitted unless the node itself uses
+ * one, as in a local playground cluster.
  */
 function peerHosts({ address, ips }: NodeAddress): string[] {
   const isLoopback = (each: string) => /^(127\.|::1$)/.test(each);

@@ -1,7 +1,7 @@
 /**
- * Finds addresses that were removed from the topology but are still assigned to the host. They must stay in the node's
- * certificate, because the node may still connect from them and peers check the source address against the certificate.
- * This module has no side effects.
+ * Finds addresses that were removed from the topology but are still assigned to the host. The node may still use them
+ * as source addresses, so they must stay in its certificate or peers would reject its connections. This module has no
+ * side effects.
  */
 import type { Certificate } from '@etcd-agent/pki';
 import type { NodeAddress } from '../topology/node-addresses.js';
@@ -9,8 +9,8 @@ import type { NodeAddress } from '../topology/node-addresses.js';
 type Named = Pick<NodeAddress, 'name' | 'address' | 'ips'>;
 
 /**
- * Returns the previous IP addresses to keep in the node's certificate. `present` is the current certificate, issued by
- * this cluster's CA, and `has` lists the addresses currently assigned to the host.
+ * Returns the old IP addresses to keep in the node's certificate. `present` is the node's current certificate from this
+ * cluster's CA. `has` lists the addresses currently assigned to the host.
  */
 export function keptAddresses(
   node: Named,

@@ -1,6 +1,6 @@
 /**
- * Tracks node and operator certificates and all revoked serial numbers. Revocations are append-only, so a rollback must
- * never revert the ledger file. These functions read and rewrite the whole file, so call them sequentially while
+ * Maintains a ledger of node certificates, operator certificates and revoked serial numbers. Revocations are permanent,
+ * so the ledger must never be rolled back. These functions rewrite the whole file, so call them sequentially while
  * holding the state lock.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -90,7 +90,7 @@ export async function revokeCertificate(state: StateDir, list: ListName, pem: st
   await addRevocations(state, { [list]: serialsOf(pem).slice(0, 1) });
 }
 
-/** Revokes all operator certificates that do not use the current key. Returns the entries that could not be revoked. */
+/** Revokes all operator certificates that were issued for a previous key. Returns any that could not be revoked. */
 export async function revokePreviousOperatorKeys(state: StateDir): Promise<LedgerEntry[]> {
   const current = readCertificate((await state.text('admin', 'etcd-client.pem'))!).publicKeySha256;
   return revokeRecorded(state, ({ node, publicKeySha256 }) => node === null && publicKeySha256 !== current);
@@ -119,9 +119,9 @@ export async function revokeRecorded(
 }
 
 /**
- * Returns the serial numbers that must not be revoked because the nodes or the operator use them. etcd checks every
- * certificate in a chain by serial number alone, so revoking one certificate could also block another from a different
- * CA.
+ * Returns the serial numbers in use by the nodes or the operator. These must not be revoked. etcd checks each
+ * certificate in a chain for revocation by serial number alone, so a revocation also blocks certificates from other CAs
+ * that have the same serial number.
  */
 export async function clusterSerials(
   state: StateDir,

@@ -19,8 +19,8 @@ import { keyId, readAuthority, saveAuthority } from './signing-authority.js';
 const record = ['ca', 'own.json'] as const;
 
 /**
- * Returns the CA in its stored form: `certificate` is the full chain, and `key` is the private key or the external
- * signer. Throws Failure if the CA is unusable or the key does not match.
+ * Reads a user-provided CA and converts it to the storage format. `certificate` is the full chain, and `key` is the
+ * private key or external signer. Throws Failure if the CA is unusable or the key does not match the certificate.
  */
 export async function readOwnCa(state: StateDir, { certificates, key }: OwnCa): Promise<Authority> {
   const problems = authorityProblems(certificates, new Date()).filter(({ fatal }) => fatal);

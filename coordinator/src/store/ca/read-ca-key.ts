@@ -4,8 +4,8 @@ import { certificateName, decodeKeyFile, keyMatches, PkiError, splitCertificates
 import { Failure } from '../../base/failure.js';
 
 /**
- * Returns the key as PKCS#8 PEM. Throws Failure (usage) if it is unreadable or does not match the first certificate in
- * `chainPem`.
+ * Reads a CA key and returns it as PKCS#8 PEM. Throws a usage error if the key is unreadable or does not match the
+ * first certificate in `chainPem`.
  */
 export async function readCaKey(file: string, chainPem: string): Promise<string> {
   const bytes = await readFile(file).catch((error: NodeJS.ErrnoException) => {

@@ -30,8 +30,8 @@ const authoritySchema = z.strictObject({ certificate: z.string(), key: z.string(
 const standbySchema = z.partialRecord(z.enum(['etcd', 'peer', 'agent']), authoritySchema);
 
 /**
- * The CAs that are inactive during a rotation. In the `trusting` stage these are the new CAs. After that they are the
- * previous CAs, which `--abort` needs. Each certificate is followed by its issuers.
+ * The CAs that are inactive during a rotation. In the `trusting` stage, these are the new CAs. In later stages, they
+ * are the previous CAs, kept for `--abort`. Each CA certificate is stored with its chain.
  */
 export type Standby = z.infer<typeof standbySchema>;
 

@@ -1,6 +1,6 @@
 /**
- * Obtains certificates from an external CA, through either a signer program or manual signing. The returned
- * certificates are validated as untrusted input.
+ * Obtains certificates from an external CA, through either a signer program or manual signing. The CA's response is
+ * treated as untrusted input and validated.
  */
 import { join } from 'node:path';
 import { isDueForRenewal, readCertificate, readRequest } from '@etcd-agent/pki';
@@ -32,8 +32,8 @@ export interface ExternalSigningRequest extends Requested {
 }
 
 /**
- * Thrown when CSRs are waiting to be signed manually. Each entry in `files` is the path of a CSR. If a certificate
- * exists but cannot be used, the entry also explains why.
+ * Thrown when CSRs are waiting to be signed manually. Each entry in `files` gives the path of a CSR. If a certificate
+ * was provided but rejected, the entry includes the reason.
  */
 export class UnsignedRequests extends Failure {
   constructor(readonly files: readonly string[]) {
@@ -110,8 +110,8 @@ async function fromDirectory(
 }
 
 /**
- * Returns the manually signed certificate in `file`, or the reason it was rejected. Certificate files are not deleted
- * after use. Unless the reason is `invalid`, a rejected file may simply be left over from an earlier request.
+ * Reads a manually signed certificate from `file`. Returns the certificate or the reason for rejecting it. These files
+ * are kept after use, so any reason other than `invalid` may just indicate a stale file from an earlier CSR.
  */
 async function storedAnswer(
   file: string,
@@ -133,7 +133,10 @@ async function storedAnswer(
   return checkSignedCertificate(leaf, authority, asked) ?? leaf;
 }
 
-/** Returns true if two CSRs have the same content. They can differ if a node's names changed between the requests. */
+/**
+ * Returns true if two CSRs have the same content. CSRs for the same node can differ if its subject or SANs have
+ * changed.
+ */
 async function areSame(one: string, other: string): Promise<boolean> {
   const requests = await Promise.all([one, other].map((text) => readRequest(text).catch(() => undefined)));
   return requests[0]?.contentSha256 === requests[1]?.contentSha256;

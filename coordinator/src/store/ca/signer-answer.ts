@@ -1,4 +1,4 @@
-/** Validates a certificate from an external CA against the original request. */
+/** Validates that an externally signed certificate matches its CSR. */
 import {
   type Certificate,
   certificateName,

@@ -26,7 +26,10 @@ interface AuthorityFiles {
   readonly certificate: string;
   readonly key: string;
   readonly chain: string;
-  /** The file for the replacement key. It exists only if a rotation was interrupted under version 2 of the state format. */
+  /**
+   * The path of the replacement key. This file exists only in version 2 state directories with an interrupted CA
+   * rotation.
+   */
   readonly nextKey: string;
 }
 
@@ -64,8 +67,8 @@ export interface SigningAuthority extends Authority {
 }
 
 /**
- * Reads a stored CA. Throws Failure (identity) if a file is missing, the key does not match, or the CA is outside its
- * validity period. Set `mayBeExpired` to read an expired CA for renewal.
+ * Reads a stored CA. Throws a Failure with the `identity` exit code if a file is missing, the key does not match, or
+ * the CA is outside its validity period. Set `mayBeExpired` to read an expired CA for renewal.
  */
 export async function readAuthority(
   state: StateDir,
@@ -122,9 +125,8 @@ export async function readAuthority(
     const path = pathToRoot(known);
     const rotation = await readRotation(state);
     const isAlone = rotation !== undefined && stageOf(rotation) === 'dropping';
-    // Use the cross-certificate only if it certifies a key in the current chain. In version 2 of the state format, the
-    // cross-certificate was issued for the signing CA rather than the root. It could also be left over from a retired
-    // key.
+    // Ignore a cross-certificate that is left over from a retired key. Compare it with every key in the current chain,
+    // because state format 2 cross-signed the signing CA rather than the root.
     const cross = chain !== '' && path.map(keyId).includes(keyId(chain)) ? chain : '';
     return {
       ...{ certificate, key: key ?? '', known },

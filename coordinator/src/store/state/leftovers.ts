@@ -7,8 +7,8 @@ const unfinishedName =
   /^(ca|admin|link|cfssl|etcd|nodes|tokens|audit\.jsonl|commit\.json|snapshots\.json|bootstrap.*\.json)$/;
 
 /**
- * Matches the entries that `init` can ignore: the coordinator's lock files and temporary files, and leftovers that were
- * already moved aside. Other hidden files are not ignored.
+ * Matches directory entries that `init` can ignore: the coordinator's lock files, its temporary files, and anything an
+ * earlier `init` moved aside. Other dotfiles do not match.
  */
 const besideName =
   /^(lock\.\d+|\.lock\.[0-9a-f]+\.lock-tmp|\.(cluster\.yaml|commit\.json|bootstrap.*\.json)\.\d+\.[0-9a-f]+\.etcd-agent-tmp|unfinished-.*)$/;

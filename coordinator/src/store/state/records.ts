@@ -60,9 +60,9 @@ const tuningSchema = etcdSettingsSchema.omit({
 export type Tuning = z.infer<typeof tuningSchema>;
 
 /**
- * The cluster record, which is saved before any node receives a spec. Member and cluster IDs are derived from the
- * cluster token and peer URLs. The expected IDs are therefore known in advance and can be verified on every node and in
- * every resumed run.
+ * The cluster record, which is saved before any node receives its member spec. Member and cluster IDs are known in
+ * advance, because etcd derives them from the cluster token and peer URLs. This lets us verify the IDs on every node,
+ * including after resuming an interrupted command.
  */
 export const clusterRecordSchema = z.strictObject({
   bootstrapId: z.uuid(),
@@ -72,7 +72,7 @@ export const clusterRecordSchema = z.strictObject({
     .array(z.strictObject({ name: nameSchema, memberId: hexIdSchema, peerURLs: z.array(z.string()) }))
     .min(1),
   etcdVersion: z.string(),
-  /** The latest generation that may have been sent to an agent. */
+  /** The highest configuration generation that may have been sent to an agent. */
   generation: z.int().min(1),
   /** A hash of the latest member specs, ignoring their generation number. */
   specsSha256: sha256Schema,
@@ -93,7 +93,7 @@ export const clusterRecordSchema = z.strictObject({
    * certificate is renewed.
    */
   pinsKeys: z.literal(true).optional(),
-  /** The identities that the cluster had before it was restored, one per restore, newest first. */
+  /** The cluster's previous identities, newest first. Each restore adds one entry. */
   previous: z.array(previousClusterSchema).max(previousClustersMax).default([]),
   /** An unfinished restore or restore rollback. It blocks all other changes. */
   underWay: operationSchema.optional(),
@@ -107,10 +107,7 @@ export const clusterRecordSchema = z.strictObject({
        * single write.
        */
       topology: z.string(),
-      /**
-       * The voting members whose data is intact. In any subset of size `quorum`, every acknowledged write is present on
-       * at least one member.
-       */
+      /** The voting members whose data is intact. Any `quorum` of these members together hold every acknowledged write. */
       sources: z.array(nameSchema),
       quorum: z.int().min(1),
     })
@@ -123,7 +120,7 @@ export const clusterRecordSchema = z.strictObject({
       repeated: z.boolean(),
     })
     .optional(),
-  /** If this record was created by `restore undo`, the ID of the restore that it rolls back. */
+  /** The ID of the restore that was undone. Set only if `restore undo` created this record. */
   undoes: z.uuid().optional(),
   recordedAt: instantSchema,
   /** Set while `bootstrap --reset` is moving the data directories aside. No other operation may run until it finishes. */
@@ -194,10 +191,7 @@ export const ledgerRecordSchema = z.strictObject({
   revoked: revocationsSchema,
   /** Serial numbers of the cross-certificates left behind by aborted CA rotations. */
   abandoned: revocationsSchema.optional(),
-  /**
-   * How many revocations were last sent to each agent. Tracked for agents that cannot report their own revocation
-   * lists.
-   */
+  /** The number of revocations last sent to each agent. Needed for agents that cannot report their own revocation lists. */
   delivered: z.record(nameSchema, z.int().min(0)),
 });
 export type LedgerRecord = z.infer<typeof ledgerRecordSchema>;

@@ -1,6 +1,6 @@
 /**
- * Packs the state directory into one encrypted file, so that the CA keys can be moved to another host. Uses
- * AES-256-GCM, with an encryption key derived from a passphrase using scrypt.
+ * Packs the state directory into a single encrypted file, so that the CA keys can be moved to another host. The file is
+ * encrypted with AES-256-GCM, and the key is derived from a passphrase with scrypt.
  */
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto';
 import * as z from 'zod';
@@ -12,8 +12,8 @@ import { apiVersion } from '../../base/view.js';
 const work = { N: 2 ** 17, r: 8, p: 1 } as const;
 const scryptBytesMax = 256 * 1024 ** 2;
 /**
- * The minimum passphrase length. A single word is too weak, because an attacker with the export can try thousands of
- * passphrases per hour.
+ * The minimum passphrase length. A single word is too weak, because an attacker who obtains the exported file can try
+ * thousands of passphrases per hour.
  */
 export const passphraseCharsMin = 12;
 

@@ -28,8 +28,8 @@ const decidedFrom = { files: ['cluster.yaml', 'bootstrap.json'], directories: ['
 
 export interface StateLock extends FileLock {
   /**
-   * Releases the lock while prompting the operator, then reacquires it. Throws Failure if another command has changed
-   * the state in the meantime or now holds the lock, because the plan that the operator confirmed may be out of date.
+   * Releases the state lock while prompting the operator, then reacquires it. If another command has changed the state
+   * or now holds the lock, the confirmed plan may be stale, so this throws Failure.
    */
   whileAsking<T>(ask: () => Promise<T>): Promise<T>;
 }
@@ -55,8 +55,8 @@ export class StateDir {
         ...refusals.stateMissing(),
       });
     }
-    // Acquiring the lock completes any interrupted commit, so acquire it briefly. If another process holds the lock,
-    // that process will complete the commit instead.
+    // Briefly acquire the lock, which has the side effect of completing the interrupted commit. If another process
+    // holds the lock, that process completes the commit instead.
     if (await linuxFiles.exists(state.file(commitFile)))
       await state
         .whileLocked('coordinator', async () => {})
@@ -67,10 +67,11 @@ export class StateDir {
   }
 
   /**
-   * Creates a state directory and locks it for `purpose`. The caller must release the lock. Leftovers from an
-   * interrupted `init` are moved aside, which is safe because no join token can be issued until `init` completes.
+   * Creates and locks a state directory. `purpose` describes why the lock is held. The caller must release the lock.
+   * Files left by an interrupted `init` are moved aside. This is safe because no join token can be issued until `init`
+   * completes.
    *
-   * Throws Failure, leaving the directory unchanged, if it is already initialized, is being initialized by another
+   * Throws Failure without changing anything if the directory is already initialized, is being initialized by another
    * coordinator, or contains unrelated files.
    */
   static async create(path: string, purpose: string): Promise<{ state: StateDir; lock: StateLock }> {
@@ -243,8 +244,8 @@ export class StateDraft extends StateDir {
   }
 
   /**
-   * Writes all edits atomically, even across a power failure. The caller must hold the lock. Throws Failure if any of
-   * the files was modified concurrently.
+   * Writes all buffered edits to disk. The commit is atomic, even in the event of a power failure. The caller must hold
+   * the state lock. Throws Failure if any of the files was modified concurrently.
    */
   async commit(): Promise<void> {
     const edits = [...this.edits].filter(([, { before, after }]) => before !== after);

@@ -34,8 +34,8 @@ function duplicateNames({ nodes }: TopologyFile): Finding[] {
   });
 }
 
-// Reports port and data directory conflicts. Nodes may share an address (in a playground, for example) as long as they
-// use different ports and data directories.
+// Reports port and data directory conflicts. Nodes may share an address, as in a local playground cluster, provided
+// that they use different ports and data directories.
 function duplicateListeners(topology: TopologyFile): Finding[] {
   const seen = new Map<string, { readonly index: number; readonly key: string }>();
   const findings: Finding[] = [];
@@ -57,7 +57,7 @@ function duplicateListeners(topology: TopologyFile): Finding[] {
       const owner = seen.get(door);
       if (owner !== undefined) {
         clashes += 1;
-        // Conflicts between default ports are reported once below, as a duplicate address.
+        // Skip conflicts between default ports. They are reported below as a single duplicate address error.
         if (owner.index === index || node[key as keyof typeof doors] !== undefined) {
           const whose = topology.nodes[owner.index]!.name;
           findings.push(error(['nodes', index, key], `${door} is already in use as ${whose}'s ${owner.key}`));

@@ -1,6 +1,6 @@
 /**
- * Edits a topology to match the agents' member specs. Preserves comments and any keys that specs do not cover. This
- * module has no side effects.
+ * Updates a topology to match the agents' member specs. Preserves YAML comments and any keys that have no equivalent in
+ * a spec. This module has no side effects.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -62,8 +62,8 @@ export function deviatingSettings(topology: TopologyFile, newest: MemberSpec, sp
 }
 
 /**
- * Chooses the cluster-wide etcd settings: the stored settings if any node still uses them, otherwise the most common
- * ones. If settings differ between nodes, a rollback reverts to the ones chosen here.
+ * Chooses the cluster-wide etcd settings, which also serve as the rollback target if nodes have different settings.
+ * Prefers the stored settings if any node still uses them. Otherwise, picks the settings used by the most nodes.
  */
 function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   const all = currentSettings(newest, specs).map(({ settings }) => settings);

@@ -1,6 +1,6 @@
 /**
- * Determines which topology changes `apply` accepts at each stage, and what each change requires. This module has no
- * side effects.
+ * Determines which topology changes `apply` accepts before and after bootstrap, and what is needed to apply each
+ * change. This module has no side effects.
  */
 import type { Difference } from './differences.js';
 
@@ -14,14 +14,14 @@ export type Stage = 'made' | 'running';
 const settings =
   /^etcd\.(heartbeatInterval|electionTimeout|quotaBackendBytes|autoCompactionMode|autoCompactionRetention|snapshotCount|maxRequestBytes|options)\b/;
 
-/** Matches the topology keys for node addresses, ports and the host names in certificates. */
+/** Matches the topology keys for node addresses, ports and certificate SANs. */
 const places =
   /^(nodes\[\d*\]\.(address|dns|ips|listenClient|agentPort|clientPort|peerPort)|agent\.port|etcd\.(clientPort|peerPort|listenClient))\b/;
 
 /** Returns the changes that `apply` rejects. */
 export function notApplicable(changes: readonly Difference[], stage: Stage): Difference[] {
-  // Before bootstrap, everything can change except the cluster name and PKI settings, which `init` used to create the
-  // CAs.
+  // Before bootstrap, only the cluster name and PKI settings are immutable, because `init` has already used them to
+  // create the CAs.
   if (stage === 'made') return changes.filter(({ path }) => /^(name$|pki\b(?!\.defaultHosts))/.test(path));
   return changes.filter(
     (change) =>

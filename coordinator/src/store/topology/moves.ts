@@ -71,8 +71,8 @@ export function withNodeAddress(text: string, before: Topology, after: Topology,
   const at = before.nodes.findIndex((node) => node.name === name);
   const node = after.nodes.find((each) => each.name === name)!;
   const { agent, etcd } = after;
-  // If the new topology drops the cluster-wide `etcd.listenClient`, the YAML being edited still contains it. Default
-  // this node's `listenClient` to its own address so that the node does not inherit the old value.
+  // If the new topology removes the cluster-wide `etcd.listenClient`, set this node's `listenClient` to its own
+  // address. Otherwise, the node would inherit the old value, which is still in the YAML being edited.
   const listens = etcd.listenClient ?? (before.etcd.listenClient && [node.address]);
   const place = {
     listenClient: listens,

@@ -69,7 +69,7 @@ function inUrl(address: string): string {
   return isIPv6(address) ? `[${canonicalAddress(address)}]` : address;
 }
 
-/** Computes the IDs that etcd will derive from the peer URLs and the token. */
+/** Computes the member and cluster IDs that etcd will derive from the peer URLs and the initial cluster token. */
 export function expectedIds(nodeAddresses: readonly NodeAddress[], token: string) {
   const members = nodeAddresses.map(({ name, peerURL }) => ({
     name,

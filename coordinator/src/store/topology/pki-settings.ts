@@ -69,8 +69,8 @@ const defaults = {
 const hourMs = 3_600_000;
 
 /**
- * The default CA lifetime, as a multiple of the certificate lifetime. The CA must remain valid long enough to issue
- * full-lifetime certificates at the first renewal.
+ * The default CA lifetime, as a multiple of the leaf certificate lifetime. This lets leaf certificates be renewed once
+ * without outliving the CA.
  */
 const caLives = 2;
 
@@ -122,8 +122,7 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
   return { settings, problems, warnings: (topology) => [...notes, ...hostWarnings(topology, files)] };
 }
 
-// Warns about hosts in the cfssl CSR file that will be ignored, because certificates take their hosts from the
-// topology.
+// Warns about hosts that appear only in the cfssl CSR file. They are ignored, because SANs come from the topology.
 function hostWarnings(topology: TopologyFile, { csr }: CfsslFiles): string[] {
   if (csr === undefined) return [];
   const kinds = topology.pki.defaultHosts ?? defaultHostKinds;

@@ -35,15 +35,14 @@ export interface TopologyReading {
 export function readTopology(file: string): TopologyReading {
   return parseTopology(readText(file), file, (name, kind) => {
     const path = resolve(dirname(file), name);
-    // Extract just the certificates from a CA file, because it may be in a binary format or also contain the private
-    // key.
+    // A CA file may be in a binary format or include the private key, so decode it and keep only the certificates.
     return kind === 'text' ? readText(path) : decodeCertificateFile(readBytes(path), name).join('');
   });
 }
 
 type ReadNamed = (name: string, kind: 'text' | 'certificates') => string;
 
-/** Like `readTopology`, but takes the YAML text. `readNamed` loads the files it references. */
+/** Like `readTopology`, but parses a YAML string. `readNamed` is called to load each file that the YAML references. */
 export function parseTopology(text: string, label: string, readNamed: ReadNamed): TopologyReading {
   const reading = readStrictYaml(text, topologySchema, label);
   if (reading.kind === 'problems') throw topologyFailure(label, reading.problems);

@@ -37,9 +37,8 @@ export function chooseProfile(config: ConfigJson | undefined, name: string | und
     return why === undefined
       ? { kind: 'profile', profile: config.default }
       : problem('config', `default profile ${why}`);
-  // If there is no default profile and no obvious alternative, fall back to cfssl's defaults with a warning. Existing
-  // clusters may have been created with such a configuration, and an error would prevent their stored topology from
-  // loading.
+  // If there is no default profile and no obvious alternative, warn and use cfssl's defaults. This must not be an
+  // error, because existing clusters with such a configuration could no longer load their topology.
   if (!config.hasDefault && (more.length > 0 || unfit(only[1]) !== undefined)) {
     const { expiry } = config.default;
     const note = `certificates use cfssl's default lifetime of ${expiry} because pki.config has no default profile; set pki.profile to choose a profile`;

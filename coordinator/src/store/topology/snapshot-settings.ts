@@ -1,6 +1,6 @@
 /**
- * The topology's `snapshots:` section, which expresses the snapshot policy in human-readable units. Omitting it
- * disables scheduled snapshots.
+ * The topology's `snapshots:` section, which defines the snapshot policy in human-readable units. If the section is
+ * omitted, scheduled snapshots are disabled.
  */
 import { pathSchema, type SnapshotPolicy, snapshotPolicySchema } from '@etcd-agent/protocol';
 import * as z from 'zod';

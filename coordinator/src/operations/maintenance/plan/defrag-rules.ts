@@ -4,8 +4,8 @@ import { sizeText } from '@etcd-agent/protocol';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 
 /**
- * Reports members that run etcd 3.5.0 to 3.5.5, unless `force` is set. If these versions crash during defragmentation,
- * they reapply entries on restart and end up at a different revision than the other members (etcd pull request 14730).
+ * Blocks defragmentation on etcd 3.5.0 to 3.5.5 unless `force` is set. In these versions, a member that crashes during
+ * defragmentation reapplies entries on restart, so its revision diverges from the rest of the cluster (etcd PR 14730).
  */
 export function versionBlockers(members: readonly MemberState[], force: boolean): string[] {
   if (force) return [];
@@ -39,7 +39,7 @@ export function freeSpaceBlocker(
 const baseMs = 60_000;
 const msPerGiB = 60_000;
 
-/** The defragmentation timeout. Allows for disks as slow as 20 MB/s, which are not uncommon. */
+/** Returns the defragmentation timeout. Assumes a disk throughput of only 20 MB/s, because slow disks are common. */
 export function defragMsMax({ fileBytes = 0 }: Pick<MemberState, 'fileBytes'>): number {
   return baseMs + Math.ceil((fileBytes / 1024 ** 3) * msPerGiB);
 }

@@ -8,11 +8,11 @@ import { versionBlockers } from './defrag-rules.js';
 export interface DefragRequest {
   /** The members to defragment. An empty list selects all members. */
   readonly nodes: readonly string[];
-  /** Proceed even if the etcd version has a known defragmentation bug. */
+  /** If true, proceed even if the etcd version has a known defragmentation bug. */
   readonly force: boolean;
   /**
-   * Proceed even if some members are down. In that case, defragmentation may briefly block writes. Members that are
-   * down are skipped unless they are listed in `nodes`.
+   * If true, proceed even when some members are down, at the risk of briefly blocking writes. Members that are down are
+   * skipped unless they are listed in `nodes`.
    */
   readonly yes: boolean;
 }

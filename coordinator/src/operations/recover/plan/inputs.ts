@@ -1,4 +1,4 @@
-/** The inputs for planning a recovery, as plain data: each node's disk report, or the reason it is unavailable. */
+/** Input types for recovery planning. Each node has either a disk report or the reason why no report is available. */
 import type { DiskReport } from '@etcd-agent/protocol';
 import type { Contact } from '../../../cluster/core/plan/tls-failure.js';
 

@@ -1,21 +1,25 @@
 /**
- * Describes the data that could be lost by recovering from one survivor. Reports only provable bounds, never estimates.
+ * Describes the potential data loss when recovering from one surviving member. Reports only provable bounds, never
+ * estimates.
  *
- * The survivors cannot know how many entries the lost members acknowledged without them, but two bounds are available:
- * - A linearizable read waits until the member has applied every previously acknowledged write. The survivor therefore
- *   has all writes acknowledged before its last such read.
- * - The highest index observed on any member gives the minimum number of missing entries.
+ * The exact loss is unknown, because the lost members may have committed entries that never reached a survivor. There
+ * are two bounds:
+ * - A survivor has every write that was acknowledged before it last served a linearizable read.
+ * - A survivor is missing at least the entries between its commit index and the highest index seen on any member.
  */
 import type { ObservedNode } from './inputs.js';
 import { compareNumbers, type Survivor } from './survivors.js';
 
 export interface Losses {
   /**
-   * The recovery point according to this node's clock, or the reason it is unknown. All writes acknowledged before this
-   * time are preserved.
+   * The recovery point, as measured by this node's clock. All writes acknowledged before that time are preserved. If
+   * the recovery point is unknown, `notKnown` gives the reason.
    */
   readonly kept: { readonly before: string } | { readonly notKnown: string };
-  /** Entries that a member is known to have applied but this survivor lacks. This is a lower bound on the loss. */
+  /**
+   * Entries that another member is known to have applied but that are missing from this survivor. This is a lower bound
+   * on the data loss.
+   */
   readonly missing:
     | { readonly entries: string; readonly memberId: string; readonly index: string; readonly by: string }
     | undefined;
@@ -40,8 +44,8 @@ function keptOf({ node, memberId, committed, report: { served } }: Survivor): Lo
     return {
       notKnown: `the last read recorded by the agent on ${node} was served by its previous member ${served.memberId}`,
     };
-  // The member's data is older than its last recorded read. Either the disk was rolled back, or etcd stopped before
-  // persisting its commit index.
+  // The commit index is lower than the index at which the member last served a read. Either the disk was rolled back,
+  // or etcd stopped before persisting its commit index.
   if (compareNumbers(committed, served.index) < 0)
     return {
       notKnown: `the member had reached raft index ${served.index} at ${served.at}, but its commit index is now only ${committed}`,

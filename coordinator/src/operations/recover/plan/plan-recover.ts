@@ -36,7 +36,7 @@ export interface ObservedDisks {
 
 export type RecoverPlan =
   | { readonly kind: 'quorum'; readonly through: readonly string[] }
-  /** A majority still has its data, so starting those members restores quorum without data loss. */
+  /** A majority of members still have their data, so starting them restores quorum without data loss. */
   | ({ readonly kind: 'start'; readonly intact: readonly Startable[] } & ObservedDisks)
   | ({
       readonly kind: 'silent';
@@ -44,7 +44,10 @@ export type RecoverPlan =
       readonly enough: boolean;
     } & ObservedDisks)
   | { readonly kind: 'notSilent'; readonly nodes: readonly string[] }
-  /** No node has usable data. `aside` lists each node's latest quarantined data for this cluster, newest first. */
+  /**
+   * No node has usable data. `aside` lists the most recent quarantined copy of this cluster's data on each node, newest
+   * first.
+   */
   | ({ readonly kind: 'noData'; readonly aside: readonly QuarantinedData[] } & ObservedDisks)
   | { readonly kind: 'noSuchSurvivor'; readonly from: string; readonly survivors: readonly string[] }
   | ({
@@ -55,10 +58,7 @@ export type RecoverPlan =
       /** The initial members of the new cluster. */
       readonly takePart: readonly string[];
       readonly givenUp: readonly string[];
-      /**
-       * Whether there are enough abandoned nodes to form a separate quorum, assuming that they can still reach each
-       * other.
-       */
+      /** Whether the nodes passed to `--give-up` could form a quorum of their own if they can still reach each other. */
       readonly mayGoOn: boolean;
     } & ObservedDisks);
 
@@ -71,9 +71,9 @@ interface QuarantinedData {
 export type Recovery = Extract<RecoverPlan, { kind: 'recover' }>;
 
 /**
- * Whether the confirmed plan is still valid: the same nodes participate, the chosen survivor's commit index has not
- * dropped, and no other survivor is ahead of it (unless the operator `overruled` the recommendation). The ranking of
- * tied survivors may change.
+ * Checks that the confirmed recovery plan is still valid. The set of nodes must be unchanged, and the chosen survivor's
+ * commit index must not have decreased. Other survivors may be tied with the chosen one, but none may be ahead unless
+ * the operator overrode the recommendation (`overruled`).
  */
 export function isStillValid(before: Recovery, now: Recovery, overruled: boolean): boolean {
   const [was, is, best] = [before.chosen, now.chosen, now.recommended].map(({ survivor }) => survivor);

@@ -1,4 +1,4 @@
-/** The steps of a recovery, for the prompt and the audit log. */
+/** Lists the recovery steps shown in the confirmation prompt and the audit log. */
 import type { Recovery } from './plan-recover.js';
 
 export function describeRecoverySteps({ chosen, candidates, takePart }: Recovery): string[] {

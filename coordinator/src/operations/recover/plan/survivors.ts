@@ -12,25 +12,25 @@ export interface Survivor {
   readonly node: string;
   readonly memberId: string;
   /**
-   * The state of etcd on this node. `runs` means that etcd is responding. In any other state, the remaining fields are
-   * read from disk. `silent` means that etcd has applied its committed entries but is not serving requests, which
-   * happens when it starts without quorum.
+   * The state of etcd on this node. `runs` means that etcd is responding. `silent` means that etcd started without
+   * quorum, so it has applied its committed entries but is not serving requests. If etcd is not responding, the other
+   * fields are read from disk.
    */
   readonly etcd: 'runs' | 'silent' | 'stopped';
-  /** The store revision. If etcd does not respond, this is read from the database and may lag behind the log. */
+  /**
+   * The store revision. If etcd is not responding, the revision is read from the database file and may lag behind the
+   * WAL.
+   */
   readonly revision: string;
   /** The highest log index known to be committed on this member. */
   readonly committed: string;
   /** The term and index of the last log entry. */
   readonly lastTerm: string;
   readonly lastIndex: string;
-  /** The log's modification time, or undefined if it could not be read. */
+  /** The WAL's modification time, or undefined if unavailable. */
   readonly changedAt: string | undefined;
   readonly members: readonly ReportedMember[];
-  /**
-   * Set if an agent previously saw this member at a higher log index, which means that the member's disk was rolled
-   * back.
-   */
+  /** Set if the member's disk was rolled back, that is, if an agent previously saw the member at a higher log index. */
   readonly behind: { readonly by: string; readonly index: string } | undefined;
   readonly report: DiskReport;
 }
@@ -114,9 +114,9 @@ function survivorIn(
 }
 
 /**
- * Treats all members listed in the database as voters, because the stored learner flags are unreliable and learners are
- * short-lived. This is the safe choice. Wrongly assuming that a majority survived only wastes a start attempt, but
- * overlooking a surviving majority loses data.
+ * Treats every member listed in the database as a voter, because the stored learner flags are unreliable and learners
+ * are short-lived. This errs on the safe side: wrongly assuming that a majority survived only costs a failed start,
+ * whereas the opposite mistake causes data loss.
  */
 function membersIn({
   members,

@@ -13,9 +13,9 @@ import type { Canary } from '../../rolling/restart-members.js';
 export interface RestartRequest {
   /** The nodes to restart. An empty list selects all nodes. */
   readonly nodes: readonly string[];
-  /** Restart only members with pending configuration changes. */
+  /** If true, restart only members with pending configuration changes. */
   readonly pending: boolean;
-  /** Reboot the hosts. */
+  /** If true, reboot the hosts instead of restarting only etcd. */
   readonly reboot: boolean;
   readonly canary: Canary | undefined;
   readonly yes: boolean;

@@ -4,7 +4,7 @@ import { oldestOf } from '../../../cluster/core/plan/versions.js';
 import type { EtcdPrograms } from '../../../store/state/records.js';
 
 export interface EtcdBinary {
-  /** The SHA-256 of the etcd file, or `package` if etcd was installed from a package. */
+  /** The SHA-256 of the etcd archive or binary, or `package` if etcd was installed from a package. */
   readonly program: string;
   readonly version: EtcdVersion;
 }

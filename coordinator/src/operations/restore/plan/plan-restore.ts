@@ -44,7 +44,7 @@ export interface RestoreFacts {
     /** The result of the test restore, or undefined if it has not run yet. */
     readonly content: { readonly revision: string; readonly keys: number } | undefined;
   };
-  /** Accept a raw database copy, which has no checksum to verify. */
+  /** If true, accept a raw copy of the database file even though it has no checksum. */
   readonly allowNoChecksum: boolean;
   /**
    * The amount to add to the revision. By default, the revision is bumped past the highest one that any member has
@@ -52,7 +52,7 @@ export interface RestoreFacts {
    */
   readonly bumpRevision: number | undefined;
   readonly revisions: Revisions;
-  /** Whether the cluster's etcd version can raise the revision during a restore. */
+  /** Whether the cluster's etcd version supports bumping the revision during a restore. */
   readonly canBump: boolean;
   /** The etcd version to which the nodes switch, if any. */
   readonly switchesTo?: string | undefined;
@@ -73,10 +73,7 @@ export function combineRefusals(refusals: readonly Refusal[]) {
   };
 }
 
-/**
- * Plans the restore. If any preconditions are not met, throws a Failure that lists them all, with `what` as the
- * headline.
- */
+/** Plans the restore. Throws a Failure listing any unmet preconditions. `what` is the first line of the error message. */
 export function requireRestorable(facts: RestoreFacts, what: string): RestorePlan {
   const plan = planRestore(facts);
   if (plan.kind === 'restore') return plan;
@@ -106,8 +103,8 @@ export function planRestore(
   const wanted = facts.nodes.filter(({ name }) => !left.includes(name));
   const refusals = [...wanted.flatMap((node) => refusalsOf(node, facts)), ...refusalsOfAll(wanted, facts)];
   const overQuota = quotaProblems(facts);
-  // Reject a snapshot that exceeds the quota only if all members are up. The quota cannot be raised while a member is
-  // down, so a damaged cluster has to be restored first.
+  // Enforce the quota only if all members are up. The quota cannot be raised while a member is down, so enforcing it
+  // could make a damaged cluster impossible to restore.
   if (
     wanted.every((node) => node.kind === 'linked' && node.revision !== undefined) &&
     facts.without.length === 0
@@ -119,8 +116,8 @@ export function planRestore(
   const revision = facts.snapshot.content?.revision ?? highest;
   const bumpRevision = facts.bumpRevision ?? (facts.canBump ? requiredRevisionBump(highest, revision) : 0);
   const goesBack = BigInt(revision) + BigInt(bumpRevision) <= BigInt(highest);
-  // Leave the computed revision bump out of the step text. It grows with every write, and the steps must stay the same
-  // while the operator confirms them.
+  // Omit the computed revision bump from the step description. The bump grows with every write, and the plan must not
+  // change while it awaits confirmation.
   const raised =
     facts.bumpRevision === undefined ? 'above any revision that clients have seen' : `by ${bumpRevision}`;
   return {

@@ -1,19 +1,22 @@
 /**
- * Plans how to undo a restore. The data that the restore moved aside must still exist on a quorum of nodes, not
- * counting nodes with an unfinished repair.
+ * Plans how to undo a restore. A quorum of nodes must still have their pre-restore data. Nodes with an unfinished
+ * repair do not count toward that quorum.
  */
 import { comparePositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
 import { refusals as advice } from '../../../base/advice/refusals.js';
 import type { Refusal } from './plan-restore.js';
 
-/** A node's state before an undo. For an unreachable node, `why` includes the node name. */
+/** A node's state before a restore is undone. If the node is unreachable, the `why` message includes its name. */
 export type UndoNode = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
       readonly kind: 'linked';
       /** The cluster ID of the data that the restore quarantined, or null if no WAL was quarantined. */
       readonly quarantined: string | null;
-      /** The last position in the quarantined log, or undefined if the agent cannot take a snapshot of that data. */
+      /**
+       * The position of the last raft entry in the quarantined data, or undefined if the agent cannot snapshot that
+       * data.
+       */
       readonly log?: RaftPosition | undefined;
       /** The cluster ID in the current data directory, or null if it is missing or unreadable. */
       readonly data: string | null;
@@ -39,7 +42,7 @@ export interface UndoFacts {
   readonly unfinished: boolean;
   /** Whether an earlier undo attempt has already started moving the data back. */
   readonly begun: boolean;
-  /** Whether the installed etcd version can raise the revision during a restore. */
+  /** Whether the installed etcd version supports bumping the revision during a restore. */
   readonly canBump: boolean;
   /**
    * The etcd version to switch back to, if the restore downgraded etcd. The downgraded version cannot open the old
@@ -58,12 +61,15 @@ export type UndoPlan =
       readonly nodes: readonly string[];
       readonly dataNodes: readonly string[];
       /**
-       * The node that supplies the pre-restore data. Its data is restored on all nodes with a revision bump. Undefined
-       * if clients never used the restored cluster or etcd cannot bump the revision. In that case, each node simply
-       * moves its own data back.
+       * The node whose pre-restore data is restored to all nodes, with a revision bump. If undefined, each node moves
+       * its own data back instead. That happens when clients never used the restored cluster or etcd does not support
+       * revision bumps.
        */
       readonly source: string | undefined;
-      /** Whether the undo reuses revisions that clients have already seen. If so, watchers must be stopped first. */
+      /**
+       * Whether undoing the restore reuses revisions that clients have already seen. If so, watchers must be stopped
+       * first.
+       */
       readonly goesBack: boolean;
       readonly losses: readonly string[];
       readonly steps: readonly string[];

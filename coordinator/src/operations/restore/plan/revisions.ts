@@ -1,7 +1,7 @@
 /**
- * Tracks revisions across restores. Clients that watch or cache keys assume that revisions only increase. A client at
- * revision 900 requests only later changes, so it would not notice that the earlier history was replaced. Restored data
- * therefore starts above the highest revision that any member has reached.
+ * Tracks revisions across restores. Clients that watch or cache keys assume that revisions only increase. For example,
+ * a client at revision 900 requests only later changes and would not notice if the earlier history were replaced. A
+ * restore therefore bumps the revision past the highest one that any member has reached.
  */
 import { bumpRevisionMax } from '@etcd-agent/protocol';
 
@@ -27,7 +27,8 @@ export interface Revisions {
 }
 
 /**
- * The default revision bump, as recommended by etcd. It is large enough to cover writes made before the members stop.
+ * The default revision bump, as recommended by the etcd docs. It leaves room for any writes that arrive before the
+ * members are stopped.
  */
 const raiseBy = 1_000_000_000n;
 const raisesMax = 50;
@@ -42,8 +43,8 @@ export function revisionsNow(
   formerClusters: number,
 ): Revisions {
   let highest = BigInt(remembered?.highest ?? '0');
-  // Include the cluster's initial revision after the last restore. Clients have seen it even if no member can report it
-  // now.
+  // Include the revision at which the cluster started after the last restore. Clients have seen that revision, even if
+  // no member is available to report it.
   const began = remembered?.raises.slice(-1).map(({ to }) => to) ?? [];
   for (const revision of [...seen, ...began].map(BigInt)) if (revision > highest) highest = revision;
   if (remembered !== undefined) return { highest: String(highest), raises: remembered.raises };
@@ -51,7 +52,7 @@ export function revisionsNow(
   return { highest: String(highest + raised), raises: [], unnoted: formerClusters > 0 };
 }
 
-/** Returns the amount to raise `revision` by so that no client sees a revision twice. */
+/** Returns the bump to add to `revision` so that no client sees the same revision twice. */
 export function requiredRevisionBump(highest: string, revision: string): number {
   const gap = BigInt(highest) - BigInt(revision);
   const raise = (gap > 0n ? gap : 0n) + raiseBy;

@@ -36,7 +36,10 @@ export interface AgentFacts {
 
 interface Restarts {
   readonly nodes: readonly string[];
-  /** The nodes whose configuration is changing. They may be restarted while down, because the change might fix them. */
+  /**
+   * The nodes whose configuration is changing. These nodes can be restarted even if they are down, because the change
+   * might fix them.
+   */
   readonly changed?: readonly string[];
   readonly quotaBytes: number;
   /** The first line of the error message. */
@@ -44,9 +47,8 @@ interface Restarts {
 }
 
 /**
- * Throws Failure if the restarts are unsafe. Otherwise returns the members that are down and must be restarted first.
- * Cluster health is checked only if a healthy member will be stopped, so a change that repairs the cluster is never
- * blocked.
+ * Throws Failure if the restarts are unsafe. Otherwise, returns the members that are down and must be restarted first.
+ * The cluster health check applies only when a healthy member would be stopped, so it never blocks a repair.
  */
 export function checkRestarts(
   { state, agents, levels, silent }: RestartFacts,
@@ -93,8 +95,8 @@ export function checkRestarts(
 }
 
 /**
- * Whether the observed state is consistent. It may not be if a member started, caught up or became leader while the
- * state was being collected.
+ * Whether the observed state is consistent. Inconsistencies can occur if a member starts, catches up or becomes leader
+ * while the state is being collected.
  */
 export function isSettled({ state: { members }, agents }: Pick<RestartFacts, 'state' | 'agents'>): boolean {
   if (members.some(({ node, healthy }) => !healthy && agents.get(node)?.isDown === false)) return false;

@@ -1,7 +1,6 @@
 /**
- * Checks whether the cause of an alarm has been resolved. If an alarm is disarmed too early, etcd raises it again on
- * the next write. Worse, the alarm may stay off even though the members have inconsistent data. This module performs no
- * I/O.
+ * Checks whether the cause of an alarm has been resolved. If an alarm is disarmed too early, etcd either raises it
+ * again on the next write or, worse, keeps serving inconsistent data. This module performs no I/O.
  */
 import { effectiveQuota, featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
@@ -13,8 +12,9 @@ import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 export const fullRatio = 0.95;
 
 /**
- * Returns the reasons why NOSPACE cannot be disarmed yet, if any. Checks all members, because each stores every write.
- * @param configured the topology's quota, used for etcd versions that do not report their own
+ * Returns any reasons why the NOSPACE alarm cannot be disarmed yet. All members are checked because writes are
+ * replicated to all of them.
+ * @param configured the quota from the topology, used if this etcd version does not report its quota
  */
 export function noSpaceReasons(
   members: readonly MemberState[],

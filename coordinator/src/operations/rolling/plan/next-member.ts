@@ -4,7 +4,7 @@
  */
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
 
-/** A member that lags by more than this many raft entries is still catching up. */
+/** A member that is more than this many raft entries behind is considered to be still catching up. */
 const lagMax = 5_000n;
 
 /** Returns the reasons why no member can be taken out of service now. Empty if it is safe to proceed. */
@@ -30,8 +30,8 @@ export function blockers({ members, listed, alarms }: ClusterState): string[] {
 }
 
 /**
- * Returns the cluster state without the given nodes. Their member list entries are also omitted, even for members that
- * have not joined yet. Used to assess the rest of the cluster while these nodes are down.
+ * Returns the cluster state without the given nodes, so that the rest of the cluster can be checked while they are
+ * down. Also filters them out of the member list, including any unstarted members.
  */
 export function withoutNodes(
   { members, listed, alarms }: ClusterState,
@@ -70,17 +70,14 @@ export function nextMember(
   return { member, transferee: transferees.find(({ node }) => done.includes(node)) ?? transferees[0] };
 }
 
-/** Returns the members in their expected processing order, which may change after an election. */
+/** Sorts the members so that the current leader is processed last. An election may change the actual order. */
 export function leaderLast(members: readonly MemberState[], nodes: readonly string[]): MemberState[] {
   return members
     .filter(({ node }) => nodes.includes(node))
     .sort((a, b) => Number(a.isLeader === true) - Number(b.isLeader === true));
 }
 
-/**
- * Reports members that lag behind the others. Versions before etcd 3.4 are skipped because they report no applied
- * index.
- */
+/** Reports members that lag behind the others. Skips members older than etcd 3.4, which do not report an applied index. */
 export function lagging(members: readonly MemberState[]): string[] {
   const placed = members.flatMap(({ node, appliedIndex = '0' }) =>
     appliedIndex === '0' ? [] : [{ node, applied: BigInt(appliedIndex) }],

@@ -21,12 +21,15 @@ export const sourceRoleLabels: Readonly<Record<Source['role'], string>> = {
   'out of touch': 'isolated',
 };
 
-/** A follower that lags by more entries than this is still catching up and lacks acknowledged writes. */
+/**
+ * Maximum follower lag, in raft entries. A follower that is further behind is still catching up and is missing
+ * acknowledged writes.
+ */
 const behindMax = 1_000;
 
 /**
- * Returns the follower with the least lag, breaking ties by response time and falling back to the leader. Only members
- * that serve a linearizable read qualify, because the others may be partitioned. Returns undefined if none qualifies.
+ * Picks the follower with the least lag, using response time to break ties. Falls back to the leader. Skips members
+ * that fail a linearizable read, because they may be partitioned. Returns undefined if no member is eligible.
  */
 export function pickSource(endpoints: readonly EndpointView[]): Source | undefined {
   const healthy = endpoints.flatMap(({ name, endpoint, health, status }) =>

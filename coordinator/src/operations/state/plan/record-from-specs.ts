@@ -5,8 +5,8 @@ import { deviatingSettings } from '../../../store/topology/from-specs.js';
 import type { Topology } from '../../../store/topology/read.js';
 
 /**
- * A placeholder digest that never matches, which forces the next change to send new specs to the agents. Until then,
- * `state refresh` can be run again.
+ * A placeholder that never matches a real digest. It forces the next cluster change to send new member specs to the
+ * agents. Until that happens, `state refresh` can be rerun.
  */
 export const unknownDigest = '0'.repeat(64);
 
@@ -27,7 +27,7 @@ export interface SpecFacts {
 export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
   const { stored, topology, newest, specs, unidentified, hasData, now } = facts;
   const { bootstrapId, token, clusterId, previous = [] } = newest.cluster;
-  // Ignore the stored record if the cluster has been restored since it was written.
+  // Ignore the stored cluster record if it predates the latest restore.
   const same = stored?.bootstrapId === bootstrapId ? stored : undefined;
   const members = newest.initialCluster.filter(({ name }) =>
     topology.nodes.some((node) => node.name === name),
@@ -36,7 +36,8 @@ export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
     const spec = specs.find(({ node, cluster }) => node === name && cluster.bootstrapId === bootstrapId);
     if (spec !== undefined)
       return spec.replaces === undefined ? [] : [{ node: name, memberId: spec.replaces }];
-    // Treat a node with an unknown certificate as still joining, because otherwise no specs could be published.
+    // Treat a node whose certificate is unknown as still joining. Otherwise, the missing certificate would block
+    // sending member specs to any agent.
     if (unidentified.includes(name) && !newest.unwanted.includes(name)) return [{ node: name, memberId }];
     return same?.replaces.filter(({ node }) => node === name) ?? [];
   });

@@ -9,7 +9,7 @@ export interface UpgradeFacts {
   readonly agentLevels: ReadonlyMap<string, number>;
   /** `etcd.options` from the topology. */
   readonly options: Readonly<Record<string, string>>;
-  /** The quota that the members restart with. */
+  /** The backend quota that members will have after restarting. */
   readonly quotaBytes: number;
   /** Whether etcd authentication is enabled. Undefined if that is irrelevant to this upgrade. */
   readonly authEnabled: boolean | undefined;
@@ -23,7 +23,7 @@ export interface UpgradeFacts {
 
 export interface Target {
   readonly version: EtcdVersion;
-  /** The SHA-256 of the etcd file. Undefined if etcd was installed by the package manager. */
+  /** The SHA-256 of the etcd archive or binary. Undefined if etcd was installed by the package manager. */
   readonly sha256: string | undefined;
 }
 
@@ -31,7 +31,7 @@ export interface MemberFacts {
   readonly node: string;
   /** The etcd version that the member is running, or the installed version if the member is down. */
   readonly running: EtcdVersion;
-  /** The installed binary: the SHA-256 of a file, or `package`. */
+  /** Identifies the installed etcd: either the SHA-256 of its archive or binary, or `package`. */
   readonly program: string;
   /** Whether etcd is unresponsive even though it has its data and is not being repaired. */
   readonly isDown: boolean;

@@ -1,7 +1,7 @@
 /**
- * Checks the preconditions for changing the etcd version. etcd itself enforces only a few of them. If a precondition
- * cannot be verified, the upgrade is blocked. The checks are based on etcd's upgrade guides and on tests with real
- * members of each version.
+ * Checks the preconditions for changing the etcd version. etcd enforces only a few of these itself. If a precondition
+ * cannot be verified, the upgrade is blocked. The checks are based on etcd's upgrade guides and on testing against each
+ * etcd version.
  */
 import {
   authFixedIn,

@@ -1,6 +1,6 @@
 /**
- * Validates an upgrade and lists its steps. Progress is derived from the members' versions, so replanning resumes an
- * interrupted run.
+ * Validates an upgrade and lists its steps. The plan is based on each member's current version, so rerunning an
+ * interrupted upgrade picks up where it left off.
  */
 import {
   checkVersionSupport,
@@ -81,8 +81,8 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running))
   )
     steps.push({ kind: 'enableDowngrade' });
-  // When resuming, skip the snapshot only if its file exists. Mixed versions alone do not prove that an earlier run
-  // saved one, because a member may have picked up a new package after a crash.
+  // When resuming, skip the snapshot only if the snapshot file exists. Mixed versions do not prove that an earlier run
+  // took a snapshot, because a crashed member may have restarted with a newly installed package.
   if (hasQuorum && !(isResumed && facts.snapshotExists)) steps.push({ kind: 'snapshot' });
   if (down.length > 0)
     steps.push({ kind: 'start', nodes: down, irreversible: irreversible && up.length === 0 });
@@ -122,8 +122,8 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
 }
 
 /**
- * Returns the members that are down in the middle of an upgrade. They may be crashing on data written by the other
- * version, so they are not required to be healthy.
+ * Returns the members that are down during a partially completed upgrade. These members are exempt from the health
+ * check, because they may be crashing on data written by a different etcd version.
  */
 function strandedMembers(
   { members, state, target }: UpgradeFacts,
@@ -156,14 +156,15 @@ function requireHealthy({ state }: UpgradeFacts): void {
 /** Returns any steps left over from a run that was interrupted after every member had reached the target version. */
 function leftovers({ downgradeTarget, recorded, target: { version } }: UpgradeFacts): UpgradeStep[] {
   const steps: UpgradeStep[] = [];
-  // Cancel only an abandoned downgrade. After a completed one, etcd disables downgrade mode automatically.
+  // Cancel the downgrade only if it was abandoned. When a downgrade completes, etcd disables downgrade mode
+  // automatically.
   if (downgradeTarget !== undefined && downgradeTarget !== minorOf(version))
     steps.push({ kind: 'cancelDowngrade' });
   if (compareVersions(parseEtcdVersion(recorded)!, version) !== 0) steps.push({ kind: 'record' });
   return steps;
 }
 
-/** Whether the member's raft log may contain v2 requests, which would prevent it from starting with etcd 3.6. */
+/** Whether the member's raft log may contain v2 requests, which would prevent etcd 3.6 from starting. */
 function hasV2Requests({ running, v2Requests }: MemberFacts, { version }: Target): boolean {
   return crosses(running, version, '3.6.0') && v2Requests !== 0;
 }

@@ -1,6 +1,6 @@
 /**
- * Decides which certificates to renew. Members must restart to load a new CA certificate, so a CA is renewed only if it
- * would expire before a certificate that it is about to issue. This module has no side effects.
+ * Decides which certificates to renew. Renewing a CA requires member restarts, so a CA is renewed only if a newly
+ * issued certificate would outlive it. This module has no side effects.
  */
 import { type CertificateLifetime, isDueForRenewal } from '@etcd-agent/pki';
 
@@ -96,8 +96,8 @@ export function planRenewal(
       isBehind(node, 'peer') ||
       !isFollowed(node.etcd, authorities.etcd) ||
       !isFollowed(node.peer, authorities.peer) ||
-      // Also select members that are running with an expired CA certificate, because they reject new connections.
-      // Reinstalling the CAs triggers a restart of those members.
+      // Also select members that still have an expired CA certificate loaded, because they reject new connections.
+      // Reinstalling the CAs causes these members to restart.
       node.inUse.some((life) => endOf(life) <= now.getTime()),
   );
   const isShort = ({ life, signsForMs }: AuthorityFacts) =>
@@ -132,8 +132,8 @@ export function nodesAhead({
         const life = node.authorities[name];
         const { known, life: own } = authorities[name];
         if (life === undefined || known.includes(life.sha256)) return false;
-        // A node is also ahead if it lists our current CA as a previous one. Dates alone are not enough, because a
-        // corporate root CA is often older than the CA that it replaces.
+        // A node also has a newer CA if it lists our current CA among its previous CAs. Comparing dates is not enough,
+        // because a corporate root CA often predates the CA that it replaces.
         return isNewer(life, own) || node.previous?.includes(known[0]) === true;
       }),
     )
@@ -141,8 +141,8 @@ export function nodesAhead({
 }
 
 /**
- * Returns true if `one` was issued after `other`. Compares expiry dates if `notBefore` is missing, as it is in reports
- * from older agents.
+ * Returns true if `one` was issued after `other`. Falls back to comparing expiry dates, because older agents do not
+ * report `notBefore`.
  */
 function isNewer(one: CertificateLifetime, other: CertificateLifetime): boolean {
   return one.notBefore === undefined || other.notBefore === undefined

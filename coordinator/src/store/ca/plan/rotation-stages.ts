@@ -1,17 +1,17 @@
 /**
- * The CA rotation state machine. Each stage is saved before it starts and is safe to repeat.
+ * The CA rotation state machine. Each stage is idempotent and is recorded before it starts.
  *
- *     [trusting →] issuing → restarting → overlapping → finishing     applications depend on the previous etcd CA
- *                          → dropping → finishing                     they do not, or its key is compromised
- *     issuing, restarting, overlapping → aborting                     unless a key is compromised
- *
- * - trusting: members restart to also trust the new CAs. Needed only if the previous CAs do not cross-sign them.
+ * - trusting: members restart to trust the new CAs as well. Skipped if the previous CAs cross-sign the new ones.
  * - issuing: the new CAs become active and issue certificates to every node.
- * - restarting: members restart to trust both CAs.
- * - overlapping: waits for `--finish` while applications get new certificates.
+ * - restarting: members restart to trust both the previous and the new CAs.
+ * - overlapping: the rotation waits for `--finish` while applications get new certificates.
  * - dropping: members restart to trust only the new CAs.
  * - finishing: the previous CAs and the cross-certificates are deleted.
  * - aborting: the previous CAs become active again, and the new ones are deleted.
+ *
+ * The normal sequence is trusting → issuing → restarting → overlapping → finishing. If no application depends on the
+ * previous etcd CA, or its key is compromised, the sequence is trusting → issuing → dropping → finishing. A rotation
+ * can be aborted in the issuing, restarting or overlapping stage, unless a key is compromised.
  */
 import type { RotationRecord } from '../../state/records.js';
 import type { AuthorityName } from './renewal.js';
