@@ -19,7 +19,7 @@ process.once('beforeExit', () => {
   process.stderr.write(`error: the command exited before completing\n  next:  ${runAgain}\n`);
   process.exitCode = exitCodes.failed;
 });
-// Avoid top-level await, which would make the bundled module wait on itself.
+// Do not use top-level await here. After bundling, the module would deadlock waiting for itself to load.
 void run();
 
 async function run(): Promise<never> {

@@ -1,14 +1,17 @@
 /** Decides when a request to cancel (Ctrl-C) takes effect. */
 export class Cancellation {
-  /** Whether cancellation was requested during a protected step. If so, the operation stops before its next step. */
+  /**
+   * True if the user pressed Ctrl-C during a step that must not be interrupted. The operation then stops before its
+   * next step.
+   */
   requested = false;
   private step: string | undefined;
   private isLastStep = false;
   private controller: AbortController | undefined;
 
   /**
-   * Runs a step that would leave a member stopped if it were interrupted. The first Ctrl-C is deferred until the step
-   * finishes.
+   * Runs a step and defers the first Ctrl-C until the step finishes. Use this when an interruption would leave a member
+   * stopped.
    */
   async protect<T>(step: string, run: () => Promise<T>): Promise<T> {
     const outer = this.step;

@@ -20,7 +20,7 @@ export interface Terminal {
   readonly ask: ((question: string) => Promise<string>) | undefined;
 }
 
-/** A context that prints nothing and cannot prompt. */
+/** Creates a context that prints nothing and cannot prompt the user. */
 export function silentContext(stateDir: string): CommandContext {
   return {
     stateDir,

@@ -9,7 +9,7 @@ export function parseDuration(text: string): number | undefined {
   return match === null ? undefined : Number(match[1]) * units[match[2] as Unit];
 }
 
-/** Returns the shortest text that parses back to exactly `ms`. */
+/** Formats `ms` as the shortest duration string that represents it exactly. */
 export function durationText(ms: number): string {
   const unit = (['d', 'h', 'm', 's', 'ms'] as const).find((each) => ms % units[each] === 0 && ms > 0) ?? 's';
   return `${ms / units[unit]}${unit}`;

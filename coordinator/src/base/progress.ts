@@ -5,13 +5,13 @@ export interface PhaseReport {
 }
 
 export interface Progress {
-  /** Runs a titled phase and shows its outcome when it finishes. */
+  /** Runs one phase of an operation. Displays `title`, followed by the outcome when the phase finishes. */
   phase<T>(title: string, run: (report: PhaseReport) => Promise<T>): Promise<T>;
 }
 
 /**
- * Throttles progress updates to one every `step` percent, starting at zero. Plain output prints a line per note, so
- * reporting every chunk would flood it.
+ * Throttles progress updates to one every `step` percent, starting at 0%. In plain output each update is a new line, so
+ * reporting every chunk would print too many lines.
  */
 export function byPercent(
   step: number,

@@ -1,4 +1,7 @@
-/** The result of a command: its data, table output, exit code and next steps. Commands return this instead of printing. */
+/**
+ * The result of a command: its data, table output, exit code and next steps. Commands return a result instead of
+ * printing directly.
+ */
 import type { ExitName } from './failure.js';
 
 export const apiVersion = 'etcd-agent/v1';

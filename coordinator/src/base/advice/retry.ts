@@ -1,6 +1,6 @@
 /**
- * Generic retry advice, valid for any command because all of them are safe to rerun. This module has no imports, so the
- * CLI entry point can load it cheaply.
+ * Generic retry advice. Every command is safe to rerun, so it always applies. This module has no imports, which makes
+ * it cheap for the CLI entry point to load.
  */
 export const runAgain = 'run the same command again';
 export const runAgainToResume = `${runAgain} to resume`;

@@ -1,10 +1,13 @@
 import type { Evidence } from '@etcd-agent/protocol';
 
-/** The likely cause of a situation and the commands to run next. */
+/** Advice for one problem: its likely cause and the commands to run next. */
 export interface Row {
   /** The likely cause, as one sentence with no trailing period. It should describe the problem rather than the fix. */
   readonly cause: string;
-  /** Returns one or more lines, most likely fix first. Each is a command, optionally prefixed with `condition: `. */
+  /**
+   * Returns one or more suggested commands, with the most likely fix first. A command may have a `<condition>: `
+   * prefix.
+   */
   readonly next: (about: AdviceContext) => readonly string[];
 }
 
@@ -13,6 +16,6 @@ export interface AdviceContext {
   readonly node: string;
   /** The node's etcd data directory. Defaults to /var/lib/etcd. */
   readonly dataDir?: string | undefined;
-  /** Details from the agent about why it is waiting. */
+  /** Details from the agent about why it has postponed self-healing. */
   readonly evidence?: Evidence | undefined;
 }

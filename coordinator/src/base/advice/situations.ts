@@ -1,4 +1,7 @@
-/** Advice for situations other than a waiting agent, such as cluster-wide problems and unreachable agents. */
+/**
+ * Advice for cluster-wide problems, unreachable agents and similar conditions. For advice on postponed self-healing,
+ * see waits.ts.
+ */
 import { coordinator } from './coordinator.js';
 import { bootstrapRefusals } from './refusals/bootstrap.js';
 import type { Row } from './row.js';

@@ -1,7 +1,7 @@
 /**
- * Locates `coordinator`, etcd and etcdctl as the user's shell would. In a source checkout, this program is not on the
- * PATH, and neither are the etcd binaries that the setup script unpacks. The launcher (scripts/setup/run-program.mjs)
- * therefore passes the checkout's location in `COORDINATOR_CHECKOUT`.
+ * Locates `coordinator`, etcd and etcdctl as the user's shell would. In a source checkout, neither `coordinator` nor
+ * the etcd binaries unpacked by the setup script are on the PATH. To let this module find them, the launcher
+ * (scripts/setup/run-program.mjs) sets `COORDINATOR_CHECKOUT` to the checkout directory.
  */
 import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -38,7 +38,7 @@ export function isExecutable(file: string): boolean {
   }
 }
 
-/** The command that runs this program: its name, or its full path if it is not on the PATH. */
+/** The command that runs this program: `coordinator` if it is on the PATH, otherwise the full path. */
 export const ownCommand: string =
   ownPrograms === undefined || findOnPath('coordinator') !== undefined
     ? 'coordinator'

@@ -1,5 +1,5 @@
 /**
- * Advice for each reason an agent may postpone healing. The reasons are defined in
+ * Advice shown when an agent postpones self-healing, with one entry per reason. The reasons are defined in
  * packages/protocol/src/schemas/waits.ts.
  */
 import { upgradeFloors } from '@etcd-agent/etcd';
@@ -17,8 +17,8 @@ const onItsHost = (command: string | ((dataDir: string) => string)) => (about: A
   `on ${about.node}: ${typeof command === 'string' ? command : command(dirOf(about))}`,
 ];
 /**
- * Suggests checking the etcd log. Uses journalctl unless the agent reported another command, as it does on hosts
- * without systemd.
+ * Suggests checking the etcd log. The command defaults to journalctl. Agents on hosts without systemd report a
+ * different command to use.
  */
 const etcdSays = ({ node, evidence }: AdviceContext) =>
   `check the etcd log on ${node}: ${evidence?.log ?? 'journalctl -u etcd -n 50'}`;
@@ -39,8 +39,8 @@ const lostQuorum = () => [
 const accessCause =
   'etcd authentication is rejecting the agents, so they cannot run repairs; etcd is still serving clients';
 /**
- * Returns the commands that give the agents access to etcd. An older agent has no client certificate of its own and
- * presents the node's etcd certificate, so the user named in that certificate needs the root role.
+ * Returns the commands that give the agents access to etcd. Older agents have no client certificate of their own and
+ * use the node's etcd certificate instead. In that case, the user named in that certificate needs the root role.
  */
 const giveRole = ({ evidence }: AdviceContext) => {
   const user = shellWord(String(evidence?.user ?? 'etcd'));
@@ -54,7 +54,10 @@ const giveRole = ({ evidence }: AdviceContext) => {
   ];
 };
 
-/** Advice for each healing rule, used when the agent does not report a more specific cause for waiting. */
+/**
+ * Fallback advice for each self-healing rule. Used when an agent postpones the rule's action without reporting a
+ * specific cause.
+ */
 export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   fence: {
     cause: 'this node was unreachable when the cluster was rebuilt by a restore or recovery',

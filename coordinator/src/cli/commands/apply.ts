@@ -15,7 +15,7 @@ import { resumeRestore } from './restore.js';
 
 export interface ApplyFlags extends Pick<ApplyRequest, 'file' | 'remove' | 'noRestart'> {
   readonly dryRun: boolean;
-  /** With `dryRun`, report pending changes through the exit code. */
+  /** If true, the exit code of a dry run indicates whether changes are pending. */
   readonly exitCode: boolean;
   readonly yes: boolean;
   readonly confirm?: string | undefined;

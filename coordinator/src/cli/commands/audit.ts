@@ -12,7 +12,7 @@ import {
 import { StateDir } from '../../store/state/state-dir.js';
 import { auditDetails, auditTable, shortId } from '../output/audit.js';
 
-/** The default number of operations to list, which fills roughly one screen. */
+/** Default number of operations to list (roughly one screenful). */
 const limitDefault = 30;
 
 export interface AuditListFlags {

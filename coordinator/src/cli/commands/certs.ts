@@ -53,7 +53,7 @@ export async function certsRenew(
   };
 }
 
-/** Lists the follow-up steps after a renewal. */
+/** Returns the steps the operator must take after renewing certificates. */
 export function renewalNotes({ missed, agentsWait, authorities }: Omit<Renewed, 'certificates'>): string[] {
   const restarts = authorities.filter((name) => name !== 'agent');
   return [

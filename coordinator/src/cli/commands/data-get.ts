@@ -1,4 +1,4 @@
-/** `coordinator data get`: prints the raw value, or the value and its revisions in JSON and YAML. */
+/** `coordinator data get`: prints a key's raw value. JSON and YAML output also include the key's revisions. */
 import { once } from 'node:events';
 import type { CommandContext } from '../../base/context.js';
 import type { OutputFormat, View } from '../../base/view.js';

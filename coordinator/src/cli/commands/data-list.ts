@@ -12,7 +12,7 @@ import { table } from '../output/table.js';
 
 export interface ListFlags {
   readonly depth: number | undefined;
-  /** Stream the key names instead of counting them. */
+  /** If true, print the key names instead of key counts. */
   readonly keys: boolean;
   readonly format: OutputFormat;
 }

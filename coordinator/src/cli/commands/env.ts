@@ -51,8 +51,8 @@ export function withoutProxy(addresses: string): readonly string[] {
 }
 
 /**
- * Returns true if etcdctl is 3.6 or later. These versions print a warning on every call if ETCDCTL_API is set. For
- * older versions the variable is still exported, because 3.3 and earlier default to the v2 API.
+ * Returns true if etcdctl is 3.6 or later. These versions warn on every invocation if ETCDCTL_API is set, so we export
+ * it only for older versions. Without it, etcdctl 3.3 and earlier use the v2 API.
  */
 async function knowsOneApi(etcdctl: string | undefined): Promise<boolean> {
   if (etcdctl === undefined) return false;

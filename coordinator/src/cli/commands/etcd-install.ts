@@ -1,6 +1,6 @@
 /**
- * `coordinator etcd install [NODE...]`: installs the etcd version specified in the topology on hosts that do not have
- * it yet. Does not start etcd.
+ * `coordinator etcd install [NODE...]`: installs etcd, using the version specified in the topology. Skips hosts that
+ * already have that version. Does not start etcd.
  */
 import { resolve } from 'node:path';
 import type { CommandContext } from '../../base/context.js';
@@ -17,7 +17,10 @@ export interface EtcdInstallFlags {
   /** The nodes to install etcd on. An empty list selects all nodes. */
   readonly nodes: readonly string[];
   readonly dryRun: boolean;
-  /** Path to the file referenced by `etcd.install`. It must be supplied after a state import, because exports omit it. */
+  /**
+   * Path to the file referenced by `etcd.install`. Required after a state import, because state exports do not include
+   * this file.
+   */
   readonly file: string | undefined;
 }
 

@@ -28,8 +28,8 @@ export async function events({ stateDir }: CommandContext, query: EventQuery): P
 }
 
 /**
- * Returns advice if both the node's latest event and its current status show that the agent is waiting. The event alone
- * is not enough, because nothing is logged when the agent stops waiting.
+ * Returns advice if the agent has postponed self-healing. Checks the node's current status as well as its latest event,
+ * because the agent logs no event when it stops waiting.
  */
 export function waitingNotes(
   node: string,
@@ -46,7 +46,7 @@ export function waitingNotes(
     : [`${node} is waiting: ${advice.cause}; next: ${refusals.memberUnhealthy({ node }).next}`];
 }
 
-/** Streams events until Ctrl-C, which counts as a successful exit. */
+/** Streams events until the user presses Ctrl-C, then exits successfully. */
 export async function followEvents(
   { stateDir }: CommandContext,
   query: EventQuery,

@@ -58,7 +58,7 @@ export async function install(
     : installPlanView(outcome.plan, outcome.observed, outcome.notes);
 }
 
-/** Builds the command that resumes this installation. Paths are made absolute so that it works from any directory. */
+/** Builds the command that resumes this installation. The command uses absolute paths, so it works from any directory. */
 function resumeCommand(names: readonly string[], flags: InstallFlags): string {
   const words = [
     ...names,

@@ -47,7 +47,7 @@ export async function memberRemove(
   };
 }
 
-/** Formats the outcome of the removal, if known, and the next command. */
+/** Formats the outcome of a member removal (which may be unknown) and suggests the command to run next. */
 export function removalView(outcome: RemovalOutcome): View {
   const { kind, facts } = outcome;
   const { node, memberId, voter, guards } = facts;
@@ -135,8 +135,8 @@ function notified(published: Published | undefined) {
 }
 
 /**
- * Returns a note for each agent that was not notified of the removal and must learn of it from its peers. The removed
- * node is skipped because it is usually unreachable.
+ * Returns a note for each agent that could not be notified of the removal. These agents get the update from their
+ * peers. There is no note for the removed node, which is usually unreachable anyway.
  */
 function notNotified(node: string, { missed }: Published): string[] {
   return failedAgentNotes(

@@ -1,4 +1,4 @@
-/** `coordinator member replace NODE`: asks the node's agent to replace its member, then follows the progress. */
+/** `coordinator member replace NODE`: asks the node's agent to replace its etcd member and displays the progress. */
 import { systemClock } from '@etcd-agent/platform';
 import { adviceOn } from '../../base/advice/advice.js';
 import { coordinator } from '../../base/advice/coordinator.js';
@@ -15,7 +15,7 @@ import { guardTable } from '../output/healing.js';
 export interface ReplaceFlags {
   readonly dryRun: boolean;
   readonly yes: boolean;
-  /** How long to follow the repair. The agent keeps working on it even after this timeout expires. */
+  /** How long to wait for the repair to finish. The agent continues the repair even after this timeout expires. */
   readonly timeoutMs: number;
 }
 

@@ -1,4 +1,4 @@
-/** `coordinator quota` and `quota set SIZE`: show database usage per member and change the quota of a running cluster. */
+/** `coordinator quota` shows database usage per member. `quota set SIZE` changes the quota of a running cluster. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';

@@ -1,4 +1,4 @@
-/** `coordinator apply` for a cluster that lost quorum because its addresses changed. */
+/** Handles `coordinator apply` when the cluster has lost quorum because node addresses changed. */
 import { resolve } from 'node:path';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';

@@ -1,4 +1,7 @@
-/** `coordinator recover`: rebuilds the cluster from one survivor after quorum loss, or suggests a safer alternative. */
+/**
+ * `coordinator recover`: rebuilds the cluster from one surviving member after quorum loss, or suggests a safer
+ * alternative.
+ */
 import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';

@@ -1,4 +1,4 @@
-/** `coordinator restore undo`: rolls back the latest restore by putting back the data that was moved aside. */
+/** `coordinator restore undo`: rolls back the latest restore by moving the previous data back into place. */
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import { bootstrappedRecord } from '../../operations/restore/record.js';

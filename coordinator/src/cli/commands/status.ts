@@ -1,4 +1,4 @@
-/** `coordinator status`: cluster, quorum, members, agents and certificates on one page. */
+/** `coordinator status`: shows a one-page summary of the cluster, quorum, members, agents and certificates. */
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';

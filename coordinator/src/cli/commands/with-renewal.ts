@@ -1,6 +1,6 @@
 /**
- * After a command succeeds, renews any certificates that are due for renewal. This covers installations that have no
- * renewal timer.
+ * Renews expiring certificates after a command succeeds. This is a fallback for installations that do not run renewal
+ * on a timer.
  */
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';

@@ -23,7 +23,7 @@ export interface ExplainInputs {
     | { readonly kind: 'silent'; readonly why: string };
   /** The state of the cluster as seen by each of the other reachable agents. */
   readonly views: readonly PeerView[];
-  /** True if the cluster record marks the node as removed. */
+  /** True if the node is marked as removed in the stored cluster record. */
   readonly isUnwanted: boolean;
   /** Commands that fix a TLS failure. Set only if a TLS failure is preventing the agent from detecting a quorum. */
   readonly tlsRemedy?: readonly string[] | undefined;
@@ -79,8 +79,8 @@ function othersWords(
 }
 
 /**
- * Describes what the agent will do next. `isWell` is true if the node needs no advice and no other agent reports a
- * problem with it.
+ * Describes what the node's agent will do next. `isWell` is true if there is no advice to show and no other agent
+ * reports a problem with the node.
  */
 function nextWords({ own, isUnwanted }: ExplainInputs, now: Date, isWell: boolean): string[] {
   if (own.kind === 'silent') return ["no automatic action: this node's agent is unreachable"];

@@ -6,7 +6,10 @@ import { table } from './table.js';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** Formats a table with one row per node, in topology order. If an agent is waiting, the reason appears below the table. */
+/**
+ * Formats the self-healing status as a table with one row per node, in topology order. If an agent has postponed an
+ * action, the reason appears below the table.
+ */
 export function healingTable(order: readonly string[], answers: Answers<HealStatus>, now: Date): string {
   const statuses = new Map(answers.answered.map(({ nodeAddress, value }) => [nodeAddress.name, value]));
   const rows = order.map((name) => {

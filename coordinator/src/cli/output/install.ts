@@ -69,8 +69,8 @@ function keptText(kept: readonly string[]): string {
 }
 
 /**
- * Chooses one exit code for all failures. An interruption takes precedence, then an identity error (as in `check`),
- * then the first failure.
+ * Picks a single exit code when there are several failures. The order of precedence is: an interruption, an identity
+ * verification error (as in `check`), then the first failure in the list.
  */
 function exitOf(failures: readonly Failure[]): ExitName {
   const exits = failures.map(({ parts }) => parts.exit);
@@ -92,7 +92,7 @@ function nextNotes(exit: ExitName, bootstrapped: boolean, results: readonly Inst
   if (exit === 'interrupted') return [`interrupted; ${runAgainToResume}`];
   if (exit !== 'ok') return [];
   if (!bootstrapped) return [`next: ${coordinator()} check, then ${coordinator()} bootstrap`];
-  // Suggest `bootstrap` if an agent was just enrolled, because that command tells the agent which member it replaces.
+  // Suggest `bootstrap` if an agent was just enrolled. That command tells the new agent which etcd member to replace.
   const newcomers = results.some(({ outcome }) => outcome.done.includes('token'));
   return [`next: ${coordinator()} ${newcomers ? 'bootstrap' : 'status'}`];
 }

@@ -6,7 +6,7 @@ import type { AlarmLine, ClusterState, MemberState } from '../../cluster/core/pl
 import { fullRatio } from '../../operations/rolling/plan/disarm-rules.js';
 import { table } from './table.js';
 
-/** The highest quota usage that the etcd maintainers recommend. */
+/** Warn when the database exceeds this fraction of the quota. The etcd maintainers recommend staying below this level. */
 const warnRatio = 0.8;
 /** Suggest defragmentation if less than this fraction of the database file is in use. */
 const gapRatio = 0.5;

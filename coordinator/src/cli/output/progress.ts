@@ -1,14 +1,14 @@
 /** Reports progress on stderr. Shows a spinner for each phase if stderr is a terminal, and plain lines otherwise. */
 import type { Progress } from '../../base/progress.js';
 
-/** The minimum terminal width for spinners. On a narrower terminal their lines would wrap. */
+/** Minimum terminal width for showing spinners. On a narrower terminal, the spinner lines would wrap. */
 const columnsMin = 40;
 
 /** Uses spinners if stderr is a terminal that supports them, and plain lines otherwise. */
 export function chooseProgress(environment: NodeJS.ProcessEnv = process.env): Progress {
   const { isTTY, columns } = process.stderr;
-  // Some terminals, such as serial consoles and script(1), do not report their width. Use plain output for those too,
-  // because the spinner would print one character per line.
+  // Also use plain output if the terminal does not report its width, as with serial consoles and script(1). Otherwise
+  // the spinner would print one character per line.
   const plain =
     !isTTY || !(columns >= columnsMin) || environment.NO_COLOR !== undefined || environment.TERM === 'dumb';
   return plain ? plainProgress : spinnerProgress;

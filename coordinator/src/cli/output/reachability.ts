@@ -5,8 +5,8 @@ import { etcdTrouble } from '../../cluster/status/reachability.js';
 import { table } from './table.js';
 
 /**
- * Builds a table with a row for each observing agent and a column for each node. An agent that did not respond has an
- * empty row.
+ * Builds a table that shows which nodes (columns) each agent (row) can reach. A row is empty if the agent did not
+ * respond.
  */
 export function reachabilityTable(
   names: readonly string[],
@@ -30,7 +30,10 @@ function cellText(row: Reachability): string {
   return [etcd === '' && agent === '' ? 'ok' : etcd, agent].filter(Boolean).join(', ');
 }
 
-/** Describes etcd's problem and how long it has lasted. Returns an empty string if etcd is healthy. */
+/**
+ * Describes what is wrong with etcd on this node and how long the problem has lasted. Returns an empty string if etcd
+ * is healthy.
+ */
 function etcdText(row: Reachability): string {
   if (row.etcd === 'unknown') return '?';
   const trouble = etcdTrouble(row);

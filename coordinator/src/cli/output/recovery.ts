@@ -1,4 +1,4 @@
-/** Formats a recovery plan: the survivor comparison, potential data loss and steps. */
+/** Formats a recovery plan: a comparison of the surviving members, the potential data loss and the steps to run. */
 import { lossSentences } from '../../operations/recover/plan/losses.js';
 import type { ObservedDisks, Recovery } from '../../operations/recover/plan/plan-recover.js';
 import { describeRecoverySteps } from '../../operations/recover/plan/steps.js';
@@ -7,7 +7,7 @@ import { table } from './table.js';
 
 const etcdLabels = { runs: 'running', silent: 'unresponsive', stopped: 'stopped' } as const;
 
-/** Formats one row per node, with the most up-to-date survivor first. */
+/** Formats a table with one row per node. The surviving member with the most recent data comes first. */
 export function survivorTable({ candidates, empty, silent }: ObservedDisks): string {
   const rows = candidates.map(({ survivor, losses }) => [
     survivor.node,

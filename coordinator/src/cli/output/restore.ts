@@ -51,7 +51,7 @@ export function undoPlanText(
   ].join('\n');
 }
 
-/** Shows the cluster state after a restore and how to roll back. */
+/** Shows the cluster state after a restore and explains how to roll back. */
 export function restoredView(
   { nodeAddresses }: Cluster,
   { operation, record, seen, missed, authDrift }: OperationResult,

@@ -3,7 +3,10 @@ import { FileError } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { exitCodes, Failure } from '../../base/failure.js';
 
-/** Returns the exit code and a message that says what failed, where, the likely cause and the next command. */
+/**
+ * Returns the exit code and error message. The message says what failed and where, gives the likely cause and suggests
+ * a command to run.
+ */
 export function showFailure(error: unknown): { readonly text: string; readonly exitCode: number } {
   if (error instanceof FileError) return showFailure(ofThisHost(error));
   if (!(error instanceof Failure)) return unexpected(error);

@@ -81,7 +81,7 @@ export function pruneTable(
   );
 }
 
-/** Describes a node's snapshot schedule status. Returns no lines if the topology has no schedule. */
+/** Describes the status of scheduled snapshots on a node. Returns an empty array if the topology defines no schedule. */
 export function scheduleLines(node: string, schedule: SnapshotScheduleView | null): string[] {
   if (schedule === null) return [];
   const failed =

@@ -129,8 +129,8 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   if (status.trust.stateOutdated) return remedy;
   if (status.stale !== undefined) return [`next: ${refusals.stateStale().next}`];
   if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
-  // If TLS is failing, most other problems are only symptoms, so omit the advice about them. There are two exceptions:
-  // unreachable agents block the TLS fix, and an unfinished change may have caused the TLS failure.
+  // If TLS is failing, most other problems are only symptoms, so omit the advice for them. Keep the advice for
+  // unreachable agents, which block the TLS fix, and for an unfinished operation, which may have caused the failure.
   if (verdict === 'identity')
     return [
       ...new Set([
@@ -139,8 +139,8 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
         ...remedy,
       ]),
     ];
-  // Suggest resuming an unfinished change first. It may be the reason that quorum was lost, and resuming it also
-  // performs any pending restarts.
+  // If an operation is unfinished, suggest resuming it before anything else. That operation may have caused a loss of
+  // quorum, and resuming it also performs any pending restarts.
   const upgrade = versionLines(status).length === 0 ? [] : [refusals.upgradeInstead().next];
   const resume = [
     ...(status.unfinished === undefined ? upgrade : [status.unfinished.next]),
@@ -195,8 +195,8 @@ function underWayText(
 }
 
 /**
- * Reports an unfinished upgrade if the members have different etcd versions. A member that is down still counts,
- * because it may be crashing on data from an upgraded member. Its version is taken from the cluster record.
+ * Reports an unfinished upgrade if the members have different etcd versions. Includes members that are down, because
+ * data from an upgraded member may be causing them to crash. Their versions come from the stored cluster record.
  */
 function versionLines({ members, record }: ClusterStatus): readonly string[] {
   const versions = runningVersions(
@@ -215,7 +215,7 @@ function restartLines(agents: ClusterStatus['agents']): readonly string[] {
   );
 }
 
-/** Returns true if a plain restart would start an upgrade and bypass the upgrade checks. */
+/** Returns true if simply restarting a member would upgrade etcd, bypassing the pre-upgrade checks. */
 function upgradeWaits({ agents, members }: ClusterStatus): boolean {
   return agents.some(({ name, pendingRestart }) =>
     isUpgrade(pendingRestart ?? {}, members.find((member) => member.name === name)?.version),
@@ -227,7 +227,7 @@ function section(lines: readonly string[]): readonly string[] {
   return lines.length === 0 ? [] : ['', ...lines];
 }
 
-/** Describes each active healing pause once, even if several agents report it. */
+/** Describes any self-healing pauses in effect. A pause reported by several agents is listed only once. */
 function pauseLines(healing: readonly HealStatus[]): readonly string[] {
   const pauses = healing.flatMap(({ pause }) =>
     pause === null ? [] : [`healing is paused until ${pause.until} by ${pause.by}: ${pause.reason}`],

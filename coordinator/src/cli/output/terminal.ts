@@ -14,7 +14,7 @@ export function processTerminal(): Terminal {
   };
 }
 
-/** Prompts for an answer, then closes the terminal. Throws Failure if interrupted. */
+/** Prompts the user, then closes the readline interface. Throws Failure if the prompt is interrupted. */
 export async function promptOnTerminal(terminal: Interface, question: string): Promise<string> {
   const interrupted = new Failure({ exit: 'interrupted', what: 'interrupted' });
   // Treat `close` as an interruption. A disconnected terminal emits no other event, so without this the prompt would

@@ -12,14 +12,15 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 const repairMsMax = 60_000;
 const pollMs = 250;
 
-/** Waits until all members are healthy or the timeout expires. The bootstrap that follows reports any remaining problem. */
+/** Waits until all members are healthy or the timeout expires. Bootstrap runs next and reports any remaining problems. */
 export async function awaitRepairs({ state, nodeAddresses }: Cluster, progress: Progress): Promise<void> {
   if ((await readClusterRecord(state))?.completedAt === undefined) return;
   const hasWal = await Promise.all(
     nodeAddresses.map(({ dataDir }) => linuxFiles.exists(join(dataDir, 'member', 'wal'))),
   );
   const broken = nodeAddresses.filter((_, index) => !hasWal[index]).map(({ name }) => name);
-  // Do not wait if nothing is broken, or if too few members are intact to form the quorum that a repair needs.
+  // Skip the wait if no member needs repair. Also skip it if too few members are intact, because a repair requires
+  // quorum.
   if (broken.length === 0 || broken.length * 2 >= nodeAddresses.length) return;
   await progress.phase(`Wait until the agents have repaired ${broken.join(', ')}`, async () => {
     const credentials = await readAdminCredentials(state);

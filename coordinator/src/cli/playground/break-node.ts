@@ -1,6 +1,6 @@
 /**
- * Injects one of five faults into a playground member. Two checks protect unrelated etcd processes: the target process
- * must be using the node's data directory, and that directory must be inside the playground.
+ * Injects one of five faults into a playground member. To avoid harming an unrelated etcd process, it first checks that
+ * the target uses the node's data directory and that the directory is inside the playground.
  */
 import { open, readFile } from 'node:fs/promises';
 import { join, sep } from 'node:path';
@@ -47,9 +47,9 @@ export function losesMember(fault: Fault): boolean {
 export interface Victim {
   readonly nodeAddress: NodeAddress;
   readonly memberId: MemberId;
-  /** The etcd process running before the fault. */
+  /** The etcd process that was running before the fault was injected. */
   readonly etcd: ProcessIdentity;
-  /** Another member that can handle the removal request. */
+  /** Another member of the cluster. The `remove` fault sends its member removal request there. */
   readonly other: NodeAddress | undefined;
 }
 
@@ -91,7 +91,8 @@ export async function breakNode(fault: Fault, victim: Victim, credentials: Admin
       await signalProcess(etcd, 'SIGSTOP');
       return;
     case 'wipe':
-      // Suspend etcd first. If it were killed, the agent could restart it before the data is deleted.
+      // Suspend etcd before deleting its data. If we killed etcd first, the agent could restart it while the data still
+      // exists.
       await signalProcess(etcd, 'SIGSTOP');
       await linuxFiles.move(nodeAddress.dataDir, goneDir(nodeAddress));
       await signalProcess(etcd, 'SIGKILL');
@@ -114,7 +115,10 @@ function goneDir({ dataDir }: NodeAddress): string {
   return `${dataDir}.deleted-${process.pid}`;
 }
 
-/** Flips a bit in the middle WAL record, within the bytes covered by etcd's checksum. */
+/**
+ * Corrupts the WAL by flipping one bit in a record halfway through. The bit is covered by etcd's checksum, so etcd
+ * detects the damage.
+ */
 async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
   const walDir = join(dataDir, 'member', 'wal');
   const segments = (await linuxFiles.list(walDir)).filter(isWalSegment).reverse();
@@ -134,7 +138,10 @@ async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
   throw new Failure({ exit: 'failed', what: `the WAL of ${name} has no records to corrupt` });
 }
 
-/** Returns the offset of the middle record's last byte, or undefined if the segment is empty. */
+/**
+ * Finds the record halfway through a WAL segment and returns the offset of its last byte. Returns undefined if the
+ * segment is empty.
+ */
 export function middleRecordOffset(segment: Uint8Array): number | undefined {
   const ends: number[] = [];
   for (let at = 0; at + frameHeadBytes <= segment.length; ) {

@@ -1,6 +1,7 @@
 /**
- * A self-contained local demo. It enrols agents, bootstraps a cluster and starts a continuous writer, then kills one
- * member and deletes its data. After showing the repair, it verifies every acknowledged write and cleans up.
+ * A self-contained local demo. It enrols agents, bootstraps a cluster and starts a client that writes continuously. It
+ * then kills one member, deletes that member's data and shows the repair. Finally, it verifies that no acknowledged
+ * write was lost and cleans up.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -25,7 +26,7 @@ import { victimOf } from './victim.js';
 
 /** The smallest cluster that keeps its quorum when the demo wipes one member. */
 const demoNodesMin = 3;
-/** How long the client writes before the fault and after the repair. */
+/** How long the demo client writes to the healthy cluster, both before the fault and after the repair. */
 const calmMs = 1_500;
 const healMsMax = 60_000;
 
@@ -39,8 +40,8 @@ interface Run {
 }
 
 /**
- * Runs the demo, cleans up and returns the closing notes. Live progress is reported through `tell`, and the final state
- * of the cluster through `print`.
+ * Runs the demo, cleans up and returns the notes to show at the end. Calls `tell` with progress updates and `print`
+ * with the final cluster state.
  */
 export async function demo(
   etcd: string,

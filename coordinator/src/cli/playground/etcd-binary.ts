@@ -19,7 +19,7 @@ export function findEtcd(flag: string | undefined, former?: string): string {
     throw missing(`${path} is not an executable file`);
   }
   const found = findOnPath('etcd') ?? findUnpacked('etcd');
-  // Resolve symlinks, which could point to a different version by the time the playground restarts.
+  // Resolve symlinks now, because a symlink could point to a different etcd version when the playground restarts.
   if (found !== undefined) return realpathSync(found);
   throw missing('there is no etcd on the PATH');
 }

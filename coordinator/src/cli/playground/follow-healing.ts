@@ -1,6 +1,6 @@
 /**
- * Reports an agent's repair events until the member is healthy. Health is verified independently of the agent: the
- * member must be listed as a voter and serve a linearizable read.
+ * Reports an agent's repair events until its etcd member is healthy. Health is checked directly against etcd: the
+ * member must appear in the member list as a voter and must serve a linearizable read.
  */
 import { isSameProcess, type ProcessIdentity } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
@@ -59,7 +59,10 @@ export async function newestEvent(cluster: Cluster, nodeAddress: NodeAddress): P
   }
 }
 
-/** Follows the repair until the member is healthy. After `timeoutMs`, throws a Failure with the agent's last status. */
+/**
+ * Reports repair progress until the member is healthy. If `timeoutMs` expires first, throws a Failure that includes the
+ * agent's last status.
+ */
 export async function followHealing(options: FollowHealingOptions): Promise<Healed> {
   const { cluster, nodeAddress, faultAt, tell, signal, timeoutMs } = options;
   const name = nodeAddress.name;
@@ -104,7 +107,10 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
   });
 }
 
-/** Returns the node's member ID once it has recovered and is serving reads as a voter. */
+/**
+ * Returns the node's member ID if the member has recovered, is a voter and can serve reads. Otherwise returns
+ * undefined.
+ */
 async function healedMember({
   cluster,
   credentials,

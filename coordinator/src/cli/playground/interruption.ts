@@ -1,13 +1,13 @@
 /**
- * Handles Ctrl-C during playground startup. Work stops at the next phase boundary, so that cleanup can find every
- * started process. The caller decides what to stop and remove.
+ * Handles Ctrl-C during playground startup. Startup stops only between phases, so that cleanup can find every process
+ * that was started. The caller is responsible for the cleanup.
  */
 import { systemClock } from '@etcd-agent/platform';
 import type { Progress } from '../../base/progress.js';
 
 /**
- * How long to wait for an interrupted startup phase to finish. Only the last phase can take longer. That phase writes
- * no files, so it is safe to stop waiting for it.
+ * How long to wait for the current startup phase to finish after Ctrl-C. Only the final phase can exceed this timeout.
+ * That phase writes no files, so it is safe to abandon.
  */
 const settleMsMax = 3_000;
 
@@ -27,7 +27,7 @@ export function onInterruption(): Interruption {
   return { signal: controller.signal, happened };
 }
 
-/** Wraps `progress` so that the next phase throws once `signal` is aborted. */
+/** Wraps `progress` so that starting a new phase throws if `signal` has been aborted. */
 export function untilAborted(progress: Progress, signal: AbortSignal): Progress {
   return {
     async phase(title, run) {

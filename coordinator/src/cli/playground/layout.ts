@@ -1,4 +1,4 @@
-/** Playground file layout. Everything lives in one directory, identified by a marker file. */
+/** Playground file layout. All files live in one directory, and a marker file identifies that directory as a playground. */
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isSameProcess, linuxFiles, type ProcessIdentity } from '@etcd-agent/platform';
@@ -16,7 +16,7 @@ const markSchema = z.strictObject({
 });
 export type PlaygroundMarker = z.infer<typeof markSchema>;
 
-/** Returns `--dir`, or the per-user default. */
+/** Returns the playground directory: the value of `--dir` if given, otherwise a per-user default. */
 export function playgroundDir(flag: string | undefined): string {
   return resolve(
     flag ?? join(process.env.XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'etcd-playground'),
@@ -62,7 +62,7 @@ export async function writePlaygroundMarker({ mark }: Layout, content: Playgroun
   await linuxFiles.writeAtomic(mark, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
 }
 
-/** Returns the agents in the marker file that are still running. */
+/** Checks each agent listed in the playground's marker file and returns the ones that are still running. */
 export async function runningAgents(mark: PlaygroundMarker): Promise<ReadonlyMap<string, ProcessIdentity>> {
   const running = new Map<string, ProcessIdentity>();
   for (const { name, agent } of mark.nodes) {

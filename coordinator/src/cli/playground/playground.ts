@@ -46,7 +46,7 @@ const agentAcceptMsMax = 1_000;
 const agentStopMsMax = 10_000;
 /**
  * Timeout for a graceful etcd shutdown. The leader first tries to transfer leadership, which takes several seconds if
- * the other members are also stopping. There is no grace period if the data is about to be deleted.
+ * the other members are also stopping. We skip the graceful shutdown if the data is about to be deleted.
  */
 const etcdStopMsMax = 15_000;
 const tokenMs = 10 * 60 * 1000;
@@ -105,7 +105,10 @@ function requireAgent(): void {
   });
 }
 
-/** Stops the agent and etcd on every node not in `leave`. With `remove`, also deletes the directory. */
+/**
+ * Stops the agent and etcd on all nodes except those listed in `leave`. If `remove` is true, also deletes the
+ * playground directory.
+ */
 export async function down(
   dir: string,
   progress: Progress,
@@ -159,7 +162,8 @@ async function startAgents(
       await localAgent(at.agentConfig(name)).enrol(text);
     }),
   );
-  // Record each agent in the marker file immediately, so that cleanup can find it after an interruption.
+  // Record each agent in the marker file as soon as it starts, so that cleanup can find the process if startup is
+  // interrupted.
   const agents: ProcessIdentity[] = [];
   for (const { name } of nodeAddresses) {
     const agent = running.get(name) ?? (await start(localAgent(at.agentConfig(name)), at.agentLog(name)));
@@ -224,8 +228,8 @@ function agentEnded(log: string): Failure {
 }
 
 /**
- * Generates the playground's topology file, tuned for fast local runs with P-256 keys, etcd's default timings and short
- * healing delays. The daily repair limit is high because users break playground nodes repeatedly on purpose.
+ * Generates the playground's topology file. For fast local runs, it uses P-256 keys, etcd's default timings and short
+ * self-healing delays. The daily repair limit is high because users are expected to break nodes repeatedly.
  */
 async function topologyText(at: Layout, names: readonly string[]): Promise<string> {
   const ports = await freePorts(names.length * 3);

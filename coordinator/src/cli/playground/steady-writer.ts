@@ -1,6 +1,6 @@
 /**
- * A client that continuously writes unique keys, one at a time, rotating through the responsive members. Only
- * acknowledged writes are recorded; a write whose response was lost does not count.
+ * A client that continuously writes unique keys, one at a time. It sends the writes round-robin to the members that are
+ * responding, and records a write only after receiving etcd's acknowledgment.
  */
 import { connectEtcd, type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
@@ -9,9 +9,9 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
 /** Timeout for one write. Writes to a killed member fail immediately. */
 const writeMsMax = 1_000;
-/** Delay between writes, to simulate a normal client instead of a load test. */
+/** Delay between writes. The goal is to simulate a normal client, not to run a load test. */
 const pauseMs = 5;
-/** How long to skip a member after a failed write. */
+/** How long to stop using a member after a write to it fails. */
 const avoidMs = 300;
 /** Maximum number of concurrent reads. */
 const readersMax = 16;
@@ -29,7 +29,7 @@ export interface SteadyWriterResult {
 export interface SteadyWriter {
   /** Returns the number of acknowledged writes. */
   count(): number;
-  /** Stops after the current write finishes. */
+  /** Stops the writer after the current write finishes. */
   stop(): Promise<SteadyWriterResult>;
 }
 

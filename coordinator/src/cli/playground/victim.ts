@@ -1,4 +1,7 @@
-/** Resolves a node name, `leader` or `follower` to a playground member, and checks that it is safe to break. */
+/**
+ * Finds the playground member to inject a fault into and checks that doing so is safe. The target can be a node name,
+ * `leader` or `follower`.
+ */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';

@@ -27,7 +27,7 @@ export function certificateCommands(): void {
   command(certs, 'client <name>', 'issue or renew a client certificate for an application')
     .option('--out <dir>', 'output directory (default: named after the application)')
     .option('--csr <file>', 'sign this certificate request instead of generating a key')
-    // Define --cn first. Otherwise --no-cn would make the option default to true.
+    // Define --cn before --no-cn. Otherwise Commander would default the option to true.
     .option('--cn', 'use the application name as the common name (the default for most programs)')
     .option('--no-cn', 'omit the common name, which etcd treats as a user name')
     .option('--expiry <duration>', 'certificate lifetime, such as 2160h (default: pki.expiry)')

@@ -1,4 +1,4 @@
-/** Defines how commands are grouped and ordered in the help, with two examples per command. */
+/** Defines how commands are grouped and ordered in the help output. Also provides two examples for each command. */
 import type { Command } from 'commander';
 
 const groups = {

@@ -1,6 +1,7 @@
 /**
- * The CLI framework: global options, command registration, output and top-level error handling. The other files in this
- * directory define the commands and import their implementations lazily, to keep help and completion fast.
+ * The CLI framework: global options, command registration, output and top-level error handling. The commands are
+ * defined in the other files in this directory. Command implementations are imported lazily to keep help and shell
+ * completion fast.
  */
 import { Command, Help, InvalidArgumentError, Option } from 'commander';
 import { setCommandArgs, setStateFlag } from '../../base/advice/coordinator.js';
@@ -40,8 +41,8 @@ Try a local cluster: coordinator playground up`,
   });
 
 /**
- * Maps a commander error to an exit code. Commander throws after it prints help, the version or a usage error. Any
- * other error is rethrown.
+ * Maps a Commander error to an exit code and rethrows any other error. Commander throws after printing help, the
+ * version or a usage error.
  */
 export function exitCodeOf(error: unknown): number {
   const { code, exitCode } = error as { code?: string; exitCode?: number };
@@ -49,7 +50,7 @@ export function exitCodeOf(error: unknown): number {
   return exitCode === 0 ? exitCodes.ok : exitCodes.usage;
 }
 
-/** Shows default values in the same format that the option accepts. */
+/** Makes the help output show an option's default value as the user would type it. */
 function withTypedDefault(option: Option): Option {
   const { defaultValue, parseArg } = option;
   if (parseArg === duration) option.defaultValueDescription = durationText(defaultValue as number);
@@ -82,8 +83,8 @@ export async function context(): Promise<CommandContext> {
 }
 
 /**
- * Runs a command and prints its result. Ctrl-C exits immediately with code 130 unless the command handles it. This is
- * safe because every command can be rerun.
+ * Runs a command and prints its result. On Ctrl-C, the process exits immediately with code 130 unless the command
+ * handles the signal. Exiting is safe because every command can be rerun.
  */
 export async function runCommand(
   run: () => Promise<View>,

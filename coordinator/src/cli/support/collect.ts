@@ -1,4 +1,4 @@
-/** Collects versions, status, events and recent logs for a bug report. Excludes keys, tokens and etcd data. */
+/** Collects versions, status, events and recent logs for a bug report. Excludes private keys, tokens and etcd data. */
 import { shareableText } from '@etcd-agent/platform';
 import { logBytesMax } from '@etcd-agent/protocol';
 import { type Answers, askAgents, withAgents } from '../../cluster/core/ask-agents.js';

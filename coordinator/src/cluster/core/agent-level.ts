@@ -1,6 +1,6 @@
 /**
- * Detects an agent's feature level. Releases before level 3 all report version 0.1.0, so they are identified by the
- * methods they support.
+ * Detects an agent's feature level. Agents below level 3 all report version 0.1.0, so their level is inferred from the
+ * RPC methods they support.
  */
 import { Fault } from '@etcd-agent/protocol';
 import type { Reached } from '../link/connect.js';
@@ -9,9 +9,9 @@ import { askAgents } from './ask-agents.js';
 
 /**
  * Returns the agent's feature level:
- * - Level 1 supports bootstrap, healing, restore and `quota set`.
- * - Level 2 adds setting changes, address changes, upgrades and pending restarts.
- * - Level 3 adds rehearsal and rollback.
+ * - Level 1 supports bootstrap, self-healing, restore and `quota set`.
+ * - Level 2 adds configuration changes, address changes, upgrades and tracking of pending restarts.
+ * - Level 3 adds rehearsals (trial runs) and rollback.
  */
 export async function agentLevel(link: NodeLink): Promise<number> {
   const reported = await ignoreUnknownMethod(link.call('agent.level', {}));

@@ -40,7 +40,7 @@ export async function withAgents<T>(
   }
 }
 
-/** Connects to the agents like `withAgents`, but leaves it to the caller to close the connections. */
+/** Like `withAgents`, but returns the open connections. The caller must close them. */
 export async function reachAgents(
   cluster: Cluster,
   nodeAddresses: readonly NodeAddress[],
@@ -116,7 +116,10 @@ export function failedAgentsDocument(silent: readonly FailedAgent[]) {
   return silent.map(({ nodeAddress, failure }) => ({ node: nodeAddress.name, why: failure.parts.what }));
 }
 
-/** Connects to one agent for the duration of `act`. Any error becomes a Failure that names the node. */
+/**
+ * Connects to one agent, runs `act` and closes the connection. Errors are rethrown as a Failure that includes the node
+ * name.
+ */
 export async function onAgent<T>(
   cluster: Cluster,
   nodeAddress: NodeAddress,

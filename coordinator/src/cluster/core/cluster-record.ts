@@ -6,8 +6,9 @@ import { expectedIds } from '../../store/topology/node-addresses.js';
 import type { Cluster } from './open-cluster.js';
 
 /**
- * Creates the record for a new bootstrap. The bootstrap ID and token are random, so member and cluster IDs are unique
- * even if the peer URLs are reused. The caller sets the generation and digest.
+ * Creates the cluster record for a new bootstrap. The bootstrap ID and initial cluster token are random, so etcd
+ * generates new member and cluster IDs even if the peer URLs are reused. The caller fills in the record's generation
+ * and digest.
  */
 export function newRecord(
   { topology, nodeAddresses }: Cluster,
@@ -26,7 +27,7 @@ export function newRecord(
   };
 }
 
-/** Replaces the stored record. After a reset or restore, the previous record is kept as a backup. */
+/** Overwrites the stored cluster record. After a reset or restore, the previous record is kept as a backup. */
 export async function saveClusterRecord(
   state: StateDir,
   record: ClusterRecord,

@@ -1,6 +1,6 @@
 /**
- * Reads the current etcd versions from the nodes. The recorded version may be stale, because etcd can be upgraded
- * outside the coordinator.
+ * Reads the current etcd versions from the nodes. The version in the stored cluster record may be stale, because etcd
+ * can be upgraded without using the coordinator.
  */
 import { type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -10,7 +10,7 @@ import { oldestOf, versionToRecord } from './plan/versions.js';
 
 type Links = Pick<Reached, 'links'>;
 
-/** Returns the version that each node will run after its next restart. Omits nodes whose version is unknown. */
+/** Returns the etcd version that each node will run after its next restart. Omits nodes whose version is unknown. */
 export async function installedEtcds({ links }: Links): Promise<ReadonlyMap<string, EtcdVersion>> {
   const { answered } = await askAgents({ links, failures: [] }, (link) => link.call('install.look', {}));
   return new Map(
@@ -21,7 +21,10 @@ export async function installedEtcds({ links }: Links): Promise<ReadonlyMap<stri
   );
 }
 
-/** Returns the oldest version installed on `nodes`, or the recorded version if no node reports one. */
+/**
+ * Returns the oldest etcd version installed on `nodes`. If no node reports a version, falls back to the one in the
+ * stored cluster record.
+ */
 export async function oldestInstalled(
   { links }: Links,
   nodes: readonly string[],

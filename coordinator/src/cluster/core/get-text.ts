@@ -1,4 +1,4 @@
-/** Fetches a member's non-gRPC HTTPS endpoints, such as metrics and v2 keys. */
+/** Sends HTTPS requests to a member's non-gRPC endpoints, such as /metrics and /v2/keys. */
 import { get } from 'node:https';
 import type { AdminCredentials } from './probe-members.js';
 

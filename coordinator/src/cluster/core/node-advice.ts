@@ -7,8 +7,8 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 const tlsSymptoms: readonly Situation[] = ['quorumLost', 'quorum', 'certificate'];
 
 /**
- * Returns the advice for a node, with one entry per cause, in the order in which the agent evaluates its rules. If
- * `tlsRemedy` is given, it replaces the advice for problems that are only symptoms of a TLS failure.
+ * Returns the advice for a node, with one entry per cause. Entries follow the order of the agent's self-healing rules.
+ * If `tlsRemedy` is given, it replaces the advice for any problem caused by a TLS failure.
  */
 export function adviceOnNode(
   about: AdviceContext,
@@ -33,7 +33,10 @@ export interface SharedAdvice extends Advice {
   readonly nodes: readonly string[];
 }
 
-/** Groups advice by cause. Each entry lists the affected nodes and the commands for the first node. */
+/**
+ * Groups advice by cause. Each entry lists all affected nodes, but shows the suggested commands for the first node
+ * only.
+ */
 export function adviceOnNodes(
   statuses: readonly HealStatus[],
   nodeAddresses: readonly NodeAddress[],

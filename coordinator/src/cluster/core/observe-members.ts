@@ -61,21 +61,21 @@ export async function observeMembers(
   const healthy = members.find((member) => member.healthy);
   const listed = view.members ?? [];
   if (healthy === undefined) return { members, listed, alarms: [] };
-  // In etcd 3.4 and later, active alarms appear as errors in the member status. If there are no errors, skip the alarm
-  // request, because it has to go through raft.
+  // Listing alarms goes through Raft, so avoid it if possible. etcd 3.4 and later report active alarms as errors in the
+  // member status, so a status without errors means there are no alarms.
   const { status } = view.endpoints.find(({ name }) => name === healthy.node)!;
   if (status?.errors.length === 0 && status.raftAppliedIndex !== '0') return { members, listed, alarms: [] };
   try {
     return { members, listed, alarms: await readAlarms(healthy.endpoint, credentials) };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // The member passed its health check but failed the alarm request, so report it as unhealthy.
+    // The member passed its health check, but the request to list alarms failed. Report the member as unhealthy.
     const failed = { ...healthy, healthy: false, why: error.reason };
     return { members: members.map((member) => (member === healthy ? failed : member)), listed, alarms: [] };
   }
 }
 
-/** Connects to one member for the duration of `act`. */
+/** Connects to one member, runs `act` and closes the connection. */
 export async function withMaintenanceClient<T>(
   endpoint: string,
   credentials: AdminCredentials,

@@ -12,7 +12,7 @@ export interface Cluster {
   readonly nodeAddresses: readonly NodeAddress[];
 }
 
-/** Reads the topology from the state directory. Throws Failure if it is missing or invalid. */
+/** Reads the topology from the state directory. Throws Failure if the topology is missing or invalid. */
 export async function openCluster(path: string): Promise<Cluster> {
   const state = await StateDir.open(path);
   const record = await readClusterRecord(state);
@@ -42,7 +42,7 @@ export async function parseStoredTopology(state: StateDir, text: string): Promis
   return topology;
 }
 
-/** Sanitizes the path of a cfssl file into a plain file name, to prevent path traversal. */
+/** Converts the path of a cfssl file to a safe file name, to prevent path traversal. */
 export function storedName(name: string): string {
   return name.replace(/[^A-Za-z0-9._-]/g, '_').replace(/^\.+/, '_');
 }

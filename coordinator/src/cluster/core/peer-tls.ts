@@ -1,6 +1,6 @@
 /**
- * Detects members that reject each other's certificates, which would otherwise look like quorum loss. The check runs on
- * the agents because only they have peer certificates.
+ * Detects when members reject each other's certificates. Without this check, the problem would look like an ordinary
+ * loss of quorum. The check runs on the agents, because the coordinator has no peer certificate.
  */
 import type { Reached } from '../link/connect.js';
 import { ignoreUnknownMethod } from './agent-level.js';

@@ -24,7 +24,10 @@ export interface EndpointView {
   readonly status: MemberStatus | undefined;
   /** The error message if the TLS handshake failed. Filled in by `viewCluster`. */
   readonly tlsError?: string | undefined;
-  /** The error from a failed test write. A write is attempted only if `probeWrites` is set and the read succeeded. */
+  /**
+   * The error, if the test write failed. The write is attempted only if `probeWrites` is set and the member passed its
+   * health check.
+   */
   readonly writeError?: EtcdError | undefined;
 }
 
@@ -58,8 +61,8 @@ export async function viewCluster(
   ]);
   try {
     const view = await viewClusterWithClients(clients);
-    // Attempt a test write only after a successful read. Without quorum, the write would be left uncommitted in the
-    // raft log of an isolated leader.
+    // Attempt a test write only after a successful read has confirmed quorum. Otherwise the write could remain
+    // uncommitted in an isolated leader's Raft log.
     const views = await Promise.all(
       view.endpoints.map(async (each, at) =>
         probeWrites && each.health.kind === 'healthy'
@@ -85,8 +88,8 @@ export function contactsOf(endpoints: readonly EndpointView[]): Contact[] {
 const neverConnected = /^(connect|getaddrinfo) E|^timed out while connecting/;
 
 /**
- * Adds `tlsError` to the view if TLS is the reason the endpoint failed. A rejected certificate can look like a dropped
- * connection, so the handshake is repeated to tell the two apart.
+ * Sets `tlsError` on the result if the endpoint check failed because of TLS. A certificate rejection can look like a
+ * dropped connection, so this repeats the handshake to tell the two apart.
  */
 async function withTlsError(view: EndpointView, credentials: AdminCredentials): Promise<EndpointView> {
   const { health, status, endpoint } = view;

@@ -1,6 +1,6 @@
 /**
- * Publishes member specs to the agents of a bootstrapped cluster. Changed specs get a new generation. Unchanged specs
- * are resent only to agents that missed them.
+ * Sends each agent its member spec (desired configuration) after the cluster has been bootstrapped. If the specs have
+ * changed, their generation number is incremented. Otherwise they are sent only to agents that missed the last update.
  */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -15,20 +15,21 @@ import type { Cluster } from './open-cluster.js';
 import { memberSpecs, specDigests } from './specs.js';
 
 export interface Published {
-  /** The record as saved on disk. */
+  /** The cluster record as saved on disk. */
   readonly record: ClusterRecord;
-  /** The nodes that now have the latest spec. */
+  /** The nodes whose agents now have the latest member spec. */
   readonly updated: readonly string[];
-  /** The nodes that are still using an earlier spec. */
+  /** The nodes whose agents could not be updated and still have an older member spec. */
   readonly missed: readonly FailedAgent[];
 }
 
 /**
- * Saves the cluster record to disk, then generates the member specs and sends them to the agents. Unless an operation
- * is in progress, the recorded etcd version is updated to match the running members.
+ * Saves the cluster record, then generates the member specs and sends them to the agents. Also updates the record's
+ * etcd version to match the running members, unless an operation is in progress. Writes nothing if the state directory
+ * is out of date.
  *
- * The `keep` callback runs first and should save the topology. If the command is then interrupted, a rerun can detect
- * the unsent changes. Nothing is written if the state directory is stale.
+ * Use the `keep` callback to save the topology. It is called before anything else is written, so that a rerun after an
+ * interruption can detect changes that were never sent.
  */
 export async function publish(
   cluster: Cluster,
@@ -69,7 +70,10 @@ export async function publish(
   };
 }
 
-/** Like `publish`, but throws the first Failure if any agent was not updated. Returns the record. */
+/**
+ * Like `publish`, but throws if any agent could not be updated. Only the first failure is reported. Returns the saved
+ * cluster record.
+ */
 export async function publishToAll(...order: Parameters<typeof publish>): Promise<ClusterRecord> {
   const { record, missed } = await publish(...order);
   if (missed[0] !== undefined) throw missed[0].failure;
@@ -93,8 +97,8 @@ export function refuseOlderState({ generation }: ClusterRecord, { links }: Reach
   });
 }
 
-// Builds the error for a node that has never received a spec. Only `bootstrap` may send the first spec, because the
-// node needs its certificates first.
+// Builds the error for a node that has never received a member spec. Only `bootstrap` may send the initial spec,
+// because the node's certificates must be installed beforehand.
 function withoutSpec(name: string): Failure {
   return new Failure({
     exit: 'failed',

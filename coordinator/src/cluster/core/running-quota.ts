@@ -1,6 +1,6 @@
 /**
- * Reads the effective quota from etcd's metrics. The configured value only takes effect after a restart, and the API
- * does not expose the quota before 3.6.
+ * Reads the quota currently in effect from etcd's metrics. The configured quota may differ until etcd restarts, and the
+ * gRPC API reports the quota only in etcd 3.6 and later.
  */
 import { getText } from './get-text.js';
 import type { AdminCredentials } from './probe-members.js';

@@ -7,8 +7,8 @@ import { type Cluster, openCluster, readClusterRecord } from './open-cluster.js'
 import { publish } from './publish-specs.js';
 
 /**
- * Records and publishes the running etcd version if it has changed. Returns the current cluster record, or undefined
- * before the first bootstrap.
+ * If the running etcd version has changed, saves it in the cluster record and sends it to the agents. Returns the
+ * current record, or undefined if the cluster has never been bootstrapped.
  */
 export async function syncEtcdVersion(
   cluster: Cluster,
@@ -20,7 +20,7 @@ export async function syncEtcdVersion(
   const wanted = wantedNodes(nodeAddresses, record).map(({ name }) => name);
   if ((await currentEtcdVersion(reached, wanted, record)) === record.etcdVersion) return record;
   return state.whileLocked('coordinator check', async () => {
-    // Reread the record and topology while holding the lock, because another command may have changed them.
+    // Now that we hold the lock, reread the cluster record and topology. Another command may have changed them.
     const now = await readClusterRecord(state);
     return isSettled(now) ? (await publish(await openCluster(state.path), now, reached)).record : now;
   });

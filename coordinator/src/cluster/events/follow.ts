@@ -1,4 +1,4 @@
-/** Streams events from several agents, using one connection per agent and reconnecting whenever it drops. */
+/** Streams events from several agents. Keeps one connection open to each agent and reconnects if a connection drops. */
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { NodeLink } from '../link/dial-node.js';
 import {

@@ -1,4 +1,4 @@
-/** Reads or follows the events of all agents, merged by time. */
+/** Reads or streams events from all agents and merges them in chronological order. */
 import { askAgents, withAgents } from '../core/ask-agents.js';
 import { type Cluster, credentialsOf, nodeAddressOf, openCluster } from '../core/open-cluster.js';
 import { nodeFailure } from '../link/dial-error.js';

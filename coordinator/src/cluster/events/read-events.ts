@@ -1,13 +1,13 @@
-/** Reads one agent's event log, either the latest events or those added since the previous poll. */
+/** Reads events from one agent: either the most recent events or those logged since the previous poll. */
 import { type AgentEvent, eventsPageMax } from '@etcd-agent/protocol';
 import type { NodeLink } from '../link/dial-node.js';
 
 export type NodeEvent = AgentEvent & { readonly node: string };
 
 export interface EventFilter {
-  /** The earliest time to include, in Unix milliseconds on the agent's clock. */
+  /** Omit events older than this Unix timestamp (in milliseconds, according to the agent's clock). */
   readonly sinceMs: number | undefined;
-  /** The maximum number of events. The most recent are kept. */
+  /** Maximum number of events to return. If more events match, only the most recent are returned. */
   readonly limit: number | undefined;
 }
 

@@ -8,8 +8,8 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 const offMsMax = 5 * 60_000;
 
 /**
- * Builds the error for an agent that rejected a certificate or token because of clock skew. Returns undefined if
- * `offsetMs` (the agent's clock minus the local clock) is unknown or too small to be the cause.
+ * Builds the error to show when an agent rejects a certificate or token because of clock skew. `offsetMs` is the
+ * agent's time minus the local time. Returns undefined if the offset is unknown or too small to explain the rejection.
  */
 export function clockSkewFailureParts(
   { name }: Pick<NodeAddress, 'name'>,

@@ -1,4 +1,4 @@
-/** Connects to all nodes in parallel and combines their failures into one error. */
+/** Connects to all nodes in parallel and combines any failures into a single error. */
 import { Failure } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { nodeFailure } from './dial-error.js';
@@ -34,8 +34,8 @@ export async function reachAll(
 }
 
 /**
- * Runs `act` on all links in parallel and waits for every call to settle. If any fail, throws a Failure that lists each
- * node's error.
+ * Runs `act` on all agent connections in parallel and waits for every call to settle. If any call fails, throws a
+ * Failure that lists the errors by node.
  */
 export async function runOnAllAgents<T>(
   links: readonly NodeLink[],

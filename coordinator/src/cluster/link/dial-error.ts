@@ -24,7 +24,8 @@ function partsOf(nodeAddress: NodeAddress, error: unknown): FailureParts {
     };
   }
   if (error instanceof Fault) {
-    // The coordinator validates parameters before sending them, so a rejected parameter indicates an older agent.
+    // The coordinator validates parameters before sending them. If the agent still rejects one, it must be running an
+    // older release.
     const older = error.kind === 'invalidParams' ? refusals.agentOlder({ node: nodeAddress.name }) : {};
     return {
       exit: error.kind === 'refused' || error.kind === 'staleGeneration' ? 'refused' : 'failed',
@@ -70,8 +71,8 @@ function dialParts(nodeAddress: NodeAddress, error: DialError): FailureParts {
 
 function refusalOf({ status, message }: DialError) {
   if (status === 403) return 'notEnrolled';
-  // The coordinator verified its own chain before connecting, so the expired certificate must be the agent's copy of
-  // the CA.
+  // The coordinator verified its own certificate chain before connecting. An expiry error must therefore refer to the
+  // agent's copy of the CA certificate.
   return message.includes('CERT_HAS_EXPIRED') ? 'agentCaExpired' : 'enrolledByOtherState';
 }
 
@@ -80,7 +81,10 @@ export function isForeignCa({ stage, status, code = '' }: DialError): boolean {
   return status === 401 || (stage === 'tls' && foreignCertificate.test(code));
 }
 
-/** OpenSSL error codes for a certificate that does not chain to our CA, such as the one an unenrolled agent presents. */
+/**
+ * OpenSSL error codes indicating that a certificate does not chain to our CA. They occur, for example, when an agent is
+ * not enrolled yet.
+ */
 const foreignCertificate =
   /^(INVALID_PURPOSE|DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|CERT_SIGNATURE_FAILURE|UNABLE_TO_.*)$/;
 

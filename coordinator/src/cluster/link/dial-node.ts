@@ -1,6 +1,6 @@
 /**
- * Opens a link to one agent using mutual TLS with the agent CA. The agent's certificate must identify the expected node
- * and cluster.
+ * Connects to one agent over mutual TLS. The agent's certificate must be signed by the agent CA and must identify the
+ * expected node and cluster.
  */
 import { type Certificate, certificatePem, readCertificate } from '@etcd-agent/pki';
 import { DialError, dialLink } from '@etcd-agent/platform';
@@ -28,20 +28,20 @@ export interface NodeLink extends RpcClient<AgentMethods> {
   /** The agent's certificate, as PEM. */
   readonly certificate: string;
   readonly certificateSha256: string;
-  /** How far the agent's clock is ahead of the local clock, and the margin of error (half the round-trip time). */
+  /** The agent's clock offset (positive if ahead of the local clock) and its margin of error (half the round-trip time). */
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
   close(): void;
 }
 
-/** The certificate and public key hashes by which a member spec identifies an agent. */
+/** Identifies an agent by the hashes of its certificate and public key. */
 type Pin = Pick<MemberSpec['agents'][number], 'certificateSha256' | 'publicKeySha256'>;
 
 /**
- * Connects and calls `agent.hello`.
- * @param current the node's latest enrolment certificate or its pin, if known. A renewed certificate also matches,
- * because renewal does not change the key.
- * @param mayBeExpired accept an expired certificate so that it can be renewed. The agent is still authenticated by its
- * pinned key.
+ * Connects to a node's agent and calls `agent.hello`.
+ * @param current the certificate issued at the node's latest enrolment (or its hashes), if known. The agent must
+ * present this certificate or a renewed one with the same key.
+ * @param mayBeExpired if true, accept an expired certificate so that it can be renewed. The agent is still
+ * authenticated by its pinned key.
  */
 export async function dialNode(
   nodeAddress: NodeAddress,

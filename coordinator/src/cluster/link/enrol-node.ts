@@ -37,8 +37,8 @@ import { saveNodeRecord } from './node-records.js';
 const answerMsMax = limits.enrolmentRefusalDelayMs + 10_000;
 
 /**
- * Enrols a node using its pending join token. Calls `onClock` with the agent's clock offset if the offset is known.
- * Throws DialError, Fault, LinkError or Failure. Every rejection is written to the audit log.
+ * Enrols a node using its pending join token. Passes the agent's clock offset, if known, to `onClock`. Throws
+ * DialError, Fault, LinkError or Failure. Every rejected enrolment is recorded in the audit log.
  */
 export async function enrolNode(
   state: StateDir,
@@ -111,8 +111,8 @@ export async function enrolNode(
 }
 
 /**
- * Issues the agent's certificate. The certificate and key hash are first saved with the join token, so that the token
- * cannot be reused with a different key.
+ * Issues the agent's certificate. Before returning, stores the certificate and public key hash alongside the join
+ * token, so that the token cannot be reused with a different key.
  */
 async function certify(
   state: StateDir,

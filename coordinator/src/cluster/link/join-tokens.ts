@@ -8,7 +8,10 @@ import { encodeToken, type JoinToken } from '@etcd-agent/protocol';
 import { type TokenRecord, tokenRecordSchema } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 
-/** Creates a token and invalidates any earlier token for the same node. `text` is the encoded token. */
+/**
+ * Creates a join token and invalidates any earlier token for the same node. The result's `text` field holds the encoded
+ * token.
+ */
 export async function createJoinToken(
   state: StateDir,
   cluster: string,
@@ -30,7 +33,7 @@ export async function createJoinToken(
   return { text: encodeToken(token), token };
 }
 
-/** Returns the node's pending token, even if expired, or undefined if there is none. */
+/** Returns the node's pending join token, even if it has expired. Returns undefined if there is no token. */
 export function readToken(state: StateDir, node: string): Promise<TokenRecord | undefined> {
   return state.json(tokenRecordSchema, 'tokens', `${node}.json`);
 }

@@ -1,4 +1,4 @@
-/** A local file to upload to agents. Each upload reads its chunks independently. */
+/** A local file to upload to agents. Several uploads can read from it concurrently, each at its own offset. */
 import { open } from 'node:fs/promises';
 
 export interface LocalFile {

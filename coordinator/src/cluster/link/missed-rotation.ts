@@ -1,6 +1,6 @@
 /**
- * When a connection is rejected, determines whether the coordinator or the agent missed a rotation of the agent CA. The
- * result is used only for advice, never for trust decisions.
+ * Checks whether a connection was rejected because one side (the coordinator or the agent) missed a rotation of the
+ * agent CA. The result is used only in error messages, never for trust decisions.
  */
 import { PkiError, readCertificate } from '@etcd-agent/pki';
 import { DialError, probeTls } from '@etcd-agent/platform';
@@ -68,8 +68,8 @@ async function issuerOf(
 }
 
 /**
- * Extracts a CA's generation number from its common name. Each rotation increments it: `prod agents` is generation 1,
- * `prod agents G2` is generation 2, and so on.
+ * Extracts a CA's generation number from its common name. The number increases with each rotation: `prod agents` is
+ * generation 1, `prod agents G2` is generation 2, and so on.
  */
 function generationOf(commonName: string): number {
   return Number(/ G(\d+)$/.exec(commonName)?.[1] ?? 1);

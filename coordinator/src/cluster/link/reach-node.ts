@@ -1,6 +1,6 @@
 /**
- * Connects to a node, enrolling it if it has a pending token. If a certificate was already issued for that token, a
- * normal connection is tried first: the earlier enrolment may have succeeded even though its confirmation was lost.
+ * Connects to a node and enrols it if it has a pending join token. If a certificate was already issued for that token,
+ * tries a normal connection first, in case the earlier enrolment succeeded and only the confirmation was lost.
  */
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';
@@ -21,11 +21,14 @@ export interface ReachOptions {
   readonly credentials: LinkCredentials;
   /** Whether a node with a pending join token may be enrolled. False for read-only commands. */
   readonly mayEnrol: boolean;
-  /** Accept expired agent certificates so that they can be renewed. */
+  /** If true, accept expired agent certificates so that they can be renewed. */
   readonly mayBeExpired?: boolean;
 }
 
-/** Connects to a node's agent. Throws DialError, LinkError, Fault or Failure, which `nodeFailure` converts for display. */
+/**
+ * Connects to a node's agent. Throws DialError, LinkError, Fault or Failure. Use `nodeFailure` to convert these to
+ * user-facing errors.
+ */
 export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions): Promise<NodeLink> {
   const { state, cluster, credentials } = options;
   const [node, token] = await Promise.all([

@@ -14,8 +14,8 @@ const pieceMsMax = 60_000;
 const standstillsMax = 3;
 
 /**
- * Uploads an etcd installation file or a snapshot to an agent, resuming any interrupted upload. `onProgress` is called
- * with the number of bytes that the agent has received so far.
+ * Uploads a file (an etcd installation file or a snapshot) to an agent. If an earlier upload was interrupted, resumes
+ * it. Calls `onProgress` with the number of bytes that the agent has received so far.
  */
 export async function sendFile(
   link: NodeLink,

@@ -1,4 +1,4 @@
-/** Reports known weaknesses of etcd's authentication that affect this cluster, if authentication is enabled. */
+/** If etcd authentication is enabled, reports any known weaknesses that apply to this cluster. */
 import type { EtcdView } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Cluster } from '../core/open-cluster.js';

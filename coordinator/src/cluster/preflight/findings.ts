@@ -47,11 +47,14 @@ export interface NodeReport {
   readonly facts: PreflightFacts;
   readonly probes: readonly ProbeResult[];
   readonly clock: { readonly offsetMs: number; readonly uncertainMs: number };
-  /** Errors that the installed etcd reports for etcd.options. */
+  /** Errors from validating `etcd.options` against the installed etcd binary. */
   readonly optionProblems?: readonly string[];
 }
 
-/** The recorded state that a resumed bootstrap must match. Absent before the first bootstrap. */
+/**
+ * Values saved by an earlier bootstrap run. When bootstrap is rerun, the nodes are checked against these values. Not
+ * available on the first run.
+ */
 export interface Expectation {
   readonly bootstrapId: string;
   /** The oldest etcd version among the members when they were last checked. */

@@ -1,4 +1,7 @@
-/** Pure functions that evaluate the preflight checks for the etcd binary, version, unit, account and data directory. */
+/**
+ * Pure functions that evaluate the preflight checks for etcd's binary, version, systemd unit, user account and data
+ * directory.
+ */
 import {
   checkVersionSupport,
   compareVersions,
@@ -103,9 +106,9 @@ export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): F
 }
 
 /**
- * Warns if the database is too large for the agents to compare keys across members automatically. One warning is
- * enough, because all members have similar sizes. etcd 3.6 and later are exempt because they run their own comparison
- * on compaction.
+ * Warns if the database is so large that the agents skip their automatic comparison of keys across members. Warns only
+ * once, because the database is about the same size on every member. Does not warn on etcd 3.6 and later, which runs
+ * its own comparison on compaction.
  */
 export function keyComparisonFindings(
   members: readonly { nodeAddress: NodeAddress; etcd: EtcdView }[],
@@ -127,9 +130,9 @@ export function keyComparisonFindings(
 export function unit({ nodeAddress, facts: { service } }: NodeReport): Finding {
   const { unit: found } = service;
   const message = found.detail === '' ? found.style : `${service.manager}: ${found.detail}`;
-  // Fail if an unmanaged etcd is already running, for example because the Debian package started it on installation.
-  // That instance would keep running as etcd.service with its own data and configuration, so this cluster's member
-  // would never start.
+  // Fail if an unmanaged etcd is already running (the Debian package, for example, starts one on installation). That
+  // instance would continue to occupy etcd.service with its own data and configuration, so our member would never
+  // start.
   const runs = ['active', 'activating', 'restarting'].includes(service.state.kind);
   if (service.manager === 'systemd' && found.style !== 'ours' && runs) {
     return finding(

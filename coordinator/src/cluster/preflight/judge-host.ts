@@ -7,8 +7,8 @@ import { type Finding, finding, type NodeReport } from './findings.js';
 const clockWarnMs = 1_000;
 const clockFailMs = 5_000;
 /**
- * The minimum free disk space. With less than this, etcd would fail within hours. By default, it preallocates two 64 MB
- * WAL segments.
+ * Minimum free disk space. Below this level, etcd would run out of space within hours. By default, etcd preallocates
+ * two 64 MB WAL segments.
  */
 const freeFailBytes = 256 * 1024 ** 2;
 /** The recommended free disk space: enough for two copies of a database that has reached etcd's default 2 GiB quota. */

@@ -20,8 +20,8 @@ export function address({ nodeAddress, facts }: NodeReport): Finding {
       );
 }
 
-// Returns true for addresses that any host can listen on: wildcards and all of 127.0.0.0/8, even though the loopback
-// interface lists only 127.0.0.1.
+// Returns true if every host can listen on this address. This applies to wildcard addresses and to all of 127.0.0.0/8,
+// even though the loopback interface lists only 127.0.0.1.
 function isOnEvery(address: string, { addresses }: PreflightFacts): boolean {
   return (
     ['0.0.0.0', '::'].includes(address) || (address.startsWith('127.') && addresses.includes('127.0.0.1'))
@@ -88,8 +88,8 @@ export function reach({ nodeAddress, probes }: NodeReport): Finding[] {
   });
 }
 
-// Checks that the node's certificate includes the source address of its peer connections. etcd rejects those
-// connections otherwise.
+// Checks that the node's certificate lists the source address that the node uses to connect to its peers. If the
+// address is missing, etcd rejects those connections.
 export function sourceAddress({ nodeAddress, probes }: NodeReport): Finding {
   const certified = [nodeAddress.address, ...nodeAddress.ips].map(canonicalAddress);
   const seen = probes.flatMap(({ target, outcome }) =>

@@ -1,6 +1,6 @@
 /**
- * Evaluates the facts that agents report before a bootstrap. Every check runs on every node, so the operator sees all
- * problems at once. This module has no side effects.
+ * Evaluates the preflight checks against the host information collected by the agents. Every check runs for every node,
+ * so the operator sees all problems at once. This module has no side effects.
  */
 import { type Expectation, type Finding, finding, type NodeReport } from './findings.js';
 import { account, dataDir, environment, etcdBinary, etcdOptions, etcdVersion, unit } from './judge-etcd.js';

@@ -1,4 +1,7 @@
-/** Formats the suggested fixes for findings, grouping nodes that get the same advice. This module has no side effects. */
+/**
+ * Formats the suggested fixes for preflight problems. Nodes that need the same fix are grouped together. This module
+ * has no side effects.
+ */
 import type { Finding } from './findings.js';
 
 export function nextLines(findings: readonly Finding[]): string[] {

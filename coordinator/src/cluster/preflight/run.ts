@@ -13,7 +13,7 @@ import type { NodeLink } from '../link/dial-node.js';
 import type { NodeReport } from './findings.js';
 import { sourceAddress } from './judge-network.js';
 
-/** Collects a preflight report from each node. Rejects with a Failure for the first node that fails to respond. */
+/** Collects a preflight report from each node. If any nodes fail to respond, throws a Failure for the first of them. */
 export async function runPreflight(
   links: readonly NodeLink[],
   {
@@ -68,8 +68,8 @@ export async function runPreflight(
 }
 
 /**
- * If the node's certificate still lists previous addresses, adds them to the report. After an address change, the
- * member may still legitimately connect from one of them.
+ * Adds the node's previous addresses to its preflight report if they are still in its certificate. After an address
+ * change, the member may continue to use an old address for outgoing connections.
  */
 async function withKeptAddresses(
   report: NodeReport,

@@ -1,4 +1,4 @@
-/** Reports active etcd alarms. An alarm blocks writes even if every member responds. This module has no side effects. */
+/** Reports active etcd alarms. Alarms block writes even when all members are up. This module has no side effects. */
 import { featuresOf, memberIdFromUint64, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { Waiting } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -10,7 +10,7 @@ export interface AlarmRow {
   readonly type: string;
   /** The ID of the member that raised the alarm, as 16 hex digits, or null if unknown. */
   readonly memberId: string | null;
-  /** The member's name, or null if it is not in the member list. */
+  /** The member's name, or null if the member is not in etcd's member list. */
   readonly node: string | null;
 }
 
@@ -24,8 +24,8 @@ export function alarmsOf({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRo
 }
 
 /**
- * Maps healing rules to alarms. If an agent is waiting on one of these rules, the corresponding alarm is active. With
- * etcd versions before 3.4, agents poll for alarms only once a minute, so their reports can lag.
+ * Maps self-healing rules to etcd alarm types. An agent reports one of these rules while the corresponding alarm is
+ * active. Before etcd 3.4, agents poll for alarms only once a minute, so their reports can lag.
  */
 const waitingRules: Readonly<Record<string, string>> = {
   noSpace: 'NOSPACE',
@@ -34,9 +34,9 @@ const waitingRules: Readonly<Record<string, string>> = {
 };
 
 /**
- * Returns the distinct alarms across all endpoints. Before etcd 3.4, the status response does not include alarms, and
- * listing them requires a raft write. On those versions, alarms are inferred from the agents' reports and have no
- * member ID.
+ * Returns the active alarms from all endpoints, without duplicates. Before etcd 3.4, the status response omits alarms,
+ * and listing them requires a Raft write. On those versions, we infer alarms from the agents' reports, which do not
+ * include a member ID.
  */
 export function alarmRows(
   endpoints: readonly Pick<EndpointView, 'status'>[],
@@ -74,7 +74,7 @@ export function withAlarmHealth(view: EndpointView): EndpointView {
 
 function tellsAlarms(version: string): boolean {
   const parsed = parseEtcdVersion(version);
-  // Learner support serves as the version check: etcd 3.4 introduced learners and also added alarms to the status
+  // Use learner support to detect etcd 3.4 or later. That release added both learners and alarm reporting in the status
   // response.
   return parsed !== undefined && featuresOf(parsed).learners;
 }

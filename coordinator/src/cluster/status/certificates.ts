@@ -37,7 +37,10 @@ function renewedBy({ name, isClient, replacedSerial }: CertificateRow, own: read
   return own.includes(name) ? 'apply -f FILE' : commands[certificateUse(name)];
 }
 
-/** Adds the expiry status and renewal command to each certificate, and sorts them by expiry date, earliest first. */
+/**
+ * Adds the expiry status and renewal command to each certificate. Sorts the certificates by expiry date, earliest
+ * first.
+ */
 export function certificateRows(certificates: readonly CertificateRow[], now: Date): CertificateView[] {
   const own = certificates.filter(({ isOwn }) => isOwn === true).map(({ name }) => name);
   const rows = certificates.map((row): CertificateView => {
@@ -72,7 +75,10 @@ export function renewals(rows: readonly CertificateView[]): string[] {
   return [...new Set(needed)];
 }
 
-/** Returns one warning per severity for untrusted, expired and expiring certificates. */
+/**
+ * Returns warnings about untrusted, expired and expiring certificates. Certificates with the same severity share one
+ * warning.
+ */
 export function certificateWarnings(rows: readonly CertificateView[]): string[] {
   return (['untrusted', 'expired', 'urgent', 'soon'] as const).flatMap((standing) => {
     const of = rows.filter((row) => row.standing === standing);
@@ -88,7 +94,7 @@ export function certificateWarnings(rows: readonly CertificateView[]): string[] 
   });
 }
 
-/** Summarizes the earliest expiry in one line. */
+/** Returns a one-line summary of the certificate that expires first. */
 export function certificateLine(certificates: readonly CertificateRow[]): string {
   const [first, ...others] = [...certificates].sort(
     (a, b) => Date.parse(a.notAfter) - Date.parse(b.notAfter),

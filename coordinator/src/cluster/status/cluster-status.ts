@@ -41,7 +41,7 @@ export interface ClusterStatus {
   readonly authDrift: StatusFacts['authDrift'];
   readonly stale: StatusFacts['stale'];
   readonly unfinished: StatusFacts['unfinished'];
-  /** Members that serve reads but did not commit a write. */
+  /** Members that can serve reads but failed the test write. */
   readonly failedWrites: readonly {
     readonly node: string;
     readonly kind: EtcdErrorKind;
@@ -127,8 +127,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 }
 
 /**
- * Ignores an agent's report of quorum loss if its member has just served a linearizable read. The read proves that the
- * cluster has quorum, whereas the report can be stale after a restart or certificate renewal.
+ * Ignores an agent's report of quorum loss if that node's etcd member has just served a linearizable read. The read
+ * proves that the cluster has quorum. The report can be stale after a restart or certificate renewal.
  */
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');

@@ -46,7 +46,10 @@ export async function readHealth(stateDir: string) {
   return { judged, exit };
 }
 
-/** Loads the cluster and its record. Throws Failure if the cluster has not been bootstrapped. */
+/**
+ * Loads the topology and cluster record from the state directory. Throws Failure if the cluster has not been
+ * bootstrapped.
+ */
 async function openBootstrapped(stateDir: string): Promise<{ cluster: Cluster; record: ClusterRecord }> {
   const cluster = await openCluster(stateDir);
   const record = await readClusterRecord(cluster.state);

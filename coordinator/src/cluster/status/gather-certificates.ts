@@ -21,7 +21,7 @@ export async function gatherCertificates(cluster: Cluster): Promise<Gathered> {
       silent: silent.map(({ name: node, state: why }) => ({ node, why })),
     };
   } catch (error) {
-    // If the coordinator's own certificate has expired, it cannot connect to any agent, so list only the local
+    // The coordinator cannot connect to any agent if its own certificate has expired. In that case, list only the local
     // certificates.
     if (!(error instanceof Failure) || error.parts.exit !== 'identity') throw error;
     const { what: why } = error.parts;

@@ -52,7 +52,10 @@ export interface StatusFacts {
   /** The member list and endpoint health read from etcd, or undefined if the cluster has not been bootstrapped. */
   readonly observed: ClusterView | undefined;
   readonly agents: AgentsView;
-  /** Set if this state directory is out of date because the cluster was changed from another copy of it. */
+  /**
+   * Set if this state directory is out of date because a different copy of the directory was used to change the
+   * cluster.
+   */
   readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
   readonly unfinished: UnfinishedChange | undefined;
   readonly authDrift?: AuthDrift | undefined;
@@ -103,10 +106,13 @@ async function checkPeerPorts(
   return withAgents(cluster, connected, (reached) => withPeerErrors(view, reached), true);
 }
 
-/** If the local state is stale, queries the members at the addresses in the agents' newer spec. */
+/**
+ * If the state directory is out of date, queries the etcd members using the addresses from the agents' newer
+ * configuration (`spec`).
+ */
 async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Promise<Partial<StatusFacts>> {
   if (spec === undefined) return {};
-  // Reread the cluster record, because a concurrent command may have just saved the newer generation locally.
+  // Reread the cluster record before reporting it as stale. A concurrent command may have just updated it.
   const generation = (await readClusterRecord(state))?.generation ?? 0;
   if (generation >= spec.generation) return {};
   const endpoints = spec.agents
@@ -123,7 +129,10 @@ async function staleFacts({ state }: Cluster, spec: MemberSpec | undefined): Pro
   };
 }
 
-/** Queries the etcd members directly. Nodes marked as removed are included only if they are still in the member list. */
+/**
+ * Queries the etcd members directly. Skips nodes that the operator has removed, unless they are still in etcd's member
+ * list.
+ */
 async function viewMembers(cluster: Cluster, wanted: readonly NodeAddress[]): Promise<ClusterView> {
   const credentials = await readAdminCredentials(cluster.state);
   const seen = await viewCluster(wanted, credentials, undefined, { probeWrites: true });
@@ -144,12 +153,12 @@ interface AgentsView {
   /** The entries of `certificates`, each with its SHA-256 fingerprint. */
   readonly hashed: HashedCertificate[];
   readonly caOutdated: boolean;
-  /** The conditions that reachable agents are waiting for. */
+  /** The reasons that reachable agents give for postponing self-healing. */
   readonly waiting: Waiting[];
-  /** Each agent's self-healing status, including anything that blocks it. */
+  /** Each agent's self-healing status, including anything that is blocking a repair. */
   readonly healing: readonly HealStatus[];
   readonly notes: string[];
-  /** The newest member spec on any agent, if it is newer than the configuration in the state directory. */
+  /** The newest member spec reported by the agents. Set only if the state directory has an older configuration. */
   readonly newerSpec: MemberSpec | undefined;
 }
 
@@ -177,7 +186,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
         if (spec !== null) newerSpecs.push(spec);
         const [snapshot, view, status] = await Promise.all([
           link.call('node.observe', {}),
-          // These two calls are optional, so the node is still reported if they fail.
+          // These two calls are best effort. If they fail, the node still appears in the status output.
           link.call('peer.view', {}).catch(() => undefined),
           link.call('heal.status', {}).catch(() => undefined),
         ]);
@@ -237,7 +246,8 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
 
 function describeService({ service, waiting }: NodeObservation): string {
   const detail = service.detail === undefined || service.detail === '' ? '' : ` (${service.detail})`;
-  // Omit any wait reasons that the advice section already covers. `explain` shows the full list.
+  // List the agent's reasons for postponing self-healing, except those already covered by the advice in `status`.
+  // `coordinator explain` shows the full list.
   const others = waiting.filter((wait) => adviceOnWait(wait, { node: '' }) === undefined);
   const waits = others.map(({ reason }) => `; waiting: ${reason}`).join('');
   return `${service.kind}${detail}${waits}`;

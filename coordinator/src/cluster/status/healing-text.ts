@@ -1,4 +1,4 @@
-/** Formats the one-line messages that show a repair's progress or explain why an agent is waiting. */
+/** Formats one-line messages that show a repair's progress or explain why an agent has postponed an action. */
 import type { RepairView, Waiting } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 
@@ -8,7 +8,7 @@ export function repairText({ stage, oldMemberId, newMemberId, startedAt }: Repai
   return `${stage} ${ids} for ${ageText(now.getTime() - Date.parse(startedAt))}`;
 }
 
-/** Describes why an agent is waiting, as in `waiting (startEtcd): REASON [forMs=48000]`. */
+/** Describes why an agent has postponed a self-healing action, for example `waiting (startEtcd): REASON [forMs=48000]`. */
 export function waitingText({ rule, reason, evidence }: Waiting): string {
   const numbers = Object.entries(evidence ?? {}).map(
     ([name, value]) => `${name}=${typeof value === 'number' ? Math.round(value) : value}`,

@@ -19,7 +19,7 @@ export interface MemberRow {
   readonly raftTerm: string;
 }
 
-/** Returns one row per member, or one per topology node if the member list is unavailable. */
+/** Returns one row per etcd member. If the member list is unavailable, returns one row for each node in the topology. */
 export function memberRows(
   nodeAddresses: readonly NodeAddress[],
   { endpoints, members }: ClusterView,

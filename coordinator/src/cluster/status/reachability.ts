@@ -1,11 +1,14 @@
 /**
- * Builds the reachability matrix from the agents' peer views and summarizes the problems per node. This module has no
- * side effects.
+ * Combines the agents' reports about their peers into a reachability matrix and summarizes the problems for each node.
+ * This module has no side effects.
  */
 import type { PeerView } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 
-/** The state of `node` as seen by the agent on `by`. If both are the same node, the agent is describing its own etcd. */
+/**
+ * The state of `node` as seen by the agent on node `by`. If `by` equals `node`, the agent is reporting on its local
+ * etcd.
+ */
 export interface Reachability {
   readonly by: string;
   readonly node: string;
@@ -35,8 +38,8 @@ export function etcdTrouble({ etcd }: Reachability): string {
 }
 
 /**
- * Describes each node that a peer reports as unhealthy. If all peers agree, the message suggests a problem with the
- * node itself. Otherwise it suggests a network problem.
+ * Returns a message for each node that a peer reports as unhealthy. If all peers agree, the message points to a problem
+ * on the node itself. Otherwise it points to the network.
  */
 export function reachabilityProblems(names: readonly string[], rows: readonly Reachability[]): string[] {
   return names.flatMap((node) => {
@@ -57,7 +60,7 @@ export function reachabilityProblems(names: readonly string[], rows: readonly Re
 
 interface Opinion {
   readonly by: string;
-  /** The problem that this observer sees, or an empty string if the node appears healthy. */
+  /** The problem that this agent reports for the node, or an empty string if the node appears healthy. */
   readonly trouble: string;
   readonly forMs: number;
 }
@@ -68,7 +71,7 @@ function disagreement(node: string, what: string, opinions: readonly Opinion[]):
   const longest = Math.max(...troubled.map(({ forMs }) => forMs));
   const state = `${[...new Set(troubled.map(({ trouble }) => trouble))].join(' or ')} for ${ageText(longest)}`;
   const who = troubled.map(({ by }) => by).join(', ');
-  // Do not suggest a cause, because a single observer cannot distinguish a node failure from a network failure.
+  // With a report from only one agent, we cannot tell a node failure from a network failure, so do not suggest a cause.
   if (opinions.length === 1) return [`${what}: ${state} according to ${who} (no other agent is responding)`];
   if (troubled.length === opinions.length) return [`${what}: ${state} according to all peers; check ${node}`];
   const well = opinions.filter(({ trouble }) => trouble === '').map(({ by }) => by);

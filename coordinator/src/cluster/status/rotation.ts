@@ -4,8 +4,8 @@ import { rotationAdvice } from '../../store/ca/rotation-record.js';
 import type { RotationRecord } from '../../store/state/records.js';
 
 /**
- * Describes the work that remains at each rotation stage. A stage is saved before it starts, so the text is accurate
- * whether the rotation is still running or was interrupted.
+ * Describes the work remaining at each stage of a CA rotation. Each stage is recorded before it starts, so the text
+ * applies to both running and interrupted rotations.
  */
 const remainingWork: Readonly<Record<RotationStage, string>> = {
   trusting: 'the previous CAs issue certificates until every member trusts the new ones',

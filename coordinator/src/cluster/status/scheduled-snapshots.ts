@@ -5,7 +5,7 @@ import { ageText, parseDuration } from '../../base/durations.js';
 import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
 
 export interface ScheduledSnapshots {
-  /** The interval from the topology, or null if scheduled snapshots are disabled. */
+  /** The snapshot interval configured in the topology, or null if scheduled snapshots are disabled. */
   readonly every: string | null;
   /** The latest verified snapshot on any reachable agent. */
   readonly newest: { readonly node: string; readonly ageMs: number } | null;

@@ -1,4 +1,7 @@
-/** Checks for TLS failures before showing an agent's advice, because agents report failed handshakes as quorum loss. */
+/**
+ * Checks for TLS failures before advising the operator on quorum loss. To an agent, failed TLS handshakes look like a
+ * loss of quorum.
+ */
 import { handshakeError } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -8,8 +11,8 @@ import { gatherStatus } from './gather.js';
 import { remedyFor } from './trust.js';
 
 /**
- * If an agent's report of quorum loss is really caused by a TLS failure, returns the commands that fix it. Otherwise
- * returns undefined.
+ * If an agent reports quorum loss but the real cause is a TLS failure, returns the commands that fix the failure.
+ * Otherwise returns undefined.
  */
 export async function tlsRemedy(
   cluster: Cluster,

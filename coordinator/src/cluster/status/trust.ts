@@ -14,7 +14,7 @@ export interface TrustFacts {
   readonly reported: readonly HashedCertificate[];
   /** All CA certificates in the state directory. If several share a name, the one used for signing comes first. */
   readonly known: readonly HashedCertificate[];
-  /** Whether a connection to an agent failed because the agent has a newer agent CA than this state directory. */
+  /** True if connecting to an agent failed because this state directory has an outdated agent CA. */
   readonly agentCaOutdated: boolean;
   readonly operatorRevoked?: boolean;
   readonly rotation: RotationRecord | undefined;
@@ -27,8 +27,8 @@ export interface Trust {
   /** Whether the CAs were renewed or rotated from another copy of the state directory. */
   readonly stateOutdated: boolean;
   /**
-   * CAs that a node still trusts although they were removed from the state directory. `installed` is false if the CA is
-   * gone from the node's disk but still loaded in the running etcd process.
+   * CAs that were removed from the state directory but are still trusted by a node. `installed` is false if the CA is
+   * no longer on the node's disk but the running etcd process still has it loaded.
    */
   readonly stale: readonly { readonly node: string; readonly ca: string; readonly installed: boolean }[];
   readonly next: readonly string[];
@@ -45,7 +45,8 @@ export function diagnoseTrust(facts: TrustFacts): Trust {
     reason === undefined ? [] : [{ node, reason }],
   );
   const found = { tlsFailures, hidesQuorum: tlsHidesQuorum(members) };
-  // Do not compare CAs during a rotation, when the nodes are expected to differ from the state directory.
+  // Skip the CA comparison during a rotation, because the CAs on the nodes are expected to differ from those in the
+  // state directory.
   const isSettled = facts.rotation === undefined;
   if (facts.agentCaOutdated || (isSettled && authorities.some((ca) => isSuperseded(ca, facts))))
     return { ...found, stateOutdated: true, stale: [], next: refusals.stateCaOutdated().next.split('\n') };

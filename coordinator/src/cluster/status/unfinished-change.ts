@@ -18,13 +18,13 @@ export interface UnfinishedChange {
 const notResumedFromLog = /^(restore|recover|certs rotate-ca|auth)\b/;
 
 /**
- * Returns the interrupted change, if any. Returns undefined while a command is running, because its change would be
- * mistaken for an interrupted one.
+ * Returns the interrupted operation, if any. Always returns undefined while another command is running, because an
+ * operation in progress looks the same as an interrupted one.
  */
 export async function unfinishedChange(state: StateDir): Promise<UnfinishedChange | undefined> {
   if ((await runningCommand(state)) !== undefined) return undefined;
   const found = await recordedChange(state);
-  // Check again for a running command, in case one started while the records were being read.
+  // Check again for a running command, in case one started while we were reading the state directory.
   return found === undefined || (await runningCommand(state)) !== undefined ? undefined : found;
 }
 
@@ -38,8 +38,8 @@ async function recordedChange(state: StateDir): Promise<UnfinishedChange | undef
   if (record.completedAt === undefined) return { action: 'bootstrap', ...refusals.notBootstrapped() };
   const { moving = [], rollout = [] } = record;
   if (moving.length + rollout.length === 0) return undefined;
-  // Suggest rolling back with the stored topology file, unless it already contains a new address or references other
-  // files by relative path.
+  // Suggest the stored topology file for the rollback, if possible. That file cannot be used if it already contains a
+  // node's new address or if it references other files by relative path.
   const isUsable = moving.length === 0 && (await state.names('cfssl')).length === 0;
   const file = isUsable ? state.file('cluster.yaml') : 'PREVIOUS_FILE';
   return { action: 'apply', ...refusals.finishApply({ file }) };

@@ -11,7 +11,10 @@ export interface VoterCounts {
   readonly tolerates: number;
 }
 
-/** Counts the total and healthy voters. If the member list is unavailable, `nodes` is used as the total. */
+/**
+ * Returns the total number of voting members and how many are healthy. If the member list is unavailable, the total
+ * defaults to `nodes`.
+ */
 export function countVoters(
   nodes: number,
   members: readonly Pick<MemberRow, 'role' | 'health'>[],
@@ -31,7 +34,7 @@ export interface VerdictInputs {
    */
   readonly isStale?: boolean;
   readonly writesFail?: boolean;
-  /** Whether a restore changed the authentication settings and the operator has not yet confirmed them. */
+  /** True if a restore changed the authentication settings and the operator has not yet confirmed the change. */
   readonly authChanged?: boolean;
   readonly tlsHidesQuorum?: boolean;
   /** Whether the CAs on the nodes differ from those in the state directory. */
@@ -39,7 +42,7 @@ export interface VerdictInputs {
   readonly counts: VoterCounts;
   /** Whether at least one etcd endpoint or agent responded. */
   readonly anyAnswers: boolean;
-  /** Whether all agents are connected. Agents on removed members are ignored. */
+  /** True if all agents are reachable, not counting those on removed nodes. */
   readonly allAgents: boolean;
   /** The number of nodes that should be voting members but are not. */
   readonly missing: number;

@@ -33,15 +33,18 @@ export interface ApplyObserved extends ApplyFacts {
   readonly cluster: Cluster;
   readonly reading: TopologyReading;
   readonly reached: Reached;
-  /** The etcd archive, if the new topology specifies a different one. */
+  /** The etcd archive to install. Set only if the new topology changes the archive. */
   readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
-  /** Notes for the operator that list the new endpoints and the clients still connected to the old ones. */
+  /** Messages that show the operator the new endpoints and which clients are still using the old ones. */
   readonly clientNotes: readonly string[];
-  /** Warnings about removed nodes whose certificates cannot all be revoked. */
+  /** Warnings shown if some of a removed node's certificates cannot be revoked. */
   readonly revocationNotes?: readonly string[];
 }
 
-/** The change that `apply` runs. Before bootstrap, its result is undefined because nothing is sent to the agents. */
+/**
+ * The operation run by `apply`. If the cluster is not bootstrapped yet, nothing is sent to the agents and the result is
+ * undefined.
+ */
 export type ApplyChange = Change<ApplyObserved, ApplyPlan, Published | undefined>;
 
 export function applyChange(

@@ -80,7 +80,10 @@ export async function executeApply(
   );
 }
 
-/** Stores the new topology and sends it to the agents. Nodes in `leaving` are kept because they are still members. */
+/**
+ * Saves the new topology and sends it to the agents. The nodes in `leaving` stay in the configuration for now, because
+ * they are still etcd members.
+ */
 export async function commitTopology(
   { stateDir, terminal }: CommandContext,
   given: Pick<TopologyReading, 'topology' | 'sources'>,
@@ -96,7 +99,8 @@ export async function commitTopology(
     'cluster.yaml',
     kept.length === 0 ? text : withNodesOf(before.topology, kept, text),
   );
-  // Write the cluster record first, because it must cover every node in both the old and the new topology.
+  // Save the cluster record before the topology. The record must list the nodes of both the old and the new topology,
+  // so that it is valid with either one.
   const both = {
     ...withPeerURLs(withNodes(record, targets, joining), targets),
     leaving: leaving.length === 0 ? undefined : [...leaving],

@@ -1,6 +1,6 @@
 /**
- * Removes the members that `apply` kept until their replacements had joined. This is the last step of a bootstrap that
- * replaces hosts.
+ * Removes old members after their replacements have joined. When hosts are replaced, `apply` defers these removals and
+ * `bootstrap` performs them as its last step.
  */
 import type { CommandContext } from '../../base/context.js';
 import { withAgents } from '../../cluster/core/ask-agents.js';

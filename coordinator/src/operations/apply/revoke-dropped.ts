@@ -28,8 +28,8 @@ export async function unreportedWarnings(
 }
 
 /**
- * Records the installed certificates so that they can be revoked after the members are removed. The remaining nodes are
- * queried too, to avoid revoking a certificate that they also use.
+ * Records the certificates installed on the nodes being removed, so that they can be revoked afterward. Also queries
+ * the remaining nodes, to avoid revoking a certificate that is still in use.
  */
 export async function recordCertificatesBeforeRemoval(
   cluster: Cluster,
@@ -48,8 +48,8 @@ export async function recordCertificatesBeforeRemoval(
 }
 
 /**
- * Revokes the certificates of the removed nodes and returns any warnings. Call this after the topology is stored,
- * passing the connections to the remaining nodes.
+ * Revokes the certificates of the removed nodes and returns any warnings. Call this after saving the topology. `links`
+ * must be the agent connections for the remaining nodes.
  */
 export async function revokeDropped(
   state: StateDir,
@@ -58,7 +58,8 @@ export async function revokeDropped(
 ): Promise<string[]> {
   const enrolled = [...(await enrolledNodes(state, dropped)).keys()];
   if (enrolled.length === 0) {
-    // Sync the revocation lists anyway, in case the previous run was interrupted before it sent them.
+    // Even with nothing new to revoke, sync the CRLs to the agents. The previous run may have been interrupted before
+    // sending them.
     await syncRevocations(state, links);
     return [];
   }

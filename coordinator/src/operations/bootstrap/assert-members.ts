@@ -1,4 +1,4 @@
-/** Checks that the running cluster matches the cluster record. Performs no I/O. */
+/** Checks that the running cluster has the expected cluster ID and members. Performs no I/O. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
@@ -8,8 +8,9 @@ type Expected = Pick<ClusterRecord, 'clusterId' | 'members' | 'unwanted' | 'comp
 type Entry = NonNullable<ClusterView['members']>[number];
 
 /**
- * Throws Failure if the cluster ID or the member list differs from the cluster record. Member IDs are compared only
- * during the initial bootstrap, because a repaired member keeps its name and peer URLs but gets a new ID.
+ * Throws Failure if the cluster ID or member list does not match the stored cluster record. Member IDs are compared
+ * only during the initial bootstrap. After that, a repair can give a member a new ID while keeping its name and peer
+ * URLs.
  */
 export function assertMembers({ endpoints, members }: ClusterView, record: Expected): void {
   const hasHealed = record.completedAt !== undefined;
@@ -41,7 +42,7 @@ export function assertMembers({ endpoints, members }: ClusterView, record: Expec
   });
 }
 
-/** Throws Failure if an endpoint reports a different cluster ID. */
+/** Throws Failure if any endpoint reports a cluster ID other than `clusterId`. */
 export function assertCluster({ endpoints }: ClusterView, { clusterId }: Pick<Expected, 'clusterId'>): void {
   const others = endpoints.filter(({ status }) => status?.clusterId !== clusterId);
   if (others.length === 0) return;
@@ -64,7 +65,10 @@ function describe(
   return `${hasHealed ? '' : `${id} `}${name || 'unnamed'} ${[...peerURLs].sort().join(',')}`;
 }
 
-/** Returns a suffix that marks learners and unstarted members, so that they never match an expected member. */
+/**
+ * Returns a suffix for the description of a learner or unstarted member. The suffix makes the comparison with the
+ * expected member list fail.
+ */
 function stateOf({ started, role }: Entry): string {
   if (!started) return ' (unstarted)';
   return role === 'learner' ? ' (learner)' : '';

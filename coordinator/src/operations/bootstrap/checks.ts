@@ -1,4 +1,4 @@
-/** Runs the preflight checks and the rehearsal before any member starts. */
+/** Runs the preflight checks and a rehearsal (a trial run of the etcd settings) before any member starts. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
@@ -15,7 +15,7 @@ export class BootstrapChecks {
 
   constructor(private readonly context: CommandContext) {}
 
-  /** Runs the checks that do not depend on an earlier step. Returns warnings. */
+  /** Runs the checks that can be done before the first bootstrap step. Returns any warnings. */
   async inAdvance(steps: readonly BootstrapStep[], observed: Observed): Promise<string[]> {
     const [first] = steps;
     if (first?.kind === 'preflight') await this.preflight(first.nodes, observed);

@@ -1,7 +1,7 @@
 /**
- * Queries etcd during bootstrap to find out whether it has a quorum and which members have run before. A member
- * publishes its client URLs when it first serves requests. From then on, it must never start with an empty data
- * directory.
+ * Queries etcd during bootstrap to find out whether the cluster has quorum and which members have run before. A member
+ * that has run before must never start with an empty data directory. Such members are identified by their client URLs,
+ * which they publish when they first serve requests.
  */
 import { hasQuorum } from '@etcd-agent/etcd';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -32,7 +32,7 @@ export async function everStarted(
   return (members ?? []).filter(({ clientURLs }) => clientURLs.length > 0).map(({ name }) => name);
 }
 
-// `activating` counts as running, because systemd reports that state until the member has a quorum.
+// Treat `activating` as running. systemd reports this state until etcd is ready, which requires quorum.
 function isUp(service: string): boolean {
   return service === 'active' || service === 'activating';
 }

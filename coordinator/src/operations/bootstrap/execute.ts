@@ -43,16 +43,16 @@ export class BootstrapExecution {
   }
 
   /**
-   * Issues certificates while the preflight checks wait on disk and network I/O. The certificates are installed only
-   * after the checks pass. RSA certificates are not issued early, because generating their keys would saturate the CPUs
-   * of a small host and distort the disk latency measurement.
+   * Starts issuing certificates in parallel with the I/O-bound preflight checks. The certificates are installed only
+   * after the checks pass. Does nothing for RSA, because generating RSA keys would saturate the CPUs of a small host
+   * and skew the disk latency measurement.
    */
   issueEarly(steps: readonly BootstrapStep[]): void {
     const { cluster, links } = this.parts;
     const step = steps.find(({ kind }) => kind === 'certify');
     if (step?.kind !== 'certify' || cluster.topology.pkiSettings.leaf.key.algo !== 'ecdsa') return;
     this.issued = issue(cluster, links.named(step.nodes), { note: () => {} });
-    // Avoid an unhandled rejection: if a check fails, the certify step never awaits this promise.
+    // Prevent an unhandled rejection. If a preflight check fails, this promise is never awaited.
     this.issued.catch(() => {});
   }
 
@@ -85,7 +85,7 @@ export class BootstrapExecution {
             certified,
           );
           const missed = await syncRevocations(cluster.state, links.all, step.nodes);
-          // A new member must not start without the revocation lists.
+          // A new member must not start until its node has received the CRLs.
           const added = links.named(step.nodes).filter(({ hello }) => hello.generation === 0);
           const failures = missed.filter(({ nodeAddress }) =>
             added.some((link) => link.nodeAddress === nodeAddress),
@@ -178,8 +178,8 @@ export class BootstrapExecution {
   }
 
   /**
-   * Clears the record's `replaces` list once the replacement hosts have joined. Otherwise, a host that is reinstalled
-   * later could use the old entry to rejoin.
+   * Clears the `replaces` list in the cluster record once the replacement hosts have joined. A leftover entry would let
+   * a host rejoin without approval if it is reinstalled later.
    */
   private async endReplacements(record: ClusterRecord): Promise<void> {
     const { cluster, links, context } = this.parts;

@@ -14,7 +14,7 @@ export class BootstrapLinks {
   all: readonly NodeLink[] = [];
   /** Nodes with an outstanding join token. */
   toEnrol: ReadonlySet<string> = new Set();
-  /** Certificates of all enrolled agents. Offline agents are included because the others must still recognize them. */
+  /** Certificates of all enrolled agents. Includes offline agents, so that their peers continue to trust them. */
   private certificates: SpecInputs['certificates'] = new Map();
 
   constructor(private readonly cluster: Cluster) {}

@@ -1,4 +1,4 @@
-/** Observes the nodes and derives the bootstrap steps from their current state. Read-only. */
+/** Reads the current state of the nodes and plans the bootstrap steps. Makes no changes. */
 import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
@@ -25,7 +25,7 @@ export async function observeNodes(observed: Connected): Promise<Observed> {
   const { cluster, links, record, reset } = observed;
   const before = await situations(observed);
   const started = record === undefined || reset ? [] : await everStarted(cluster, before);
-  // Observe again, because a member may have finished starting since the first observation.
+  // Query the nodes again, because a member may have finished starting in the meantime.
   const nodes = started.length === 0 ? before : await situations(observed);
   // Computing the spec digests requires every node's certificate, so specs cannot be compared until all nodes are
   // enrolled.
@@ -76,9 +76,9 @@ async function situations({ cluster, links, record }: Connected): Promise<NodeSi
 }
 
 /**
- * Returns the nodes that need etcd installed. An existing member normally blocks installation (`held`). During a reset,
- * such nodes are included anyway, because the reset stops etcd and quarantines its data. Each node is checked again
- * before installation.
+ * Returns the nodes that need etcd installed. Nodes that already have an etcd member (`held`) are normally skipped.
+ * They are included during a reset, which stops etcd and quarantines its data. Each node is checked again before
+ * installation.
  */
 async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {
   const source = cluster.topology.etcd.install;

@@ -52,8 +52,8 @@ export function bootstrap(
       execute({ context, checks, timeoutMs: request.timeoutMs }, steps, observed, operation),
     audit: ({ record: { clusterId, generation } }) => ({ after: { clusterId, generation } }),
   };
-  // Run the checks early only in a dry run, before a confirmation prompt, or before a reset moves data aside.
-  // Otherwise, leave them to the preflight step, which runs after the nodes are enrolled and etcd is installed.
+  // Run the checks up front only if this is a dry run, the user will be asked to confirm, or a reset is about to move
+  // data aside. Otherwise they run in the preflight step, after the nodes are enrolled and etcd is installed.
   if (request.dryRun === true || request.yes !== true || request.reset)
     change.rehearse = (steps, observed) => checks.inAdvance(steps, observed);
   return runChange(context, change, request);
@@ -70,7 +70,7 @@ async function observe(
   const links = new BootstrapLinks(cluster);
   scope.defer(() => links.close());
   await links.connect(record, false);
-  // An interrupted reset must be finished, or some members would continue with their old data.
+  // Always resume an interrupted reset. Otherwise some members would keep their old data.
   return observeNodes({ cluster, links, record, reset: reset || record?.resetting === true });
 }
 
@@ -86,7 +86,7 @@ async function execute(
     await operation.step(wordsOf(enrol), () =>
       parts.context.progress.phase('Enrol', () => before.links.connect(before.record, true)),
     );
-    // Observe the nodes again, because the state of the newly enrolled ones may change the plan.
+    // Query the nodes again, because the plan may depend on the state of the newly enrolled nodes.
     observed = await observeNodes(before);
   }
   const steps = stepsFor(observed);

@@ -1,33 +1,33 @@
 /**
  * Starts the initial members in an order that avoids startup delays.
  *
- * When etcd starts without data, it checks whether it has been a member before by querying its peers in URL order until
- * one responds. A peer that is still running the same check accepts the connection but does not respond, so the query
- * times out after one second. Members started together would therefore all wait for each other.
+ * When etcd starts without data, it asks its peers whether it has already been bootstrapped. It tries them in URL order
+ * until one responds. A peer that is still running the same check accepts the connection but does not respond, so the
+ * request times out after one second. If all members started together, they would wait for each other.
  *
- * To avoid this, one member starts first. No peer is listening yet, so its queries fail immediately. Once it has a WAL,
- * it can respond to the other members.
+ * To avoid this, we start one member first. That member's requests fail immediately, because no peer is listening yet.
+ * Once it has created its WAL, it can respond to the others.
  */
 import { loadEtcdClient } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 
-/** Polling interval for the first member's WAL. */
+/** How often to check whether the first member has created its WAL. */
 const logMs = 20;
 /** How long to wait for the first member to create its WAL before starting the other members anyway. */
 const logMsMax = 2_000;
 
 /**
- * Starts etcd on the given nodes, and resolves once every service manager has accepted the request. If the request
- * fails on a node, starts the remaining members anyway and then throws Failure.
+ * Starts etcd on the given nodes. Resolves once the service manager on every node has accepted the start request. If a
+ * request fails, the remaining members are still started before Failure is thrown.
  */
 export async function startMembers(links: readonly NodeLink[], bootstrapId: string): Promise<void> {
   const start = (link: NodeLink) => link.call('etcd.start', { bootstrapId });
   const [first] = [...links].sort((a, b) => (a.nodeAddress.peerURL < b.nodeAddress.peerURL ? -1 : 1));
   if (first === undefined) return;
   const begun = start(first);
-  // Use the idle time to load the etcd client, which the verification needs next.
+  // While waiting for the WAL, preload the etcd client for the verification step that follows.
   const hasLog = begun.then(() => Promise.all([waitForLog(first), loadEtcdClient()])).catch(() => {});
   // Use a separate timer, so that a hung agent on the first node cannot block the other members.
   const answers = Promise.race([hasLog, systemClock.sleep(logMsMax)]);

@@ -1,8 +1,8 @@
 /**
  * Verifies a bootstrap by checking that:
- * - A linearizable write succeeds through every endpoint.
- * - The member list and IDs match the cluster record.
- * - The initial cluster state in every node's etcd.conf has changed to `existing`.
+ * - A test write succeeds through every endpoint.
+ * - etcd reports the expected members, member IDs and cluster ID.
+ * - ETCD_INITIAL_CLUSTER_STATE has changed to `existing` in every node's etcd.conf.
  */
 import { connectEtcd, type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import { acceptsConnections, observeUntil, systemClock } from '@etcd-agent/platform';
@@ -24,11 +24,14 @@ import { assertCluster, assertMembers } from './assert-members.js';
 
 /** Timeout for a single request. etcd responds slowly during an election, and retrying is cheap. */
 const tryMsMax = 2_000;
-/** Port polling interval. */
+/** How often to check whether etcd is listening on its client port. */
 const portMs = 25;
 /** Delay between retries on an endpoint. */
 const retryMs = 50;
-/** Polling interval for etcd.conf. It is relatively long because each poll takes CPU time from etcd during startup. */
+/**
+ * How often to check whether the agent has updated etcd.conf. The interval is relatively long because polling competes
+ * with etcd for CPU during startup.
+ */
 const confMs = 150;
 
 export interface VerifyOptions {
@@ -36,15 +39,18 @@ export interface VerifyOptions {
   readonly links: readonly NodeLink[];
   readonly record: ClusterRecord;
   readonly credentials: AdminCredentials;
-  /** How long the cluster may take to become healthy. */
+  /** How long to wait for the cluster to become healthy. */
   readonly timeoutMs: number;
   readonly report: PhaseReport;
   /**
-   * Require only the recorded cluster ID and a healthy quorum, and leave unhealthy members for their agents to repair.
-   * By default, the members must match the record and all be healthy.
+   * If true, check only that the cluster has quorum and the expected cluster ID. The agents repair any unhealthy
+   * members later. By default, all expected members must be present and healthy, with no extra members.
    */
   readonly anyMembers?: true;
-  /** If an alarm blocks writes, verify quorum by listing the alarms instead. The caller must handle the alarm. */
+  /**
+   * If true, tolerate an alarm that blocks writes. Quorum is then verified by listing the alarms rather than with a
+   * test write. The caller must handle the alarm.
+   */
   readonly underAlarm?: true;
   /** The command to suggest for resuming. Defaults to `coordinator bootstrap`. */
   readonly again?: string;
@@ -57,14 +63,14 @@ interface MemberClient {
 }
 
 /**
- * Returns the cluster state once all checks pass. Otherwise throws a Failure that describes the mismatch, or lists the
- * unhealthy members and their service status.
+ * Verifies the cluster and returns its state. Throws Failure if a check fails. The error either describes how the
+ * cluster differs from what was expected or lists the unhealthy members with their service status.
  */
 export async function verify(options: VerifyOptions): Promise<ClusterView> {
   const { nodeAddresses, links, record, credentials } = options;
   const untilMs = systemClock.monotonicMs() + options.timeoutMs;
-  // Wait for the etcd.conf updates in parallel with the health checks. Agents update the file as soon as a WAL exists,
-  // long before a leader is elected.
+  // While the health checks run, wait for the agents to set the initial cluster state to `existing` in etcd.conf. They
+  // do so as soon as a WAL exists, long before a leader is elected.
   const flips = Promise.allSettled(links.map((link) => waitFlipped(link, untilMs)));
   const clients = await Promise.all(
     nodeAddresses.map(async (nodeAddress): Promise<MemberClient> => {
@@ -138,7 +144,7 @@ async function waitHealthy(
   if (failure !== undefined) throw failure;
 }
 
-/** Returns undefined on success, or the error if it is retryable. Rethrows any other error. */
+/** Runs `call` and returns undefined if it succeeds. Retryable errors are returned, and all other errors are rethrown. */
 async function retryableFailureOf(call: () => Promise<void>): Promise<EtcdError | undefined> {
   try {
     await call();

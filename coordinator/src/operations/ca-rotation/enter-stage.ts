@@ -42,16 +42,16 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
       if (name !== 'agent') await recordAbandoned(state, name, current);
       await promote(state, name, standby[name]!, current, '');
     } else if (stage === 'trusting') {
-      // Skip this stage for the agent CA. Agents load a new CA without restarting, and accept it only if it is
-      // cross-signed.
+      // The agent CA does not need the `trusting` stage. Agents load a new CA without restarting, and they accept that
+      // CA only if it is cross-signed.
       if (name === 'agent') continue;
       standby[name] ??= await successorOf(draft, name, current);
       await saveCaBundle(state, name, current.known + rootOf(standby[name].certificate));
     } else if (isPrevious) {
       const trusted = standby[name];
       const next = trusted ?? (await successorOf(draft, name, current));
-      // Cross-sign the new root rather than an intermediate, because OpenSSL tries only one issuer per certificate and
-      // prefers a trusted one.
+      // Cross-sign the new root CA rather than an intermediate. When building a chain, OpenSSL tries only one issuer
+      // per certificate and prefers an issuer that it already trusts.
       const cross = trusted
         ? ''
         : (await crossCertify(current, rootOf(next.certificate), new Date())) + current.chain;
@@ -65,8 +65,8 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
 }
 
 /**
- * Updates the operator and coordinator certificates. `newKeys` also replaces their keys, which is necessary if they
- * were stored alongside a compromised CA key.
+ * Reissues the operator and coordinator certificates. If `newKeys` is true, also replaces their private keys. This is
+ * necessary if the old keys were stored alongside a compromised CA key.
  */
 export async function reissueLocalCertificates(draft: Draft, newKeys: boolean): Promise<void> {
   if (!newKeys) return syncLocalCertificates(draft);
@@ -123,8 +123,8 @@ async function successorOf(
 }
 
 /**
- * Returns the subject for a new CA. A generation suffix distinguishes it from the previous CA: `etcd-root-ca` becomes
- * `etcd-root-ca G2`.
+ * Returns the subject for a new CA. To distinguish the new CA from the previous one, a generation number is appended:
+ * `etcd-root-ca` becomes `etcd-root-ca G2`.
  */
 export function nextSubject({ CN, names }: Subject): Subject {
   const [, base = CN, number = '1'] = /^(.*) G(\d+)$/s.exec(CN) ?? [];

@@ -1,4 +1,4 @@
-/** Inspects the stored CAs for the rotation planner. */
+/** Reads the CAs in the state directory and collects the information needed to plan a rotation. */
 import { pathToRoot, readCertificate } from '@etcd-agent/pki';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { haveSameRoot, isOwnCa } from '../../store/ca/own-ca.js';
@@ -51,8 +51,8 @@ function relation(known: string, named: OwnCa | undefined): CurrentAuthority['ta
 }
 
 /**
- * Describes the path length constraint that prevents cross-signing, if any. Cross-signing lengthens the chain, because
- * it places the entire new CA hierarchy below the current one.
+ * Returns an explanation if a path length constraint prevents cross-signing. Cross-signing lengthens the certificate
+ * chain by placing the entire new CA hierarchy below the current one.
  */
 function pathLengthObstacle(path: readonly string[], named: OwnCa | undefined): string | undefined {
   const added = named === undefined ? 1 : pathToRoot(named.certificates).length;

@@ -132,7 +132,8 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
           operation,
         );
       };
-      // Reconnect, because the previous stage may have replaced the certificates on both sides.
+      // Reconnect to the agents, because the previous stage may have replaced both their certificates and the
+      // coordinator's.
       await withAgents(cluster, nodeAddresses, run, true).catch(async (error: unknown) => {
         throw await withWayBack(error, cluster);
       });
@@ -140,8 +141,8 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
     if (record.former.etcd === undefined) return [];
     const now = new Date();
     const { certificate: signing, known } = await readAuthority(cluster.state, 'etcd', now);
-    // After an abort, also report certificates issued by the abandoned CA. They should be replaced even if the
-    // cross-certificate keeps them working.
+    // After a rotation is aborted, also report the certificates issued by the discarded new CA. They should be replaced
+    // even if cross-signing keeps them working.
     const isCurrent = ({ certificate }: Issued) =>
       isIssuedBy(certificate, this.request.action === 'abort' ? known : signing);
     return stillValid(await readIssued(cluster.state), now).filter((each) => !isCurrent(each));

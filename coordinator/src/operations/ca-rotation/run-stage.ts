@@ -1,4 +1,4 @@
-/** Prepares and rehearses a rotation stage in memory, then stores it and applies it to the nodes. */
+/** Runs one stage of a CA rotation. The changes are prepared in memory and tested, then saved and applied to the nodes. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
@@ -47,7 +47,10 @@ export interface PreparedStage {
   readonly warnings: readonly string[];
 }
 
-/** Issues and tests a stage's certificates without changing anything. Throws Failure if a chain would be rejected. */
+/**
+ * Issues and tests the certificates for a rotation stage without saving or installing them. Throws Failure if a
+ * certificate chain fails the test.
+ */
 export function prepareStage(parts: StageContext, stage: RotationStage): Promise<PreparedStage> {
   const { context, cluster, reached, record } = parts;
   if (stage === 'restarting' || stage === 'overlapping') return draftStage(parts, stage, { note() {} });
@@ -116,7 +119,8 @@ async function draftStage(
   const isResumed = (await readRotation(cluster.state))?.stage === stage;
   const next = { ...cluster, state: cluster.state.draft() };
   await enterStage(next, record, stage);
-  // Issue everything together, so that all CSRs for manual signing are written in one run.
+  // Request all certificates at once. If they must be signed manually, the operator then gets all the CSRs from a
+  // single run.
   const members = stage === 'overlapping' ? [] : issueForMembers({ ...parts, cluster: next }, report);
   await awaitAllIssued<unknown>([
     reissueLocalCertificates(next, record.stolen === true && stage === 'issuing' && !isResumed),
@@ -162,7 +166,10 @@ async function distribute(
   for (const note of failedAgentNotes(missed, 'lacks the current revocation lists')) terminal.show(note);
 }
 
-/** Removes trust in the new CAs. Call only after every node has rolled back to the previous CAs. */
+/**
+ * Removes the new CAs from the trust bundles when a rotation is aborted. Call this only after every node has rolled
+ * back to the previous CAs.
+ */
 async function dropAbandoned(parts: StageContext): Promise<void> {
   const draft = parts.cluster.state.draft();
   for (const name of authoritiesOf(parts.record)) await dropInactiveAuthorities(draft, name, parts.record);

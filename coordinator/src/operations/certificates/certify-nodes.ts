@@ -1,6 +1,7 @@
 /**
- * Generates keys on all nodes in parallel and issues their certificates on the coordinator, so the CA keys never leave
- * this process. Installation is a separate step, because it must wait until the checks have passed.
+ * Issues node certificates. The nodes generate their keys in parallel, and the coordinator signs the certificates, so
+ * the CA keys never leave this process. The certificates are installed in a separate step, after all checks have
+ * passed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
@@ -42,7 +43,8 @@ export async function issue(
     readAuthority(state, 'peer', now),
   ]);
   const { pkiSettings } = topology;
-  // Check whether the etcd CA issued the operator certificate, which may still be a placeholder (see authority.ts).
+  // The operator certificate may still be an untrusted placeholder (see authority.ts). If the etcd CA did not issue it,
+  // it is reissued below.
   const isKnown = isIssuedBy((await state.text('admin', 'etcd-client.pem'))!, etcdCa.known);
   const { algo, size } = pkiSettings.leaf.key;
   const pending = new Set(links.map(({ nodeAddress }) => nodeAddress.name));
@@ -53,7 +55,8 @@ export async function issue(
       const { key } = pkiSettings.leaf;
       const first = await link.call('pki.request', { key }, keysMsMax);
       const node = withKept(nodeAddress, nodeAddresses, first.present, peerCa.known);
-      // An external CA copies the subject and SANs from the CSR, so in that case request CSRs that include them.
+      // An external CA takes the subject and SANs from the CSR. If one is used, ask the agent to include those fields
+      // in its CSRs.
       const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
       const { etcd, peer, client } = isElsewhere
         ? await link.call('pki.request', { key, names: memberCertificateNames(pkiSettings, node) }, keysMsMax)
@@ -86,7 +89,7 @@ export async function issue(
   return Promise.all(nodes);
 }
 
-/** Waits for all promises to settle, so that every CSR that needs manual signing is reported in a single error. */
+/** Waits for all certificate requests to settle, so that a single error can list every CSR that needs manual signing. */
 export async function awaitAllIssued<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(issuing);
   const failures = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason as unknown] : []));
@@ -110,8 +113,8 @@ function withKept(
 }
 
 /**
- * Returns updated certificates for the nodes whose files do not match the CAs in the state directory. Leaf certificates
- * that were issued by the current CAs are reused.
+ * Returns updated certificate files for nodes that are out of sync with the CAs in the state directory. Reuses any leaf
+ * certificates that were issued by the current CAs.
  */
 export async function issueMissing(
   cluster: Cluster,

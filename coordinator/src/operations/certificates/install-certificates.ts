@@ -1,4 +1,4 @@
-/** Installs certificates on the nodes after they have been tested. */
+/** Installs tested certificates on the nodes. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
@@ -24,8 +24,8 @@ export async function rehearseAndInstall(
 }
 
 /**
- * Installs certificates on one node at a time, and checks that each running member works with them. If a node fails,
- * stops and throws Failure. If `rollBack` is set, the failed node reverts to its previous files.
+ * Installs certificates on one node at a time, checking after each node that a running member still works. Stops and
+ * throws Failure at the first error. If `rollBack` is true, restores the previous certificate files on the failed node.
  */
 export async function installSequentially(
   state: StateDir,

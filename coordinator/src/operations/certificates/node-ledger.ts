@@ -1,6 +1,6 @@
 /**
- * Keeps the certificate ledger in sync with the nodes. Adds certificates that are missing from the ledger, and revokes
- * the certificates of removed hosts.
+ * Keeps the ledger (the list of issued certificates) in sync with the nodes. Records any missing certificates and
+ * revokes the certificates of removed hosts.
  */
 import { once } from 'node:events';
 import { connect } from 'node:tls';
@@ -25,15 +25,15 @@ type Installed = { readonly list: ListName; readonly pem: string }[];
 
 const handshakeMsMax = 3_000;
 
-/** Whether the ledger has both the node's server certificate and its agent's client certificate. */
+/** Returns true if the certificate ledger lists both the node's server certificate and its agent's client certificate. */
 export function isRecorded({ certificates }: LedgerRecord, name: string): boolean {
   const entries = certificates.filter(({ node, list }) => node === name && list === 'etcd');
   return new Set(entries.map(({ publicKeySha256 }) => publicKeySha256)).size >= 2;
 }
 
 /**
- * Records the installed certificates, which may have been issued by an earlier release or from another copy of the
- * state directory. Skips unreachable agents.
+ * Adds the certificates installed on the nodes to the certificate ledger. They may be missing if they were issued by an
+ * earlier release or from another copy of the state directory. Skips unreachable agents.
  */
 export async function recordInstalledCertificates(
   state: StateDir,
@@ -52,9 +52,9 @@ export async function recordInstalledCertificates(
 }
 
 /**
- * Revokes the certificates of nodes that are in neither the cluster record nor the topology. Only the state directory
- * is needed, so any later command can finish an interrupted removal. Returns the ledger entries that could not be
- * revoked.
+ * Revokes the certificates of nodes that have been removed from both the topology and the stored cluster record. This
+ * needs only the state directory, so any later command can do it if the removal was interrupted. Returns the
+ * certificates that could not be revoked.
  */
 export async function revokeDeparted(state: StateDir): Promise<LedgerEntry[]> {
   const [record, { certificates, revoked }] = await Promise.all([
@@ -92,8 +92,9 @@ async function installedOn(link: NodeLink): Promise<Installed | undefined> {
 }
 
 /**
- * Collects the certificates of a node with an older agent. Such agents report only the peer certificate, so the server
- * certificate is read from a TLS handshake with etcd. The agent's client certificate cannot be obtained.
+ * Collects a node's certificates when its agent is too old to report all of them. The agent reports only the peer
+ * certificate, so we get the server certificate from a TLS handshake with etcd. The agent's client certificate is not
+ * available.
  */
 async function visibleOn(state: StateDir, link: NodeLink): Promise<Installed> {
   const { key } = (await openCluster(state.path)).topology.pkiSettings.leaf;

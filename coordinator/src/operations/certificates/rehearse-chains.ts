@@ -16,14 +16,17 @@ import { type IssuedNode, linkFor } from './certify-nodes.js';
 import type { Trust } from './rehearse-locally.js';
 import { chainRejected, currentTrust, ownCaNotes, rehearseClientChain } from './rehearse-locally.js';
 
-/** Timeout for the certificate test on a node, which may start up to three temporary etcd instances. */
+/** Timeout for testing certificates on a node. The test may start up to three temporary etcd instances. */
 const answerMsMax = 240_000;
 const memberMsMax = 2_000;
 
 interface ExtraTrust {
-  /** Also test against the root CAs from before a rotation, because applications may not trust the new ones yet. */
+  /**
+   * The root CAs from before the rotation. If set, certificates are also tested against these, because applications may
+   * not trust the new roots yet.
+   */
   readonly previous?: Trust | undefined;
-  /** Also test against the CAs that each running member has loaded. */
+  /** If true, also test the certificates against the CAs currently loaded by each running member. */
   readonly running?: boolean;
 }
 
@@ -71,8 +74,8 @@ export async function requireAccepted(...request: Parameters<typeof rehearseOnNo
 }
 
 /**
- * Tests the new operator certificate in `draft`. Throws Failure if OpenSSL rejects it, or if the members reject it but
- * accept the current one.
+ * Tests the new operator certificate in `draft`. Throws Failure if OpenSSL rejects it. Also throws if the etcd members
+ * accept the current certificate but reject the new one.
  */
 export async function rehearseOperator(
   { state, topology, nodeAddresses }: Cluster,
@@ -96,8 +99,8 @@ export async function rehearseOperator(
 }
 
 /**
- * Attempts a TLS handshake with each member, and throws Failure if more than half of the handshakes fail. This happens,
- * for example, if the certificate comes from an outdated state directory. Members that are down are not counted.
+ * Checks that the members accept `credentials`, which may not be the case if the state directory is out of date. Throws
+ * Failure if the TLS handshake fails on more than half of the running members.
  */
 export async function rehearseOnMembers(
   members: readonly NodeAddress[],

@@ -61,7 +61,10 @@ export function chainRejected(where: readonly string[], advice = refusals.unusab
   });
 }
 
-/** Lists problems with the user-supplied CAs that may explain why a certificate was rejected, and how to fix each. */
+/**
+ * Lists problems found in the user-supplied CAs, with a fix for each. These problems may explain why a certificate was
+ * rejected.
+ */
 export function ownCaNotes({ pkiSettings: { own = {} } }: Topology): string[] {
   return [...new Set(Object.values(own).flatMap(({ certificates }) => caNotes(certificates)))];
 }

@@ -95,8 +95,8 @@ export async function renewLocalCertificates(
 }
 
 /**
- * Stores the renewed operator certificate. If the current one has been revoked, which can happen after importing an old
- * state export, a new key and certificate are generated instead.
+ * Saves the renewed operator certificate. If the existing certificate has been revoked, generates a new key and
+ * certificate instead. This can happen after an old state export is imported.
  */
 export async function storeRenewedOperator({ state, topology }: Parts, certificate: string): Promise<void> {
   const revoked = await revokedSerialIn(state, 'etcd', (await state.text(...operatorFile))!);
@@ -137,8 +137,8 @@ export async function syncLocalCertificates(cluster: Parts): Promise<void> {
 }
 
 /**
- * Replaces the operator's key and certificate. `cluster.state` must be a draft, so that the two files are committed
- * together.
+ * Replaces the operator's key and certificate. `cluster.state` must be a `StateDraft`, so that the two files are
+ * committed together.
  */
 export async function replaceOperatorKey(cluster: Parts): Promise<void> {
   const { state, topology } = cluster;
@@ -153,7 +153,7 @@ export async function replaceOperatorKey(cluster: Parts): Promise<void> {
   await renewLocalCertificates(cluster, { authorities: [], operator: true, coordinator: false }, new Date());
 }
 
-/** Replaces the key and certificate that the coordinator uses to connect to agents. `state` must be a draft. */
+/** Replaces the key and certificate that the coordinator uses to connect to agents. `state` must be a `StateDraft`. */
 export async function replaceLinkKey({ state, topology }: Parts): Promise<void> {
   const now = new Date();
   const key = await generateKey(linkKey);

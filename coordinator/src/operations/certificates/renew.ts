@@ -1,6 +1,6 @@
 /**
- * Implements `coordinator certs renew`. Keys are kept, and etcd reads the new files on its next connection. An
- * unreachable node does not block the others.
+ * Implements `coordinator certs renew`. Private keys are reused, and etcd picks up the renewed certificates for new
+ * connections. If a node is unreachable, renewal continues on the other nodes.
  */
 import { classifyExpiry, isDueForRenewal, readCertificate } from '@etcd-agent/pki';
 import type { CommandContext } from '../../base/context.js';
@@ -42,7 +42,7 @@ export interface Renewed {
 
 interface Observed extends RenewFacts {
   readonly cluster: Cluster;
-  /** A draft of the state directory with the CA replacements applied. */
+  /** An in-memory copy of the state directory that contains the replacement CAs. */
   readonly draft: StateDraft;
   readonly record: ClusterRecord | undefined;
   readonly reached: Reached;
@@ -59,7 +59,7 @@ interface Rehearsed {
 
 export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
   readonly action = 'certs renew';
-  /** The current time is captured once, so that the same certificates are due for renewal if the plan is recomputed. */
+  /** Capture the time once, so that recomputing the plan selects the same certificates for renewal. */
   private readonly now = new Date();
   private rehearsed!: Rehearsed;
 
@@ -188,8 +188,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       certificates.push(...renewed.answered.flatMap(({ value }) => value));
       missed.push(...renewed.silent);
     }
-    // Renew the operator certificate last, and postpone it if renewal failed on any node. As long as this certificate
-    // is due for renewal, other commands automatically retry the whole renewal.
+    // Renew the operator certificate last, and only if renewal succeeded on every node. Other commands check this
+    // certificate to decide whether renewal is due, so leaving it unchanged makes them retry.
     if (
       plan.operator &&
       (!due || missed.length === 0 || classifyExpiry(observed.operator, this.now) !== 'good')

@@ -8,8 +8,8 @@ import type { Topology } from '../../store/topology/read.js';
 import { chainRejected, currentTrust, ownCaNotes, probeRejection } from './rehearse-locally.js';
 
 /**
- * Returns a draft of the state directory that uses the CAs from `target` and keeps backups of the previous CAs. Throws
- * Failure if a new CA is unusable.
+ * Returns an in-memory copy of the state directory in which the CAs are replaced by those in `target`. The previous CAs
+ * are kept as backups. Throws Failure if a new CA is unusable.
  */
 export async function replaceUnusedAuthorities(
   { state, topology }: Cluster,

@@ -1,6 +1,6 @@
 /**
- * Merges revocations between the state directory and the agents. Either side may be missing entries, and entries are
- * never removed.
+ * Syncs the list of revoked certificates between the state directory and the agents. Entries missing on either side are
+ * added. Entries are never removed.
  */
 import type { Revocations } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -15,9 +15,9 @@ import { isRecorded, recordInstalledCertificates, revokeDeparted } from './node-
 import { sendSignedLists } from './signed-lists.js';
 
 /**
- * Synchronizes the revocation lists and returns the agents that could not be updated. Nothing is written if the lists
- * already match. Even empty lists are sent to the nodes in `starting`, because etcd enforces revocation only if the
- * lists were configured at startup.
+ * Syncs the CRLs with the agents and returns the agents that could not be updated. Writes nothing if the CRLs already
+ * match. Nodes in `starting` receive the CRLs even if nothing has been revoked, because etcd checks for revocation only
+ * if a CRL file was configured at startup.
  */
 export async function syncRevocations(
   state: StateDir,
@@ -30,8 +30,8 @@ export async function syncRevocations(
   await revokeDeparted(state);
   await revokeAbandoned(state);
   const { revoked, agents, silent } = await learnRevocations(state, members);
-  // Add certificates issued by earlier releases to the ledger while their hosts are reachable. If a host fails
-  // permanently, its certificates can no longer be read.
+  // Earlier releases did not record the certificates they issued. Add those certificates to the ledger now, because we
+  // cannot retrieve them once a host has failed permanently.
   const ledger = await readLedger(state);
   const unrecorded = agents.filter(
     ({ link, lists }) => lists !== undefined && !isRecorded(ledger, link.nodeAddress.name),

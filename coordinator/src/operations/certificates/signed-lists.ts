@@ -1,7 +1,7 @@
 /**
- * Sends revocation lists to agents running version 0.1.0. These agents cannot report their lists, and they replace a
- * list instead of merging it whenever they receive one signed by their CA. Lists are therefore sent only if there is a
- * new entry, and never from a state directory that may be missing entries.
+ * Sends CRLs to agents running version 0.1.0. These agents cannot report or merge their CRLs: any CRL signed by their
+ * CA overwrites the existing one. To avoid losing entries, we send CRLs only after a new revocation, and never from a
+ * state directory that may be missing entries.
  */
 import { createRevocationList } from '@etcd-agent/pki';
 import type { Revocations } from '@etcd-agent/protocol';
@@ -37,7 +37,10 @@ export async function sendSignedLists(
   return silent;
 }
 
-/** Returns the reason why this state directory cannot update an older agent's lists, or undefined if it can. */
+/**
+ * Checks whether this state directory can be used to update the CRLs on older agents. Returns undefined if it can, or
+ * the reason if it cannot.
+ */
 export async function signedListsObstacle(state: StateDir): Promise<string | undefined> {
   if ((await localAuthorities(state)).length === 0)
     return 'the state directory has no CA key to sign the revocation list';
@@ -55,7 +58,10 @@ function needsNewerAgents(nodes: readonly string[], obstacle: string): Failure {
   });
 }
 
-/** Returns the signed revocation lists in base64. If one CA has an external signer, the other CA signs both lists. */
+/**
+ * Returns the signed client and peer CRLs, base64-encoded. If one of the two CAs uses an external signer, the other CA
+ * signs both CRLs.
+ */
 async function sign(state: StateDir, revoked: Revocations) {
   const [first, second] = await localAuthorities(state);
   if (first === undefined) return undefined;

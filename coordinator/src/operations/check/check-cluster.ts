@@ -34,7 +34,10 @@ import {
   type Source,
 } from '../etcd-install/plan/plan-install.js';
 
-/** Pseudo node name for findings about the coordinator host. Shown only if there is a problem. */
+/**
+ * The node name used in check results for the coordinator host itself. These results are shown only if there is a
+ * problem.
+ */
 const own = 'coordinator';
 
 interface CheckResult {

@@ -98,7 +98,7 @@ async function issue(
   const certificate = await issueClient(authority, pkiSettings, { name, request, expiry, hasCN }, now);
   await refuseRevoked(cluster.state, 'etcd', certificate, name);
   if (key !== undefined) await rehearseClientChain(authority, { cert: certificate, key });
-  // If the application's key is unavailable, test with the operator certificate instead.
+  // If we do not have the application's private key, use the operator certificate for the test connection to etcd.
   const identity = key === undefined ? await readAdminCredentials(cluster.state) : { cert: certificate, key };
   await rehearseOnMembers(observed.members, { ...identity, ca: authority.trusted });
   if (!isOffline) await writeKey();
@@ -112,7 +112,7 @@ async function issue(
     expiry,
     keyElsewhere,
   };
-  // Record the certificate first, so that every certificate in use can be revoked.
+  // Record the certificate before handing it out, so that it can always be revoked later.
   await operation.step('record the certificate', () =>
     saveIssued(cluster.state, [...observed.issued, issued]),
   );

@@ -6,9 +6,9 @@ import type { Issued } from '../../store/ca/issued.js';
 import { fileNames } from './plan/settings.js';
 
 /**
- * Reads the application's private key and checks whether the directory belongs to that application. The check compares
- * the certificate in the directory with those in `issued`. If an interrupted run left no certificate, it compares the
- * CA file with `ca` instead.
+ * Reads an application's private key from `path` and checks that the directory belongs to that application. The
+ * directory's certificate must be one of those in `issued`. If the certificate is missing because a run was
+ * interrupted, the CA file must match `ca` instead.
  */
 export async function readClientDirectory(
   path: string,
@@ -27,7 +27,10 @@ export async function readClientDirectory(
   return { key: isForeign ? undefined : key, isForeign };
 }
 
-/** Writes an application's TLS files. The certificate is written last, because it identifies the directory's owner. */
+/**
+ * Writes an application's TLS files. The certificate is written last, because it marks the directory as belonging to
+ * that application.
+ */
 export async function writeClientFiles(
   path: string,
   files: { readonly [File in keyof typeof fileNames]?: string | undefined },

@@ -25,7 +25,10 @@ export interface Deletion {
 export interface DeletionResult {
   /** The number of keys that were listed and then deleted. */
   readonly deleted: number;
-  /** The number of keys that remain, because a client keeps writing them or the deletion was interrupted. */
+  /**
+   * The number of keys remaining. This can be nonzero if a client is still writing keys or the deletion was
+   * interrupted.
+   */
   readonly left: number;
   readonly transactions: number;
   /** The round-trip time of the slowest transaction. */
@@ -90,8 +93,8 @@ async function* deleteRange(
   const call = reach.call.bind(reach);
   for await (const { keys } of walkKeys({ range, limit: () => pace.keys, revision: '0', call })) {
     const began = clock.monotonicMs();
-    // Delete the page's whole key range. This also deletes keys written to that range since the page was read, just as
-    // one large range delete would.
+    // Delete everything from the first to the last key on this page. As with a single large range delete, this includes
+    // any keys written to the range since the page was read.
     const page = { from: keys[0]!.key, end: keyAfter(keys.at(-1)!.key) };
     await call((client) => client.deleteRange(page));
     const tookMs = clock.monotonicMs() - began;

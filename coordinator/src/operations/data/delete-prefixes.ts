@@ -28,7 +28,7 @@ export interface PrefixCount {
   readonly keys: number;
 }
 
-/** The snapshot to restore in order to undo the deletion. */
+/** A snapshot that can be restored to undo the deletion. */
 export interface UndoSnapshot {
   readonly file: string;
   readonly revision: string;
@@ -148,7 +148,7 @@ function stoppedEarly({ cause, deleted }: DeletionError, saved: UndoSnapshot, co
   return new Failure({ ...parts, next }, { cause });
 }
 
-/** Counts each prefix separately, so a key that matches two prefixes appears in both counts. */
+/** Counts the keys under each prefix. A key that matches two prefixes is included in both counts. */
 async function countEach(reach: FailoverKeyClient, prefixes: readonly string[]): Promise<PrefixCount[]> {
   const counts: PrefixCount[] = [];
   for (const prefix of prefixes)

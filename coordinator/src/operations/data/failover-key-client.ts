@@ -32,14 +32,14 @@ export class FailoverKeyClient {
 
   constructor(private readonly parts: FailoverKeyClientOptions) {}
 
-  /** The name of the node currently in use. */
+  /** The name of the node that requests are currently sent to. */
   get through(): string | undefined {
     return this.current?.node;
   }
 
   /**
-   * Retries on transient errors until the retry timeout expires, then throws the last error. Other errors are thrown
-   * immediately.
+   * Runs a request, retrying on transient errors. If the retry timeout expires, throws the last error. Non-transient
+   * errors are thrown immediately.
    */
   async call<T>(run: (client: KeyClient) => Promise<T>): Promise<T> {
     const { clock, note } = this.parts;

@@ -1,6 +1,6 @@
 /**
- * Converts keys to and from text. Unprintable bytes are escaped as `\xNN` and a backslash as `\\`, so every key has an
- * unambiguous representation and one command's output can be passed to another.
+ * Converts etcd keys to and from text. Unprintable bytes are escaped as `\xNN` and backslashes as `\\`. The encoding is
+ * unambiguous, so a key printed by one command can be passed to another.
  */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';

@@ -18,7 +18,7 @@ import { pageBytesMax, walkKeys } from './walk-keys.js';
 /** Maximum number of keys per page, kept small so that etcd can serve each request quickly. */
 const pageKeysMax = 2_000;
 
-/** The grouping depth when no prefix is given. It produces groups such as `/kubernetes.io/pods`. */
+/** Number of path segments to group keys by when no prefix is given. This yields groups such as `/kubernetes.io/pods`. */
 const depthDefault = 2;
 
 export interface KeyListing {
@@ -66,7 +66,10 @@ export async function listKeys(
   }
 }
 
-/** Reads all keys at a single revision. If that revision is compacted during the scan, continues at the current one. */
+/**
+ * Reads all keys at a single revision. If that revision is compacted during the scan, the remaining keys are read at
+ * the latest revision.
+ */
 async function walkAll(
   reach: FailoverKeyClient,
   prefix: Uint8Array,

@@ -1,4 +1,4 @@
-/** Creates a key client for the cluster described by a state directory. */
+/** Creates an etcd key-value client from the cluster configuration in a state directory. */
 import { systemClock } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';
 import { requireBootstrappedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
@@ -7,7 +7,7 @@ import { viewCluster } from '../../cluster/core/probe-members.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
 import { FailoverKeyClient } from './failover-key-client.js';
 
-/** Returns a key client that connects on its first request. Throws Failure if the cluster is not bootstrapped yet. */
+/** Returns an etcd key-value client that connects on first use. Throws Failure if the cluster is not bootstrapped yet. */
 export async function openKeyClient(
   { stateDir, terminal }: CommandContext,
   answerBytesMax: number,

@@ -8,8 +8,8 @@ import { parseEscapedKey } from './key-text.js';
 import { openKeyClient } from './open-keys.js';
 
 /**
- * Maximum size of a value that can be read. It is well above etcd's default limit of 1.5 MiB, because operators can
- * raise that limit.
+ * Maximum value size that this client can read. This is well above etcd's default limit of 1.5 MiB, because operators
+ * can raise that limit.
  */
 const valueBytesMax = 64 * 1024 * 1024;
 

@@ -1,6 +1,6 @@
 /**
- * Manages the etcd installation file. `init` and `apply` store a copy in the state directory, named after its SHA-256
- * checksum, so that any future replacement host gets exactly the same file. Each upload reads the file in chunks, and
+ * Manages the etcd installation file. `init` and `apply` keep a copy in the state directory, so that replacement hosts
+ * get exactly the same file later. The copy's file name is its SHA-256 checksum. Uploads read the file in chunks, and
  * concurrent uploads share the page cache.
  */
 import { constants } from 'node:fs';
@@ -19,7 +19,10 @@ export interface VerifiedEtcdFile {
   readonly sha256: string;
 }
 
-/** Verifies the file specified in the topology. Throws Failure if it is missing or its checksum does not match. */
+/**
+ * Verifies the etcd installation file specified in the topology. Throws Failure if the file is missing or has the wrong
+ * checksum.
+ */
 export async function checkEtcdFile(
   topologyFile: string,
   { file, sha256 }: Extract<InstallSource, { from: 'file' }>,
@@ -54,8 +57,8 @@ export async function storeEtcdFile(state: StateDir, { path, sha256 }: VerifiedE
 }
 
 /**
- * Opens the stored file after verifying it again, because it may have been corrupted on disk. Throws Failure if it is
- * missing or corrupt.
+ * Opens the etcd installation file in the state directory. Verifies the checksum again to detect corruption on disk.
+ * Throws Failure if the file is missing or corrupt.
  */
 export async function openEtcdFile(state: StateDir, sha256: string): Promise<LocalFile> {
   const path = state.file('etcd', sha256);

@@ -1,4 +1,7 @@
-/** Installs etcd, as specified in the topology, on hosts that do not have it yet. Does not start etcd. */
+/**
+ * Installs etcd from the source specified in the topology. Skips hosts where it is already installed. Does not start
+ * etcd.
+ */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { shellWord } from '../../base/advice/shell-word.js';
@@ -30,7 +33,7 @@ interface Observed {
   readonly source: Source;
   readonly file: VerifiedEtcdFile | undefined;
   readonly reached: Reached;
-  /** Nodes with a join token. They cannot be inspected until they are enrolled. */
+  /** Nodes with a pending join token. They cannot be inspected until they are enrolled. */
   readonly toEnrol: readonly NodeAddress[];
   readonly decisions: readonly InstallDecision[];
 }
@@ -104,7 +107,7 @@ async function observe(
   };
   if (reached.failures.length === nodeAddresses.length) throw combineNodeFailures(reached.failures);
   const decisions = await decideInstalls(reached.links, source);
-  // Check the stored file here, so that a dry run also fails if it is missing.
+  // Check the stored etcd installation file now, so that a missing file is also reported in a dry run.
   if (source.from === 'file' && file === undefined && decisions.some(needsEtcdInstall))
     await (await openEtcdFile(cluster.state, source.sha256)).close();
   return { cluster, source, file, reached, toEnrol, decisions };

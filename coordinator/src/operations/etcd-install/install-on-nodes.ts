@@ -91,8 +91,8 @@ async function byFile(link: NodeLink, file: LocalFile, tell: (text: string) => v
 }
 
 /**
- * Stages the given etcd file alongside the active version on all hosts in parallel, and returns the staged version. If
- * any node fails, throws the first Failure.
+ * Stages a new etcd version on all hosts in parallel, leaving the active version in place. Returns the staged version.
+ * If any node fails, throws the first Failure.
  */
 export async function stageEtcdOnNodes(
   state: StateDir,

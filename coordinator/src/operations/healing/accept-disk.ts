@@ -1,6 +1,6 @@
 /**
- * Lets the operator confirm to an agent that the data directory is on the correct file system, even though that file
- * system is empty.
+ * Lets the operator confirm that an empty file system is the correct location for a node's data directory, so that the
+ * agent can use it.
  */
 import type { AgentMethods, ResultOf } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
@@ -10,7 +10,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { operatorName } from '../../store/audit/operator.js';
 import type { Change } from '../runner/change.js';
 
-/** Builds the change for `node accept-disk`. Its result identifies the file system that was accepted. */
+/** Builds the `node accept-disk` operation. The operation's result identifies the accepted file system. */
 export function acceptDiskChange(
   { stateDir }: CommandContext,
   node: string,

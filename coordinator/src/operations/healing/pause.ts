@@ -34,7 +34,7 @@ export function pauseChange(
   }
 
   return broadcast(context, 'pause', { forMs, reason }, async (reached) => {
-    // Compute the expiry only now, because connecting to the agents may have taken several seconds.
+    // Compute the pause's end time after connecting to the agents, because connecting can take several seconds.
     const pause = { until: new Date(Date.now() + forMs).toISOString(), reason, by: operatorName() };
     return { pause, ...(await askAgents(reached, (link) => link.call('heal.pause', pause))) };
   });

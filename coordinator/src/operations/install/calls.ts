@@ -73,7 +73,10 @@ export function callsOf(host: SshHost, settings: SshSettings, tag: string, sudo:
   };
 }
 
-/** Escapes `~` and `^`, which are special in some shells. The script unescapes them. */
+/**
+ * Escapes `~` and `^` in a version string, because some shells treat them specially. The remote install script
+ * unescapes them.
+ */
 function wordOf(version: string): string {
   return version.replaceAll('~', '%7e').replaceAll('^', '%5e');
 }

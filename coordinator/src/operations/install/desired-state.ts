@@ -1,4 +1,4 @@
-/** Reads a node's desired state from the state directory for the install planner, and provides its join token. */
+/** Reads the information needed to install a node's agent from the state directory. Also provides the node's join token. */
 import { encodeToken } from '@etcd-agent/protocol';
 import { createJoinToken, readToken } from '../../cluster/link/join-tokens.js';
 import { readNode } from '../../cluster/link/node-records.js';
@@ -8,8 +8,8 @@ import type { InstallContext, Target } from './context.js';
 import type { DesiredState, InstallStep } from './plan/plan.js';
 
 /**
- * Lifetime of a join token. It is normally used within a minute, but an hour gives the operator time to fix an
- * unreachable agent.
+ * Lifetime of a join token. The token is normally used within a minute. Allowing an hour gives the operator time to
+ * troubleshoot if the agent is unreachable.
  */
 const tokenMs = 60 * 60_000;
 /** An outstanding token is reused only if it remains valid for at least this long. */
@@ -28,8 +28,8 @@ export async function desiredStateFor(
     cluster: cluster.topology.name,
     node: nodeAddress.name,
     source,
-    // Treat the node as enrolled once its token is bound to a key, because the agent may have received its certificate
-    // even if the coordinator was interrupted before recording it.
+    // Treat the node as enrolled once its join token is bound to the agent's key. The agent may already have its
+    // certificate, even if the coordinator was interrupted before recording the enrolment.
     enrolled: node !== undefined || token?.bound !== undefined,
     tokenOut: usable ? { expiresAt: token.token.expiresAt, bound: token.bound !== undefined } : undefined,
     bootstrapped,

@@ -89,8 +89,8 @@ export function installAgentsChange(
 const stepOf = ({ nodeAddress }: Target) => `install on ${nodeAddress.name}`;
 
 /**
- * Installs the agent on one host and records the step in the audit log. Failures are thrown inside the step so that
- * they are logged, then caught and returned to the caller.
+ * Installs the agent on one host and records this as a step in the audit log. On failure, throws inside the step so
+ * that the step is logged as failed, then catches the error and returns it.
  */
 async function installAsStep(
   { target, observation }: HostPlan,

@@ -1,6 +1,6 @@
 /**
- * Installs the agent on one host and waits for it to respond. The plan is recomputed after the package is installed,
- * because only the agent can report whether the host is already enrolled. Every step is idempotent.
+ * Installs the agent on one host and waits for the agent to respond. The plan is recomputed after the package is
+ * installed, because only the agent can report whether the host is already enrolled. Every step is idempotent.
  */
 import type { ProgramResult } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
@@ -16,8 +16,8 @@ import { sshFailure } from './ssh-failure.js';
 import { waitForInstalledAgent } from './wait-for-agent.js';
 
 /**
- * Maximum number of output lines shown for a failed command. This is enough for two package manager attempts, each with
- * a heading and four lines.
+ * Maximum number of output lines to show for a failed command. This fits the output of two package installation
+ * attempts (a heading plus four lines each).
  */
 export const errorOutputLinesMax = 10;
 
@@ -127,7 +127,7 @@ function assertInstalled({ nodeAddress }: Target, { installed, status }: HostPro
   });
 }
 
-/** Executes the steps on one host, and tracks their results and the temporary upload directory. */
+/** Runs the installation steps on one host. Keeps track of the step results and the temporary upload directory. */
 class Work {
   readonly done: InstallStep['kind'][] = [];
   kept: readonly string[] = [];
@@ -149,8 +149,7 @@ class Work {
         return;
       case 'install': {
         const directory = await this.createUploadDir(calls);
-        // From this point on, the install script is responsible for removing the directory. It does so even if the
-        // connection drops.
+        // From here on, the install script removes the upload directory, even if the ssh connection drops.
         this.uploadDir = undefined;
         await call(target, context, calls.install(step, directory), 'failed to install the package');
         return;

@@ -5,7 +5,10 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { DesiredState, LocalPackage } from './plan/plan.js';
 import { quoteForDisplay } from './remote-shell.js';
 
-/** Returns three commands per host that are ready to copy and paste. Explanations are included as shell comments. */
+/**
+ * Returns manual installation instructions that can be pasted into a shell. There are three commands per host, with
+ * explanations in shell comments.
+ */
 export function manualText(nodeAddresses: readonly NodeAddress[], source: DesiredState['source']): string {
   return nodeAddresses.map((nodeAddress) => hostText(nodeAddress, source)).join('\n\n');
 }

@@ -1,5 +1,6 @@
 /**
- * Validates the package files given by the operator. The file name determines the type, and the magic bytes must match.
+ * Validates the package files supplied by the operator. The package type (deb or rpm) is inferred from the file name
+ * and checked against the file's magic bytes.
  */
 import { basename, resolve } from 'node:path';
 import { linuxFiles, sha256OfFile } from '@etcd-agent/platform';

@@ -1,10 +1,10 @@
 /**
- * Validates the arguments that ssh passes to the remote login shell. The account may use any shell, so only characters
- * that never need quoting are allowed. Node names and other topology values are never passed as arguments.
+ * Matches arguments that are safe to pass to the remote login shell. That shell is unknown, so only characters that
+ * need no quoting in any shell are allowed. Node names and other topology values are never passed as arguments.
  */
 const plainWord = /^[A-Za-z0-9_./:=@%+,-]+$/;
 
-/** Throws if an argument contains special characters, which indicates a bug rather than an operator error. */
+/** Throws if an argument contains shell metacharacters. Such an argument indicates a bug, not an operator error. */
 export function checkedRemoteArgs(words: readonly string[]): readonly string[] {
   for (const word of words) {
     if (!plainWord.test(word)) throw new Error(`unsafe argument for a remote shell: ${JSON.stringify(word)}`);

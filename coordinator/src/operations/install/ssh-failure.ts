@@ -13,7 +13,7 @@ export interface SshTarget {
   readonly byHand: string;
 }
 
-/** Returns the connection failure, or undefined if the remote command ran to completion. */
+/** Returns a Failure if the ssh connection failed, or undefined if the remote command ran to completion. */
 export function sshFailure(
   reached: SshTarget,
   program: 'ssh' | 'scp',
@@ -28,8 +28,8 @@ export function sshFailure(
 }
 
 /**
- * Patterns that classify ssh failures by message text, because OpenSSH has no error codes for them. The first match
- * wins.
+ * Patterns for classifying ssh failures. They match on the message text, because OpenSSH uses the same exit code for
+ * all of these failures. The first match wins.
  */
 const words = [
   ['hostKeyChanged', /REMOTE HOST IDENTIFICATION HAS CHANGED|host key for .* has changed/i],

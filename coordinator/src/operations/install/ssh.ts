@@ -1,6 +1,7 @@
 /**
- * Runs ssh and scp from PATH with the operator's configuration (keys, agent, jump hosts, known hosts). Adds only the
- * options needed for unattended, parallel use. Passwords are never handled, and host keys are always checked.
+ * Runs the ssh and scp found on the PATH, using the operator's configuration (keys, ssh-agent, jump hosts, known
+ * hosts). Adds only the options needed for unattended, parallel use. Password authentication is not supported, and host
+ * keys are always verified.
  */
 import { type ProgramResult, runProgram } from '@etcd-agent/platform';
 import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
@@ -21,7 +22,10 @@ export type SshHost = string;
 export interface Call {
   readonly program: 'ssh' | 'scp';
   readonly args: readonly string[];
-  /** Standard input. The join token is supplied at execution time and is never displayed. */
+  /**
+   * The input to send on stdin. If the input is a join token, its value is supplied only when the command runs and is
+   * never displayed.
+   */
   readonly input:
     | { readonly kind: 'none' }
     | { readonly kind: 'script'; readonly text: string }
@@ -29,7 +33,7 @@ export interface Call {
   readonly msMax: number;
 }
 
-/** Builds the call that runs a script from scripts.ts on the host. */
+/** Builds the ssh command that runs one of the scripts in scripts.ts on the host. */
 export function scriptCall(
   host: SshHost,
   settings: SshSettings,
@@ -73,7 +77,8 @@ function commonArguments({ options, configFile, user }: SshSettings): string[] {
     // Detect a dead connection within 30 seconds, even during package installation.
     'ServerAliveInterval=10',
     'ServerAliveCountMax=3',
-    // Do not start a master connection, which would keep our pipes open. An existing master is still used.
+    // Do not start a ControlMaster process, because it would hold our stdio pipes open after the command exits. ssh
+    // still reuses an existing master connection.
     'ControlMaster=no',
     // Disable any port forwarding in the operator's ssh configuration. It is not needed, and parallel connections would
     // compete for the same ports.
@@ -93,7 +98,7 @@ function bracketed(host: SshHost): string {
   return name.includes(':') ? `${host.slice(0, at + 1)}[${name}]` : host;
 }
 
-/** Runs the call to completion, or kills it when `signal` is aborted. Never rejects. */
+/** Runs an ssh or scp command and waits for it to exit. Kills the process if `signal` is aborted. Never rejects. */
 export function runCall(
   { program, args, input, msMax }: Call,
   joinToken: string,
@@ -114,7 +119,7 @@ function ownEnvironment(): Record<string, string> {
   return { ...Object.fromEntries(entries), LC_ALL: 'C' };
 }
 
-/** Returns the equivalent ssh command for connecting manually. */
+/** Returns an ssh command that the operator can run to connect to the host with the same settings. */
 export function manualSshCommand(host: SshHost, { options, configFile, user }: SshSettings): string {
   const given = [
     ...(configFile === undefined ? [] : ['-F', configFile]),
@@ -124,8 +129,8 @@ export function manualSshCommand(host: SshHost, { options, configFile, user }: S
 }
 
 /**
- * Formats a call as a shell command that can be copied and pasted. If the call runs a script, the script is included as
- * a here-document.
+ * Formats an ssh or scp invocation so that it can be pasted into a shell. If the invocation runs a script, the script
+ * is included as a here-document.
  */
 export function formatSshCall({ program, args, input }: Call): string {
   const line = [program, ...args].map(quoteForDisplay).join(' ');

@@ -36,7 +36,7 @@ export function targetsOf(
     .map((nodeAddress) => ({ nodeAddress, host: hosts.get(nodeAddress.name) ?? nodeAddress.address }));
 }
 
-/** Throws a usage Failure if an option is malformed or disables host key checking. */
+/** Throws a usage error if an ssh option is malformed or disables host key checking. */
 export function checkedSshOptions(options: readonly string[]): readonly string[] {
   for (const option of options) {
     if (hostKeyOption.test(option) && !checkedHostKeys.test(option)) {

@@ -1,8 +1,8 @@
-/** Advice on applications and authentication. */
+/** Advice for errors related to client applications and etcd authentication. */
 import { coordinator, sameCommand } from '../coordinator.js';
 import { shellWord } from '../shell-word.js';
 
-/** An application that cannot work while authentication is enabled. */
+/** An application that loses access to etcd when authentication is enabled. */
 export interface LockedOutApplication {
   readonly user: string;
   readonly program?: string | undefined;
@@ -15,7 +15,10 @@ type LockedFacts = { readonly locked: readonly LockedOutApplication[] };
 export const clientRefusals = {
   lockedOut: ({ locked }: LockedFacts) => ({ next: grantAccess(locked) }),
   grantAccessFirst: ({ locked }: LockedFacts) => ({ next: `${grantAccess(locked)}\n${sameCommand()}` }),
-  /** Suggests how to confirm the authentication setting after a restore. `enabled` is the setting before the restore. */
+  /**
+   * Suggests the commands that explicitly enable or disable authentication after a restore. `enabled` is true if
+   * authentication was enabled before the restore.
+   */
   confirmAuth: ({ enabled }: { readonly enabled: boolean }) => ({
     next: enabled
       ? `${coordinator()} auth enable   # or "auth disable", to run without authentication`
@@ -48,8 +51,8 @@ function commandsFor({ user, program, lacks, needsPassword }: LockedOutApplicati
     lacks === 'user' ? [`etcdctl user add ${name}${needsPassword ? password : ' --no-password'}`] : [];
   // kube-apiserver needs the root role because it compacts the database, which no other role may do.
   if (program === 'kube-apiserver') return [...add, `etcdctl user grant-role ${name} root`];
-  // Use a shell variable for the key prefix, so that the command fails until the user sets it. If the user pasted a
-  // plain placeholder without editing it, etcd would accept it as the actual prefix.
+  // Use a required shell variable for the key prefix, so the command fails until the user sets the variable. A plain
+  // placeholder could be pasted unedited, and etcd would accept it as the prefix.
   const prefix = program === 'patroni' ? '/service/' : `"\${KEY_PREFIX:?}"`;
   const hint =
     program === 'patroni'

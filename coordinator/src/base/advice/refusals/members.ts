@@ -1,4 +1,4 @@
-/** Advice for members that are unhealthy or cannot safely be changed. */
+/** Advice shown when a member is unhealthy or cannot be changed safely. */
 
 import { coordinator, sameCommand } from '../coordinator.js';
 import { runAgainToResume } from '../retry.js';
@@ -34,8 +34,8 @@ export const memberRefusals = {
   upgradeInstead: () => ({ next: `${coordinator()} upgrade` }),
   restartPending: () => ({ next: `${coordinator()} restart --pending` }),
   /**
-   * Explains how to compare the members' keys manually. The latest revision is read with `etcdctl get`, which reports
-   * it the same way in every etcdctl version.
+   * Explains how to compare keys across members manually. Uses `etcdctl get` to read the latest revision, because that
+   * command reports the revision the same way in every etcdctl version.
    */
   keysNotCompared: () => ({
     next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,

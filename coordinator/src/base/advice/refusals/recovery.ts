@@ -52,8 +52,8 @@ export const recoveryRefusals = {
     ].join('\n'),
   }),
   /**
-   * Advice for when no reachable node has data to recover from. `aside` is the location of a quarantined copy, if one
-   * exists.
+   * Advice shown when no reachable node has data to recover from. `aside` is the location of a quarantined data
+   * directory, if there is one.
    */
   noSurvivor: ({ aside }: { aside: { readonly node: string; readonly path: string } | undefined }) => ({
     next: [

@@ -1,4 +1,4 @@
-/** Advice for etcd settings that failed the rehearsal, a trial run that takes place before any member is changed. */
+/** Advice shown when new etcd settings fail the rehearsal (a trial run before any member is changed). */
 import { coordinator } from '../coordinator.js';
 
 const edit = (what: string) => `edit your topology file to ${what}, then ${coordinator()} apply -f FILE`;

@@ -28,14 +28,14 @@ export const spaceRefusals = {
   stillDefragmenting: ({ node }: AdviceContext) => ({
     next: `defragmentation may still be running: ${coordinator()} health; once all members are healthy: ${coordinator()} defrag ${node}`,
   }),
-  /** Advice for a defragmentation that was refused only because some members are down. */
+  /** Advice shown when defragmentation is refused only because other members are down. */
   othersDown: () => ({
     next: [
       `${coordinator()} status; once the cluster is healthy: ${sameCommand()}`,
       `if the database is too large for a repair to proceed, defragment the healthy members: ${coordinator()} defrag --yes   # may block writes for several seconds`,
     ].join('\n'),
   }),
-  /** Advice for members that are running with a quota other than the configured one (`bytes`). */
+  /** Advice shown when a running member's quota does not match the configuration. `bytes` is the configured quota. */
   otherQuotaRuns: ({ bytes }: { bytes: number }) => ({ next: `${coordinator()} quota set ${bytes}` }),
   noSuchQuota: () => ({ next: `${coordinator()} quota set 8GiB` }),
   noSuchRevision: () => ({ next: `${coordinator()} compact, optionally with --revision N` }),

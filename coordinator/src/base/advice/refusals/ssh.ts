@@ -2,8 +2,8 @@
 import { runAgain, runAgainToResume } from '../retry.js';
 
 /**
- * Suggests a manual installation. It says "rerun" because --manual needs the same package options as the failed
- * command.
+ * Suggests installing manually. The text says "rerun" because the user must repeat the failed command's package options
+ * along with --manual.
  */
 const orByHand = 'or rerun with --manual to install without ssh';
 

@@ -1,4 +1,4 @@
-/** Advice for problems with the state directory, its exports and the cluster record. */
+/** Advice for problems with the state directory, state exports and the stored cluster record. */
 
 import { coordinator, storedCommand } from '../coordinator.js';
 import { runAgain } from '../retry.js';

@@ -1,4 +1,4 @@
-/** `coordinator playground break NODE`: injects a fault and follows the repair. */
+/** `coordinator playground break NODE`: injects a fault and shows the progress of the repair. */
 import { coordinator, setStateFlag } from '../../../base/advice/coordinator.js';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -70,8 +70,8 @@ export async function playgroundBreak(
     afterEvent,
     faultAt,
     formerMemberId: losesMember(fault) ? victim.memberId : undefined,
-    // Wait for the old etcd process to exit only if the fault kills it. It may survive the other faults: for example,
-    // the user can resume a hung process.
+    // Wait for the old etcd process to exit only if the fault kills it. The process can survive `hang` and `remove`.
+    // For example, the user might resume it after `hang`.
     formerEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
     tell: add,
     signal: interruption.signal,

@@ -21,7 +21,7 @@ import { onInterruption, settled, untilAborted } from '../interruption.js';
 import { isStoppedSince, layout, playgroundDir, readPlaygroundMarker, runningAgents } from '../layout.js';
 import { down, up } from '../playground.js';
 
-/** How often a foreground `up` checks whether another process has run `down`. */
+/** How often `playground up`, when running in the foreground, checks whether another process has stopped the playground. */
 const stoppedMs = 500;
 
 export interface PlaygroundFlags {
@@ -77,8 +77,8 @@ export async function playgroundUp(
       notes: ['the playground was stopped by another command'],
     };
   const { table, notes = [] } = await playgroundDown(progress, { dir, keep });
-  // Return the shutdown result as notes. A command can print only one document, and `up` already printed one at
-  // startup.
+  // Report the shutdown in notes on stderr. A command may print only one JSON or YAML document, and `up` already
+  // printed one at startup.
   return {
     document: undefined,
     table: undefined,
@@ -98,7 +98,10 @@ async function comeUp(dir: string, progress: Progress, etcd: string, nodes: numb
   };
 }
 
-/** Stops the processes started by an interrupted `up`, leaving existing agents running. Returns the error to report. */
+/**
+ * Cleans up after `playground up` is interrupted. Stops only the processes that this run started. Returns the error to
+ * report.
+ */
 async function stopHalfUp(
   dir: string,
   progress: Progress,

@@ -16,8 +16,8 @@ export interface KnownAuth {
 }
 
 /**
- * Describes each difference between the old and new settings. Changes to users are ignored if authentication is
- * disabled in both.
+ * Describes each difference between the old and new authentication settings. Ignores changes to users if authentication
+ * was disabled and still is.
  */
 export function authChanges(before: KnownAuth, after: AuthSettings): string[] {
   if (!before.enabled && !after.enabled) return [];
@@ -49,7 +49,7 @@ export type AuthTopology = {
   readonly pkiSettings: Pick<Topology['pkiSettings'], 'own'>;
 };
 
-/** The risks of running this cluster with authentication enabled. */
+/** Returns the risks of enabling authentication on this cluster. */
 export function authRisks(versions: readonly EtcdVersion[], { etcd, pkiSettings }: AuthTopology): AuthRisk[] {
   const risks: AuthRisk[] = [];
   for (const version of versions) {

@@ -1,7 +1,10 @@
-/** Observed member state, used as input to the planners. */
+/** Types that describe the observed state of the etcd members. Operations are planned from this state. */
 import type { Alarm, Member } from '@etcd-agent/etcd';
 
-/** The state of one expected member. Status fields are absent if the member does not respond. */
+/**
+ * The observed state of a member that should be in the cluster. The status fields are unset if the member did not
+ * respond.
+ */
 export interface MemberState {
   readonly node: string;
   readonly endpoint: string;

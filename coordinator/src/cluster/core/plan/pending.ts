@@ -12,7 +12,10 @@ export function pendingText({ settings, trust, program, etcd }: PendingRestart):
   return [...settings, ...(trust ? ['the updated CA bundle'] : []), ...(program ? [other] : [])].join(', ');
 }
 
-/** Whether a restart would move the member from `running` to a different minor version. */
+/**
+ * Returns true if a restart would switch the member to a different etcd minor version. `running` is the current
+ * version.
+ */
 export function isUpgrade({ etcd = '' }: Pick<PendingRestart, 'etcd'>, running = ''): boolean {
   const [before, after] = [parseEtcdVersion(running), parseEtcdVersion(etcd)];
   return before !== undefined && after !== undefined && minorOf(before) !== minorOf(after);

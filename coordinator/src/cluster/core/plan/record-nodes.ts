@@ -3,13 +3,13 @@ import { bootstrapMemberId } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../../store/state/records.js';
 import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
-/** The node-related fields of the record. */
+/** The node-related fields of the stored cluster record. */
 type OfNodes = Pick<ClusterRecord, 'members' | 'token' | 'unwanted' | 'replaces'> &
   Partial<Pick<ClusterRecord, 'moving'>>;
 
 /**
- * Adds nodes to the cluster record. Each new node is recorded as the replacement for a placeholder member. This lets it
- * join the cluster the same way a reinstalled host does.
+ * Adds nodes to the cluster record. Each new node is marked as replacing a dummy member, so that it can join through
+ * the same code path as a reinstalled host.
  */
 export function withNodes<R extends OfNodes>(
   record: R,
@@ -35,12 +35,12 @@ export function withNodes<R extends OfNodes>(
   };
 }
 
-/** The maximum number of removed nodes that a member spec can list in `unwanted`. */
+/** Maximum length of `unwanted`, the list of removed nodes in the spec sent to each agent. */
 const unwantedMax = 9;
 
 /**
- * Removes the `dropped` nodes from the cluster record. Their names stay in `unwanted`, because an agent that is still
- * running on such a node would otherwise rejoin the cluster when it sees the new configuration.
+ * Removes the `dropped` nodes from the cluster record, but keeps their names in the `unwanted` list. Otherwise, an
+ * agent still running on a removed node would rejoin the cluster after receiving the new configuration.
  */
 export function withoutNodes<R extends OfNodes>(record: R, dropped: readonly string[]): R {
   return {

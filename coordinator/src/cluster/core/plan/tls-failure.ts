@@ -1,4 +1,7 @@
-/** Distinguishes a TLS failure from a lost quorum. A member that fails the handshake is running and may be serving other clients. */
+/**
+ * Distinguishes a TLS failure from quorum loss. If the TLS handshake with a member fails, that member is still running
+ * and may be serving other clients.
+ */
 import { quorum } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';

@@ -12,8 +12,8 @@ export function tuningOf({ etcd }: WithEtcd): Tuning {
 }
 
 /**
- * Returns a node's etcd settings. These come from the stored topology, unless a rollout in progress has already given
- * the node newer ones.
+ * Returns a node's etcd settings from the stored topology. If a rollout is in progress and has already updated this
+ * node, returns the new settings instead.
  */
 export function tuningOfNode(
   topology: WithEtcd,
@@ -33,7 +33,10 @@ export function sameTuning(a: Tuning, b: Tuning): boolean {
   return text(a) === text(b);
 }
 
-/** Returns one node's etcd settings. Do not reorder the keys: the stored spec digests depend on their order. */
+/**
+ * Returns one node's etcd settings. Do not reorder the properties. Their order affects the member spec's digest, so
+ * stored digests would no longer match.
+ */
 export function etcdSettingsOf(tuning: Tuning, nodeAddress: NodeAddress): RehearsedSettings {
   return {
     ...tuning,

@@ -15,8 +15,8 @@ export interface ApplyRequest {
   readonly noRestart: boolean;
   readonly canary: Canary | undefined;
   /**
-   * Whether to also perform restarts that are still pending from an earlier change. This is false for unattended runs
-   * without `--yes`, because the restart confirmation prompt would make them fail.
+   * If true, also perform any restarts left pending by an earlier change. False for unattended runs without `--yes`,
+   * which would fail at the restart confirmation prompt.
    */
   readonly restartsPending: boolean;
 }
@@ -36,7 +36,7 @@ export interface LiveFacts extends RestartFacts {
 
 export type ApplyPlan = {
   readonly changes: readonly Difference[];
-} /** Only store the topology; bootstrap distributes it later. */ & (
+} /** Save the topology without sending it to the agents. `bootstrap` sends it later. */ & (
   | { readonly kind: 'store' }
   /** The cluster must be rebuilt, because peer URLs are changing and there is no quorum to update the member list. */
   | { readonly kind: 'readdress' }
@@ -46,20 +46,23 @@ export type ApplyPlan = {
 /** The plan for changing a running cluster. Its fields are listed in execution order. */
 export interface LivePlan {
   readonly kind: 'live';
-  /** Failed members to remove first. As long as they count as voters, no other member can safely restart. */
+  /**
+   * Failed members that must be removed first. While they still count as voters, restarting any other member could
+   * cause quorum loss.
+   */
   readonly removeFirst: readonly string[];
   /** Nodes that need certificates for new names or addresses. */
   readonly certify: readonly Move[];
   /** Members that need a restart to pick up the target configuration. */
   readonly waiting: readonly string[];
-  /** The subset of `waiting` that this run restarts. */
+  /** The members to restart in this run. A subset of `waiting`, which lists all members that need a restart. */
   readonly restarts: readonly string[];
-  /** The members in `restarts` that are down. */
+  /** Members that will be restarted and are currently down. */
   readonly repairs: readonly string[];
   readonly removeLast: readonly string[];
   /** Nodes whose host was rebuilt and now has a different address. */
   readonly rebuilt: readonly NodeAddress[];
-  /** Nodes that the next bootstrap adds. */
+  /** New nodes that will join the cluster the next time `bootstrap` runs. */
   readonly joining: readonly string[];
   /** Members whose removal is deferred until the new nodes have joined. */
   readonly leaving: readonly string[];

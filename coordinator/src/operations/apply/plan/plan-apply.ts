@@ -102,7 +102,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   };
 }
 
-/** Describes the plan's steps for the operator. */
+/** Returns a human-readable description of each step in the plan. */
 export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] {
   if (plan.kind !== 'live') return plan.kind === 'store' ? ['store the topology'] : [];
   const { removeFirst, certify, restarts, removeLast, rebuilt, leaving } = plan;

@@ -18,11 +18,11 @@ import { nodeAddressesOf } from '../../../store/topology/node-addresses.js';
 import type { ApplyFacts, ApplyRequest, LiveFacts, LivePlan } from './apply-facts.js';
 
 interface Moves extends Pick<LivePlan, 'certify' | 'rebuilt'> {
-  /** Members that restart with a new address or port. */
+  /** Members that will be restarted with a new address or port. */
   readonly moving: readonly string[];
-  /** Nodes whose address was edited before they were enrolled. */
+  /** Nodes whose address has changed but that are not enrolled yet. */
   readonly corrected: readonly string[];
-  /** True if peer URLs change while the cluster has no quorum. */
+  /** True if the cluster must be rebuilt because peer URLs are changing and there is no quorum. */
   readonly needsRebuild: boolean;
 }
 
@@ -36,7 +36,8 @@ export function planMoves(
   const all = movesOf(cluster.nodeAddresses, nodeAddressesOf(target));
 
   const hasQuorum = state.members.some(({ healthy }) => healthy);
-  // Without a quorum, members may swap addresses, because rebuilding the cluster stops all of them first.
+  // Check for address conflicts only if the cluster has quorum. Otherwise all members are stopped for a rebuild, so
+  // they can safely swap addresses.
   if (hasQuorum) refusePlaces(cluster.nodeAddresses, all);
   const ofMembers = all.filter(
     ({ after: { name } }) => !absent.includes(name) && !record.unwanted.includes(name),
@@ -94,9 +95,9 @@ export function planMoves(
 }
 
 /**
- * A host counts as rebuilt if its member is unreachable and one of the following is true:
+ * A host is considered rebuilt if its etcd member is unreachable and either of the following is true:
  * - The operator ran `token --replace` for the node.
- * - The agent at the node's address does not have the node's identity.
+ * - The agent at the node's address cannot authenticate as that node.
  */
 function isRebuilt(name: string, { replaces }: ClusterRecord, { state, silent }: LiveFacts): boolean {
   const failure = silent.find(({ nodeAddress }) => nodeAddress.name === name)?.failure;

@@ -1,4 +1,4 @@
-/** Orders member removals and verifies up front that each of them preserves quorum. */
+/** Determines the order in which to remove members, and checks in advance that each removal preserves quorum. */
 import { quorum } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -15,7 +15,8 @@ export function planRemovals(
   { state, agents, levels, silent }: LiveFacts,
   isJoining: boolean,
 ): Pick<LivePlan, 'removeFirst' | 'removeLast' | 'leaving'> {
-  // After an interrupted removal, a node may be marked as unwanted but still be in the member list.
+  // If a removal was interrupted, the node may be marked as removed in the cluster record but still be in etcd's member
+  // list.
   const members = dropped.filter(
     (node) =>
       !unwanted.includes(node.name) ||

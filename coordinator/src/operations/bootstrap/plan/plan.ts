@@ -1,6 +1,7 @@
 /**
- * Plans the remaining bootstrap steps from the topology, the cluster record and the node observations. The planner is
- * pure and returns plain JSON. To resume, a bootstrap simply plans again from the current state.
+ * Plans the remaining bootstrap steps based on the topology, the stored cluster record and the current state of the
+ * nodes. The planner is a pure function that returns plain JSON. An interrupted bootstrap is resumed by running the
+ * planner again.
  */
 import { refusalsOf } from './refusals.js';
 import {
@@ -18,7 +19,10 @@ export type BootstrapStep =
   | { readonly kind: 'install'; readonly nodes: readonly string[] }
   | { readonly kind: 'preflight'; readonly nodes: readonly string[] }
   | { readonly kind: 'certify'; readonly nodes: readonly string[] }
-  /** Saves the cluster record. `new` generates a cluster token and IDs; `next` only increments the generation. */
+  /**
+   * Saves the cluster record. With `new`, generates a new cluster token and IDs. With `next`, only increments the
+   * record's generation number.
+   */
   | { readonly kind: 'record'; readonly what: 'new' | 'next' }
   | { readonly kind: 'configure'; readonly nodes: readonly string[] }
   | { readonly kind: 'start'; readonly nodes: readonly string[] }
@@ -45,8 +49,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
     nodes: names(nodes.filter(({ kind }) => kind === 'toEnrol')),
   };
   const verify: BootstrapStep = { kind: 'verify', nodes: all };
-  // Install etcd before the preflight checks, because they compare etcd versions. Unenrolled nodes are always included,
-  // since they cannot be inspected yet.
+  // Install etcd before the preflight checks, which compare etcd versions. Always include unenrolled nodes, because we
+  // cannot yet tell whether they have etcd.
   const install = (of: readonly NodeSituation[]): BootstrapStep => ({
     kind: 'install',
     nodes: names(
@@ -86,8 +90,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   return [
     enrol,
     ...(specsDiffer ? [{ kind: 'record', what: 'next' } as const] : []),
-    // First update the nodes that already have a spec. Otherwise they would reject a re-enrolled node's certificate
-    // during the connectivity checks.
+    // Update the agents that are already configured before running the connectivity checks. Otherwise they would reject
+    // the new certificate of a re-enrolled node.
     { kind: 'configure', nodes: names(behind) },
     install(nodes.filter(({ nodeAddress: { name } }) => toStart.includes(name) || toRejoin.includes(name))),
     // Skip the preflight checks if no member needs to start.
@@ -100,8 +104,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
 }
 
 /**
- * Returns true if the node has unexpired server and peer certificates and their keys. Expiry is checked against the
- * node's own clock.
+ * Returns true if the node has server and peer certificates with their private keys, and neither certificate has
+ * expired according to the node's clock.
  */
 function hasCertificates(node: NodeSituation): boolean {
   if (node.kind !== 'linked') return false;

@@ -16,7 +16,7 @@ import {
   wantedNodes,
 } from './situation.js';
 
-/** Returns the refusals for all nodes, or an empty list if the bootstrap can proceed. */
+/** Checks all nodes and returns the reasons why the bootstrap cannot proceed, or an empty list if there are none. */
 export function refusalsOf({
   nodes,
   record,
@@ -40,8 +40,8 @@ export function refusalsOf({
 }
 
 /**
- * Checks a node when there is no cluster record yet. Refuses the node if it has unmanaged data or was already
- * bootstrapped from another state directory.
+ * Checks a node before the first bootstrap from this state directory. Rejects the node if it has unmanaged etcd data or
+ * was already bootstrapped from a different state directory.
  */
 function strangerToThisState(node: NodeSituation): Refusal[] {
   if (node.kind !== 'linked') return [];
@@ -58,7 +58,8 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
 }
 
 /**
- * Refuses changes to the recorded members or peer URLs, because the member IDs and cluster ID are derived from them.
+ * Rejects a topology whose members or peer URLs differ from the stored cluster record, because the member IDs and
+ * cluster ID were derived from the stored values.
  */
 function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   const now = nodes.map(({ nodeAddress }) => `${nodeAddress.name} ${nodeAddress.peerURL}`).sort();
@@ -74,8 +75,8 @@ function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord)
 }
 
 /**
- * Refuses settings changes once any member has started. etcd would ignore the new settings until its next restart, and
- * would then fail to find its data if the data directory had changed.
+ * Rejects changes to the etcd settings once any member has started. The changes would not take effect until the next
+ * restart. If the data directory had changed, etcd would then be unable to find its data.
  */
 function settingsChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   if (!nodes.some(hasData)) return [];

@@ -5,7 +5,7 @@ import type { NodeAddress } from '../../../store/topology/node-addresses.js';
 
 export type NodeSituation = { readonly nodeAddress: NodeAddress } & (
   | { readonly kind: 'linked'; readonly snapshot: NodeObservation; readonly generation: number }
-  /** The node has an outstanding join token and no identity yet. */
+  /** The node has a pending join token and is not enrolled yet. */
   | { readonly kind: 'toEnrol' }
   /** The member was deliberately removed and its agent is unreachable, so the node is skipped. */
   | { readonly kind: 'absent' }
@@ -14,7 +14,7 @@ export type NodeSituation = { readonly nodeAddress: NodeAddress } & (
 export interface Situation {
   readonly nodes: readonly NodeSituation[];
   readonly record: ClusterRecord | undefined;
-  /** Discard the recorded bootstrap and start over. */
+  /** If true, discard the previous bootstrap and start over. */
   readonly reset: boolean;
   /** Whether the member specs have changed since the cluster record was last saved. */
   readonly specsDiffer: boolean;
@@ -44,8 +44,8 @@ export function wantedNodes({
 }
 
 /**
- * Whether the node is a reinstalled host without data. Its agent rejoins the cluster automatically, so bootstrap must
- * not start etcd on it.
+ * Returns true if the node's host was reinstalled and has no etcd data. Bootstrap must not start etcd there, because
+ * the agent adds the node back to the cluster automatically.
  */
 export function isAwaitingRejoin(node: NodeSituation, record: ClusterRecord): boolean {
   return (

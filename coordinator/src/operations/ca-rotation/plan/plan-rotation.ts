@@ -1,4 +1,4 @@
-/** Decides which stages of a CA rotation a command runs. */
+/** Decides which stages of a CA rotation to run. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { AuthorityName } from '../../../store/ca/plan/renewal.js';
@@ -19,7 +19,7 @@ export interface CurrentAuthority {
   readonly isOwn: boolean;
   readonly isRoot: boolean;
   readonly hasKey: boolean;
-  /** The reason why this CA cannot cross-sign its successor, if any. */
+  /** If this CA cannot cross-sign its replacement, explains why. */
   readonly obstacle: string | undefined;
   /**
    * How the CA specified in the topology relates to the current CA. The value is `generated` if the topology does not
@@ -78,7 +78,7 @@ export function restartsMembers(record: RotationRecord, stage: RotationStage): b
   );
 }
 
-/** Describes each stage in one sentence. */
+/** Returns a one-sentence description of each planned rotation stage. */
 export function rotationSteps({ record, stages }: RotationPlan, nodes: readonly string[]): string[] {
   const [names, all] = [authoritiesOf(record).join(', '), nodes.join(', ')];
   const restart = `restart ${all}, one at a time, to trust`;
@@ -107,8 +107,8 @@ function begin(request: RotationRequest, { authorities, startedAt }: RotationFac
     former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
     stolen: request.stolen || undefined,
   };
-  // Cross-signed chains are not tested when rotating a compromised CA. If the old or new CA is user-supplied, make the
-  // members trust the new CA first instead of relying on untested chains.
+  // When a compromised CA is rotated, the cross-signed chains are not tested. That is too risky if the old or new CA is
+  // user-supplied, so in that case start by making the members trust the new CA.
   const involvesOwn = names.some(
     (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
   );
@@ -120,8 +120,8 @@ function isRotated(
   { target, isRoot, hasKey, obstacle }: CurrentAuthority,
   { stolen, authorities }: RotationRequest,
 ): boolean {
-  // Accept a new CA under the same root only if it replaces a compromised intermediate CA, because an intermediate can
-  // be revoked.
+  // Allow the new CA to share the current root only when replacing a compromised intermediate CA. Unlike a root, an
+  // intermediate can be revoked.
   const hasSuccessor = target === 'sameRoot' ? stolen && !isRoot : target !== 'same';
   if (!hasSuccessor) {
     if (authorities.length === 0 && !(stolen && hasKey)) return false;

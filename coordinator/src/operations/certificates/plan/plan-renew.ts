@@ -8,7 +8,7 @@ import { nodesAhead, planRenewal } from '../../../store/ca/plan/renewal.js';
 export interface RenewalRequest {
   /** The nodes whose certificates should be renewed. An empty list selects all nodes. */
   readonly nodes: readonly string[];
-  /** Renew only certificates that are past two thirds of their lifetime. */
+  /** If true, renew only certificates that are more than two-thirds of the way through their lifetime. */
   readonly due: boolean;
 }
 
@@ -16,7 +16,10 @@ export interface RenewFacts extends RenewalFacts {
   readonly isBootstrapped: boolean;
   /** CAs for which the topology specifies a replacement under the same root. */
   readonly replaced: readonly AuthorityName[];
-  /** Nodes whose agent is unreachable, or is too old to accept connections from agents with renewed certificates. */
+  /**
+   * Nodes that block the renewal of agent certificates. Their agents are either unreachable or too old to accept a
+   * peer's renewed certificate.
+   */
   readonly unready: readonly string[];
 }
 

@@ -14,7 +14,10 @@ const activation: Readonly<Record<Program, string>> = {
   prometheus: 'reload Prometheus on every host: systemctl reload prometheus',
 };
 
-/** The steps to update an application after its CA has changed. The first step is a command. */
+/**
+ * Returns the steps for updating an application after the CA has changed. The first step is the command that reissues
+ * its certificate.
+ */
 export function redeploySteps(issued: Issued): string[] {
   return [reissueCommand(issued), ...deploySteps(issued)];
 }

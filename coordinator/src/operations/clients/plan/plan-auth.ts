@@ -1,4 +1,4 @@
-/** Plans `auth enable` and `auth disable`. Authentication is enabled only if no known client would lose access. */
+/** Plans `auth enable` and `auth disable`. Refuses to enable authentication if a known client would lose access. */
 import { minorOf } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';

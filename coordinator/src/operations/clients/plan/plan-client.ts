@@ -88,8 +88,9 @@ export function clientWarnings({ certificate, expiry }: Issued, hasSigner: boole
 }
 
 /**
- * Whether an application's latest certificate for this key was revoked. Older certificates are ignored, because they
- * are routinely revoked after a renewal even though the key is not compromised.
+ * Returns true if the most recent certificate that an application received for this key has been revoked. Older
+ * certificates are ignored, because revoking them after a renewal is routine and does not mean that the key is
+ * compromised.
  */
 function isKeyRevoked({ issued, publicKeySha256 }: ClientFacts): boolean {
   const withKey = issued.filter(

@@ -13,7 +13,7 @@ export interface ClientFiles {
 
 export const fileNames: ClientFiles = { ca: 'ca.pem', certificate: 'client.pem', key: 'client-key.pem' };
 
-/** The directory for the TLS files on each program's host. */
+/** For each supported client program, the directory where its TLS files should be installed. */
 export const directories: Readonly<Record<Program, string>> = {
   'kube-apiserver': '/etc/kubernetes/etcd',
   patroni: '/etc/patroni/etcd',

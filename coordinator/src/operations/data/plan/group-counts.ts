@@ -1,8 +1,11 @@
-/** Counts keys by their leading path segments, using bounded memory. Performs no I/O. */
+/**
+ * Groups keys by their leading path segments and counts the keys in each group. Uses bounded memory and performs no
+ * I/O.
+ */
 
 /**
- * Maximum number of groups. This limits memory use, because each group takes a few hundred bytes and every key without
- * a slash forms its own group.
+ * Maximum number of key groups, to bound memory use. Each group takes a few hundred bytes, and every key without a
+ * slash forms its own group.
  */
 const groupsMax = 10_000;
 const slash = 0x2f;
@@ -20,7 +23,7 @@ export function groupOf(key: Uint8Array, depth: number): Uint8Array {
   return key.subarray(0, at - 1);
 }
 
-/** Counts the path segments in a prefix. By default, a listing groups keys by the next segment. */
+/** Counts the path segments in a prefix. By default, `data list` groups keys one level below the prefix. */
 export function segmentsIn(prefix: Uint8Array): number {
   return (
     prefix.filter((byte, at) => byte === slash && at > 0).length +

@@ -1,12 +1,12 @@
 /**
- * Chooses the batch size and delay for the next delete transaction. A transaction blocks other writes on every member
- * while etcd applies it, so the delay lets other clients make progress.
+ * Chooses the batch size and delay for the next delete transaction. While etcd applies a transaction, other writes are
+ * blocked on every member. The delay gives other clients time to write.
  */
 
 /** Caps the batch size even on a fast cluster, to limit how long other clients are blocked. */
 export const keysMax = 500;
 const keysMin = 10;
-/** The batch size is halved after a transaction that takes longer than this. */
+/** If a transaction takes longer than this, the batch size is halved. */
 const longMs = 50;
 const pauseMsMin = 2;
 const pauseMsMax = 1_000;

@@ -1,22 +1,29 @@
 /**
- * Narrows the key range of each page request. To return one page, etcd scans the index for the entire requested range,
- * which blocks writes for about 100 ms per million keys. Each request therefore covers a window of only a few pages,
- * estimated from the density of the previous keys. A bad estimate costs time but never skips a key.
+ * Limits the key range of each paginated request. Even for a single page, etcd scans its index over the entire
+ * requested range, blocking writes for about 100 ms per million keys. Each request therefore asks for a small range (a
+ * "window") that should hold only a few pages. The window size is estimated from the density of the keys already read.
+ * A bad estimate slows the scan but never causes keys to be skipped.
  */
 import { compareKeys, type KeyRange } from '@etcd-agent/etcd';
 
-/** The window width: the distance between a page's first and last key, multiplied by `times`. */
+/**
+ * The width of the key range to request: the distance from `first` to `last` (the first and last keys of a page),
+ * multiplied by `times`.
+ */
 export interface Stride {
   readonly first: Uint8Array;
   readonly last: Uint8Array;
   readonly times: bigint;
 }
 
-/** The key window is narrowed if it contains more than this many pages. */
+/** If a requested key range holds more than this many pages of keys, the next request uses a narrower range. */
 const pagesMax = 8;
 const timesAtFirst = 4n;
 
-/** Estimates the next window width. `former` is undefined for the first page, whose window is the entire range. */
+/**
+ * Estimates how wide a key range to request next. `former` is the previous estimate. It is undefined for the first
+ * request, which covers the entire range.
+ */
 export function nextStride(
   former: Stride | undefined,
   page: { readonly keys: readonly { readonly key: Uint8Array }[]; readonly count: number },
@@ -30,12 +37,16 @@ export function nextStride(
     return { first, last, times: wasTooWide && former.times <= timesAtFirst ? 1n : timesAtFirst };
   }
   if (former === undefined || keys.length * 2 >= limit) return former;
-  // Gaps between keys can be arbitrarily large, so square the multiplier after an empty window.
+  // If the request returned no keys, widen the range quickly by squaring the multiplier. The gap to the next key can be
+  // arbitrarily large.
   const times = keys.length === 0 ? former.times * former.times * 4n : former.times * 2n;
   return { ...former, times };
 }
 
-/** Returns the window starting at `from`. It always has a nonzero width and stays within the range. */
+/**
+ * Returns the key range for the next request, starting at `from`. The result always has a nonzero width and never
+ * extends past the end of the scan.
+ */
 export function windowAt(
   from: Uint8Array,
   { end }: Pick<KeyRange, 'end'>,

@@ -1,6 +1,6 @@
 /**
- * Decides what to install on each node by comparing the topology with what is already installed, as reported by the
- * agent. Performs no I/O.
+ * Decides whether each node needs etcd installed. Compares the topology with the existing installation that the node's
+ * agent reports. Performs no I/O.
  */
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -28,7 +28,10 @@ export function decideInstall(node: string, source: Source, look: EtcdInstallati
   return source.from === 'package' ? byPackage(node, look) : byFile(node, source.sha256, look);
 }
 
-/** Plans a package installation, but only if the host has no etcd yet. The distribution determines the version. */
+/**
+ * Plans to install etcd from the Linux distribution's package, unless the host already has etcd. The host gets
+ * whichever version the distribution ships.
+ */
 function byPackage(
   node: string,
   { etcd, held, installPackage: choice, unfinished, directory }: EtcdInstallation,
@@ -75,7 +78,7 @@ export function needsEtcdInstall(decision: InstallDecision): boolean {
   return decision.kind === 'package' || decision.kind === 'send';
 }
 
-/** Describes a decision for display in a table. */
+/** Formats a node's planned installation action for table output. */
 export function describeDecision(decision: InstallDecision): string {
   switch (decision.kind) {
     case 'present':

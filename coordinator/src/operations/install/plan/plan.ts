@@ -1,15 +1,16 @@
 /**
- * Plans the installation on one host from the probe result, the state directory and the command options. The planner is
- * pure and returns plain JSON. After an interruption, the next run plans again from the current state.
+ * Plans the agent installation on one host, based on the host's current state, the state directory and the command
+ * options. The planner is a pure function that returns plain JSON. An interrupted installation is resumed by running
+ * the planner again.
  */
 import { refusals } from '../../../base/advice/refusals.js';
 import type { PackageKind, PackageName } from './package-name.js';
 import type { HostProbe } from './probe.js';
 import { compareVersions } from './versions.js';
 
-/** The oldest supported systemd version, as shipped with EL8. */
+/** Minimum supported systemd version (the one shipped with RHEL 8). */
 const systemdMin = 239;
-/** The glibc version that the bundled runtime is linked against, as shipped with EL8. */
+/** Minimum supported glibc version (the one shipped with RHEL 8). The bundled Node.js runtime is linked against it. */
 const glibcMin = '2.28';
 
 type Installer = 'apt' | 'dnf' | 'yum';
@@ -116,8 +117,8 @@ function foreignAgent(
   { status, installed }: HostProbe,
   { cluster, node }: DesiredState,
 ): InstallRefusal | undefined {
-  // If the power fails during unpacking, the binary may exist even though the package is not registered as installed.
-  // Reinstall in that case.
+  // A power failure during unpacking can leave the agent binary on disk without the package being marked as installed.
+  // In that case, reinstall the package.
   const isWhole = installed.deb !== undefined || installed.rpm !== undefined;
   if (status.kind === 'failed' && !isWhole) return undefined;
   if (status.kind === 'failed') {
@@ -172,8 +173,8 @@ function packageSteps(probe: HostProbe, { source }: DesiredState): Part {
 }
 
 /**
- * Returns the package formats that the host can install. The native format comes first, because a Debian host may also
- * have dnf.
+ * Returns the package formats that the host can install, with the distribution's native format first. There can be more
+ * than one, for example on a Debian host that also has dnf.
  */
 function kindsOf({ programs, os }: HostProbe): { kind: PackageKind; by: Installer }[] {
   const has = (name: string) => programs.includes(name);
@@ -201,8 +202,8 @@ function noneFits(
 function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, node }: DesiredState): Part {
   const known = status.kind === 'known' ? status : undefined;
   const has = known?.identity !== undefined;
-  // Install an outstanding token even if the node is already enrolled, because the operator created the token to
-  // re-enrol the node. Skip this if the node has already used the token.
+  // If there is a pending join token, install it even on an enrolled node, because the operator created it to re-enrol
+  // that node. Skip this if the node has already used the token.
   if (tokenOut !== undefined && !(has && tokenOut.bound)) {
     const there = known?.joinToken?.node === node && known.joinToken.expiresAt === tokenOut.expiresAt;
     return there
@@ -210,7 +211,8 @@ function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, n
       : { kind: 'steps', steps: [{ kind: 'token', which: 'out' }], kept: [] };
   }
   if (has && enrolled) return keptOnly(['enrolled']);
-  // Do not refuse until the agent is installed, because only the agent can report whether its credentials still exist.
+  // Report lost agent credentials only after the agent is installed. Until then, we cannot tell whether the credentials
+  // still exist.
   if (bootstrapped && enrolled && known !== undefined) {
     return refuse(
       `${node} has lost its agent credentials but is still a member of the cluster`,

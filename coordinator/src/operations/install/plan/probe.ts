@@ -1,4 +1,7 @@
-/** Parses the output of the probe script, ignoring anything printed by the account's shell startup files. */
+/**
+ * Parses the output of the script that inspects a host over ssh. Ignores anything printed by the remote user's shell
+ * startup files.
+ */
 
 /** Whether and how the ssh account can run commands as root. */
 type RootAccess =
