@@ -1,15 +1,15 @@
 /**
  * Detects data that v2 API clients left on disk. etcd 3.6 and later exit at startup if they find any. There are two
- * kinds: keys in a `.snap` file's v2 store, and v2 requests written to the WAL after that snapshot. A request counts
- * even if its key has since been deleted.
+ * kinds: keys in a `.snap` file's v2 store, and v2 requests written to the WAL after that snapshot. Such a request
+ * blocks startup even if its key has since been deleted.
  */
 import { FieldReader } from './wal-record.js';
 
-/** Counts the client keys in a `.snap` file's v2 store. */
+/** Counts the user keys in a `.snap` file's v2 store. */
 export function countV2Keys(store: Uint8Array): number {
   if (store.length === 0) return 0;
   const { Root: root } = JSON.parse(Buffer.from(store).toString()) as { Root?: StoreNode };
-  // Client keys are under /1; etcd stores its membership and version under /0.
+  // User keys are under /1; etcd stores its membership and version under /0.
   const clients = root?.Children?.['1'];
   return clients !== undefined && hasChildren(clients) ? countLeaves(clients) : 0;
 }
@@ -30,8 +30,8 @@ function hasChildren({ Children }: StoreNode): boolean {
 const idField = 0x08;
 const methodField = 0x12;
 /**
- * Matches the v2 paths for member attributes and the cluster version. These are harmless: etcd 3.5 and older write them
- * internally, and later versions accept them.
+ * Matches the v2 paths for member attributes and the cluster version. Writes to these paths do not block an upgrade:
+ * etcd 3.5 and older issue them internally, and later versions accept them.
  */
 const ownPath = /^\/0\/(members\/[0-9a-f]+\/attributes|version)$/;
 

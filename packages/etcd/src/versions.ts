@@ -1,8 +1,8 @@
 /**
  * Parses and compares etcd versions, and lists the features of each minor version.
  *
- * All version-dependent code (etcd.conf, preflight, the admin adapter) must use the table below instead of comparing
- * version numbers itself. Installing etcd and querying a binary's version belong elsewhere.
+ * All version-dependent code (etcd.conf, preflight, the admin adapter) must use the feature table below instead of
+ * comparing version numbers. This module does not install or run etcd.
  */
 
 /** A parsed etcd version. `text` is the original version string, including any suffix ("3.4.23+dfsg"). */
@@ -18,42 +18,45 @@ export type EtcdMinor = '3.3' | '3.4' | '3.5' | '3.6' | '3.7';
 
 /** The differences between minor versions that matter to etcd-agent. */
 export interface MinorFeatures {
-  /** Non-voting members are supported (`member add --learner`). */
+  /** Whether learners are supported (`member add --learner`). */
   readonly learners: boolean;
-  /** Support for `ETCD_PRE_VOTE`, and its default. */
+  /** Whether `ETCD_PRE_VOTE` is supported and, if so, whether it is on by default. */
   readonly preVote: 'absent' | 'offByDefault' | 'onByDefault';
-  /** The loggers that `ETCD_LOGGER` can select, and the default. */
+  /** Which loggers are available through `ETCD_LOGGER`, and which is the default. */
   readonly logger: 'capnslogOnly' | 'capnslogByDefault' | 'zapOnly';
   /** `ETCD_LOG_OUTPUTS` is supported. */
   readonly logOutputs: boolean;
   /** Availability of the v2 API. etcd-agent never enables it. */
   readonly v2Api: 'onByDefault' | 'offByDefault' | 'removed';
-  /** Members can compare the hashes that they compute during compaction. */
+  /** Whether etcd can detect corruption by comparing the members' compaction hashes. */
   readonly compactHashCheck: boolean;
   /** `ETCD_EXPERIMENTAL_*` variables are supported. */
   readonly experimentalPrefix: boolean;
   /** `ETCD_LISTEN_METRICS_URLS` is supported. */
   readonly listenMetricsURLs: boolean;
   /**
-   * `ETCD_STRICT_RECONFIG_CHECK` is on by default. This is true of all versions so far, so the variable is never
+   * Whether `ETCD_STRICT_RECONFIG_CHECK` is on by default. True for all versions so far, so the variable is never
    * written to etcd.conf.
    */
   readonly strictReconfigCheckDefault: boolean;
-  /** What happens if an option is set as both a flag and a variable: the flag wins with a warning, or etcd exits. */
+  /**
+   * What happens if an option is set by both a flag and an environment variable: either the flag wins and etcd logs a
+   * warning, or etcd exits.
+   */
   readonly flagAndVariable: 'flagWins' | 'exits';
   /** URL prefixes of the JSON gateway, in order of preference. */
   readonly gatewayPaths: readonly string[];
   /** The API version that etcdctl uses if `ETCDCTL_API` is not set. */
   readonly etcdctlApiDefault: 2 | 3;
-  /** MemberList honors its `linearizable` field. Older versions always respond from local state. */
+  /** Whether MemberList honors its `linearizable` field. If false, it always responds from local state. */
   readonly memberListLinearizable: boolean;
-  /** Users can be created without a password and authenticate by certificate only. */
+  /** Whether etcd supports passwordless users, who authenticate with a client certificate. */
   readonly passwordless: boolean;
   /** The AuthStatus RPC is supported. */
   readonly tellsAccess: boolean;
-  /** `HashKV` is supported. Identical keys produce the same hash on all minor versions. */
+  /** Whether the HashKV RPC is supported. The same data produces the same hash on all minor versions. */
   readonly hashKV: boolean;
-  /** Keys-only reads include each key's lease ID. */
+  /** Whether a keys-only range response includes each key's lease ID. */
   readonly keysOnlyTellLease: boolean;
   /** The tools that provide `snapshot restore`, in order of preference. */
   readonly restorePrograms: readonly ('etcdutl' | 'etcdctl')[];
@@ -62,13 +65,16 @@ export interface MinorFeatures {
 /** The features of a specific release: those of its minor version, plus changes made in patch releases. */
 export interface VersionFeatures extends MinorFeatures {
   /**
-   * The connectivity that etcd requires to add a member. The member that handles the request must have been connected
-   * for five seconds, either to every voter or to a quorum of the enlarged cluster.
+   * The connectivity that etcd requires before it adds a member. For the last five seconds, the member handling the
+   * request must have been connected to all voters (`everyVoter`) or to a quorum of the resulting cluster (`quorum`).
    */
   readonly addNeeds: 'everyVoter' | 'quorum';
-  /** The metrics include the backend quota. */
+  /** Whether etcd exposes the backend quota as a metric. */
   readonly tellsQuota: boolean;
-  /** Whether `snapshot restore --bump-revision` is supported, which keeps revisions from going backward after a restore. */
+  /**
+   * Whether `snapshot restore` supports `--bump-revision`. The flag keeps revisions from going backward after a
+   * restore.
+   */
   readonly bumpRevision: boolean;
 }
 
@@ -133,8 +139,8 @@ const features: Readonly<Record<EtcdMinor, MinorFeatures>> = {
 const newestMinor: EtcdMinor = '3.7';
 
 /**
- * Reads a version from `etcd --version` output ("etcd Version: 3.4.23\nGit SHA: …") or from bare text ("3.4.23",
- * "v3.5.16-rc.0", "3.4.23+dfsg"). Returns undefined when the text is neither.
+ * Parses `etcd --version` output ("etcd Version: 3.4.23\nGit SHA: …") or a plain version string ("3.4.23",
+ * "v3.5.16-rc.0", "3.4.23+dfsg"). Returns undefined for any other input.
  */
 export function parseEtcdVersion(text: string): EtcdVersion | undefined {
   const line = /^etcd Version:[ \t]*(\S+)[ \t]*\r?$/im.exec(text)?.[1] ?? text.trim();
@@ -162,8 +168,8 @@ export function isOlderMinor(a: EtcdVersion, b: EtcdVersion): boolean {
 }
 
 /**
- * For each minor version, the oldest release that can run in a cluster with the next minor version. Source: etcd's
- * upgrade guides.
+ * For each minor version, the minimum patch release required for a rolling upgrade to the next minor version. Source:
+ * etcd's upgrade guides.
  */
 export const upgradeFloors: Readonly<Record<string, `${number}.${number}.${number}`>> = {
   '3.5': '3.5.32',
@@ -212,7 +218,10 @@ function bumpsRevision(version: EtcdVersion): boolean {
   }
 }
 
-/** Whether this release can add a member with only a quorum connected. Added in 3.7 and backported to 3.5 and 3.6. */
+/**
+ * Whether this release allows adding a member while some voters are disconnected, as long as a quorum is connected.
+ * This behavior was introduced in 3.7 and backported to 3.5 and 3.6.
+ */
 function addsWithQuorum(version: EtcdVersion): boolean {
   if (minorOf(version) === '3.5') return isAtLeast(version, '3.5.30');
   return isAtLeast(version, '3.6.11');
@@ -234,10 +243,7 @@ const authFloors: typeof upgradeFloors = {
   '3.7': '3.7.1',
 };
 
-/**
- * Returns the release that fixes this version's known authorization vulnerabilities, or undefined if it is not
- * affected.
- */
+/** Returns the release that fixes this version's known authorization vulnerabilities, or undefined if there are none. */
 export function authFixedIn(version: EtcdVersion): string | undefined {
   const floor = authFloors[minorOf(version)];
   return floor === undefined || isAtLeast(version, floor) ? undefined : floor;
@@ -250,8 +256,9 @@ export type VersionSupport =
   | { readonly kind: 'refuse'; readonly why: string };
 
 /**
- * Decides whether etcd-agent supports a version. A newer 3.x only causes a warning, because etcd keeps its client API
- * and variables stable within a major version and tolerates unknown variables. A new major version is rejected.
+ * Checks whether etcd-agent supports an etcd version. A 3.x version newer than any in the feature table causes only a
+ * warning: etcd keeps its client API and environment variables stable within a major version, and ignores unknown
+ * variables. A new major version is rejected.
  */
 export function checkVersionSupport(version: EtcdVersion): VersionSupport {
   const { text } = version;

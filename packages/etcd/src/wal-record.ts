@@ -16,7 +16,7 @@ export const recordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5
 /** Size of the length field that precedes each record. */
 export const frameHeadBytes = 8;
 
-/** Thrown if data is not in etcd's format. The message describes the problem. */
+/** Thrown if data does not match etcd's on-disk format. */
 export class Malformed extends Error {}
 
 /**
@@ -90,8 +90,8 @@ export function readRecord(bytes: Uint8Array): WalRecord {
 const noBytes = new Uint8Array();
 
 /**
- * Iterates over the fields of a protobuf message that contains only varints and byte strings. A segment can hold half a
- * million records, so fields are not collected and bigint is used only for large numbers.
+ * Iterates over the fields of a protobuf message. Supports only varints and byte strings. A WAL segment can hold half a
+ * million records, so for speed the reader keeps only the current field and uses bigint only for large numbers.
  */
 export class FieldReader {
   /** The current field number. */
@@ -166,6 +166,9 @@ export class FieldReader {
   }
 }
 
-/** The longest varint that fits exactly in a JavaScript number (7 bytes, or 49 bits). A uint64 needs up to 10 bytes. */
+/**
+ * Maximum length of a varint that a JavaScript number can hold without losing precision (7 bytes, or 49 bits). A uint64
+ * needs up to 10 bytes.
+ */
 const exactVarintBytes = 7;
 const varintBytesMax = 10;

@@ -37,7 +37,7 @@ export interface WalPosition {
 }
 
 export type WalTail =
-  /** The WAL is readable. If `torn` is set, its last write is incomplete and is not included in the position. */
+  /** The WAL is readable. If `torn` is true, the last write was incomplete and the position excludes it. */
   | ({ readonly kind: 'position'; readonly torn: boolean } & WalPosition)
   /** Nothing was written: the file is empty or contains only preallocated zeros. */
   | { readonly kind: 'empty' }
@@ -48,18 +48,18 @@ export type WalTail =
 const walRecordBytesMax = 64 * 1024 * 1024;
 
 /**
- * Reads the newest segments of a WAL, oldest first. Use the last two, because the newest may have just been created and
- * contain no entries. Feed the first segment, call `nextSegment`, feed the second, then call `end`.
+ * Reads the newest WAL segments in log order. Callers should supply the last two, because the newest may have no
+ * entries yet. Pass the older segment to `feed`, call `nextSegment`, pass the newer one, then call `end`.
  */
 export class WalTailReader {
   private readonly log = new LogEnd();
   /** The running checksum, initialized from the first record. */
   private crc: number | undefined;
-  /** The buffered bytes of an incomplete frame, and the total needed to complete it. */
+  /** The buffered chunks of an incomplete frame, their total size, and the size needed before parsing can continue. */
   private pending: Uint8Array[] = [];
   private pendingBytes = 0;
   private wantedBytes = frameHeadBytes;
-  /** The segment offset of the first pending byte. */
+  /** Offset of the first buffered byte within the segment. */
   private offset = 0;
   /** Set when the rest of this segment is unwritten or unreadable. */
   private stopped: 'no' | 'unwritten' | { readonly torn: boolean; readonly why: string } = 'no';
@@ -86,7 +86,7 @@ export class WalTailReader {
     this.lookBehindTheEnd();
   }
 
-  /** Marks the end of the current segment when another one follows. */
+  /** Advances to the next segment. Call this between segments, but not after the last one. */
   nextSegment(): void {
     const broken = this.brokenEnd();
     // Only the newest segment can have a torn write, so damage at the end of this segment is corruption.
@@ -108,12 +108,12 @@ export class WalTailReader {
     return this.log.confChanges;
   }
 
-  /** The indexes of the v2 API client requests read so far. */
+  /** The raft indexes of the v2 API requests found so far. */
   get v2Requests(): readonly Uint64[] {
     return this.log.v2Requests;
   }
 
-  /** Returns the result. Call once, after feeding the newest segment. */
+  /** Returns the end position of the WAL, or reports that the WAL is empty or corrupt. Call once, after the last `feed`. */
   end(): WalTail {
     const broken = this.brokenEnd();
     const position = this.log.position();
@@ -177,7 +177,7 @@ export class WalTailReader {
     return at;
   }
 
-  /** Consumes the record, or returns the reason why it is invalid. */
+  /** Processes one record. Returns an error message if the record is invalid. */
   private problemOf(frame: Uint8Array, length: number): string | undefined {
     return malformation(() => this.take(readRecord(frame.subarray(0, length))));
   }
@@ -205,7 +205,7 @@ export class WalTailReader {
   }
 }
 
-/** A decoded integer; only large values are bigint. Both types compare and print the same way. */
+/** A decoded uint64. Only large values use bigint; comparison and formatting work the same for both types. */
 type Uint64 = number | bigint;
 
 /** A raft configuration change entry. `data` is the whole encoded entry. */
@@ -228,7 +228,7 @@ class LogEnd {
 
   take(type: number, data: Uint8Array): void {
     if (type === recordType.entry) {
-      // An entry overwrites all entries at or above its index, so the last one written is the end of the log.
+      // Writing an entry replaces all entries at or above its index, so the last entry written is the end of the log.
       const { kind, term, index, proposal } = readEntry(data);
       this.entry = { term, index };
       while ((this.confChanges.at(-1)?.index ?? -1) >= index) this.confChanges.pop();
@@ -284,7 +284,7 @@ function readEntry(message: Uint8Array) {
   return entry;
 }
 
-/** Runs `read` and returns the error message if it throws {@link Malformed}. */
+/** Calls `read`, catches any {@link Malformed} error and returns its message. */
 function malformation(read: () => void): string | undefined {
   try {
     read();
@@ -298,7 +298,10 @@ function malformation(read: () => void): string | undefined {
 /** The smallest disk sector size. Disks always write whole sectors. */
 const sectorBytes = 512;
 
-/** Whether any sector of the record at file offset `offset` is all zeros, which means it was never written. */
+/**
+ * Whether the record contains an all-zero disk sector, which indicates a torn write. `offset` is the record's position
+ * in the file.
+ */
 function hasUnwrittenSector(record: Uint8Array, offset: number): boolean {
   let at = 0;
   while (at < record.length) {

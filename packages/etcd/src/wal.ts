@@ -1,8 +1,8 @@
 /**
- * Identifies a data directory by parsing the member ID and cluster ID from the header of a WAL segment.
+ * Reads the member ID and cluster ID from a WAL segment header, to determine which member a data directory belongs to.
  *
- * A segment's first record carries the previous segment's checksum, and the second holds the metadata. The checksum
- * chain reveals a torn or altered header. wal-tail.ts reads the remaining records.
+ * A segment's first record holds the previous segment's checksum, and its second record holds the IDs. Checksums are
+ * verified to detect a torn or altered header. wal-tail.ts reads the remaining records.
  */
 import { crc32c } from './crc32c.js';
 import type { ClusterId, MemberId } from './ids.js';
@@ -41,7 +41,7 @@ export function segmentsFrom(segments: readonly string[], index: string): readon
   return first < 0 ? [] : segments.slice(first);
 }
 
-/** Reads the IDs from the start of a segment; at most {@link walHeadBytes} bytes are needed. */
+/** Reads the member ID and cluster ID from a WAL segment. Only the first {@link walHeadBytes} bytes are needed. */
 export function readWalMetadata(head: Uint8Array): WalMetadata {
   if (head.every((byte) => byte === 0)) return { kind: 'empty' };
   try {

@@ -1,6 +1,6 @@
 /**
- * Self-check after issuing: parses the new certificate with node:crypto and compares it with the request. A certificate
- * that does not match exactly never leaves this package.
+ * Verifies each newly issued certificate by parsing it with node:crypto and comparing it with what was requested. The
+ * certificate is returned to the caller only if it matches exactly.
  */
 import type { KeyObject } from 'node:crypto';
 import type { Validity } from './expiry.js';
@@ -11,7 +11,7 @@ import { type ParsedCertificate, parseCertificate } from './read-certificate.js'
 import type { X509Usages } from './usages.js';
 
 export interface IssuedExpectation {
-  /** The signing certificate; undefined if self-signed. */
+  /** The issuer's certificate. Undefined if the new certificate is self-signed. */
   readonly issuer: ParsedCertificate | undefined;
   readonly publicKey: KeyObject;
   readonly serial: Uint8Array;
@@ -21,7 +21,10 @@ export interface IssuedExpectation {
   readonly isCA: boolean;
 }
 
-/** Returns `pem` if it matches the request; otherwise throws PkiError `selfCheckFailed`. */
+/**
+ * Checks that the certificate `pem` has the requested properties and returns it. Throws PkiError `selfCheckFailed` on a
+ * mismatch.
+ */
 export function assertIssued(pem: string, asked: IssuedExpectation): string {
   const made = parseCertificate(pem, 'the new certificate');
   const { x509, extensions } = made;

@@ -1,6 +1,6 @@
 /**
- * Statically checks a user-supplied CA chain for anything that Go (etcd), OpenSSL at security level 2 or this package
- * would reject.
+ * Checks a user-supplied CA chain without issuing a certificate. Reports anything that would be rejected by this
+ * package, by Go (and therefore etcd), or by OpenSSL at security level 2.
  */
 import { children, DerError, readSingleTlv, tags } from './der-read.js';
 import { describeKey } from './key.js';
@@ -14,7 +14,7 @@ import { extendedUsageOid, keyUsageBits } from './usages.js';
 import { issuerPath, whyNotCa } from './verify-chain.js';
 
 export interface AuthorityProblem {
-  /** Identifies the certificate and the offending property. */
+  /** A message that says which certificate is affected and what is wrong with it. */
   readonly problem: string;
   readonly remedy: string;
   /** Whether the problem makes the CA unusable. False if it affects only some clients, names or operations. */
@@ -22,8 +22,8 @@ export interface AuthorityProblem {
 }
 
 /**
- * Lists the problems in a chain, fatal ones first. The chain must start with the signing CA and end with the root. Does
- * not throw if the chain cannot be parsed, but reports that as a problem.
+ * Lists the problems in a CA chain, fatal ones first. The chain must start with the signing CA and end with the root.
+ * Parse errors are returned as problems, not thrown.
  */
 export function authorityProblems(chainPem: string, now: Date): AuthorityProblem[] {
   try {
@@ -42,7 +42,7 @@ export function authorityProblems(chainPem: string, now: Date): AuthorityProblem
   }
 }
 
-/** Returns the reason why Go or OpenSSL would reject a leaf's signature algorithm, or undefined if both accept it. */
+/** Checks that both Go and OpenSSL accept a leaf certificate's signature algorithm. Returns an error message if not. */
 export function signatureProblem(pem: string): string | undefined {
   const rejected = rejectedSignature(parseCertificate(pem).extensions.signatureAlgorithm);
   return rejected && `it is signed with ${rejected}`;
@@ -51,7 +51,7 @@ export function signatureProblem(pem: string): string | undefined {
 interface Link extends ParsedCertificate {
   /** The certificate that signed this one. Undefined for the root. */
   readonly issuer: ParsedCertificate | undefined;
-  /** The number of CAs below this one. */
+  /** The number of subordinate CAs below this certificate in the chain. */
   readonly below: number;
   readonly now: Date;
 }
@@ -60,7 +60,7 @@ type Problems = Iterable<AuthorityProblem>;
 
 /** Minimum remaining validity of a CA certificate. Renewal runs daily, so this allows three attempts. */
 const remainingMsMin = 3 * 24 * 3_600_000;
-/** Context tags of fields in authorityKeyIdentifier and policyConstraints. */
+/** ASN.1 context-specific tags for fields in the authorityKeyIdentifier and policyConstraints extensions. */
 const fieldTags = { issuerSerial: 0x82, requireExplicitPolicy: 0x80 } as const;
 
 const fatal = (problem: string, remedy: string) => ({ problem, remedy, fatal: true });

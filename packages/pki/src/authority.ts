@@ -1,4 +1,4 @@
-/** Creates self-signed CAs, like `cfssl gencert -initca`, and loads existing CAs for signing. */
+/** Creates self-signed CAs (the equivalent of `cfssl gencert -initca`) and loads existing CAs for signing. */
 import crypto from 'node:crypto';
 import { assertIssued } from './assert-issued.js';
 import { type Validity, validityFor } from './expiry.js';
@@ -84,10 +84,10 @@ export async function renewAuthority(authority: Authority, expiry: string, now: 
 }
 
 /**
- * Cross-signs the CA `other` with `authority`. A verifier that trusts `authority` then also accepts certificates issued
- * by `other`. The cross-certificate keeps the name, key identifier and constraints of `other`, and expires as soon as
- * either CA does. Throws the same errors as `openAuthority`, and PkiError `authorityUnusable` if `authority` has path
- * length 0.
+ * Uses `authority` to cross-sign the CA certificate `other`, so that clients that trust `authority` also accept
+ * certificates issued by `other`. The result has the same subject, key identifier and constraints as `other`, and the
+ * earlier of the two expiry dates. Throws the same errors as `openAuthority`, plus PkiError `authorityUnusable` if
+ * `authority` has a path length limit of 0.
  */
 export async function crossCertify(authority: Authority, other: string, now: Date): Promise<string> {
   const { certificate: issuer, key, notAfter } = openAuthority(authority, now);
@@ -124,7 +124,7 @@ export async function crossCertify(authority: Authority, other: string, now: Dat
   });
 }
 
-/** A CA that is ready to sign. */
+/** A loaded and validated CA that can sign certificates. */
 export interface OpenAuthority {
   readonly certificate: ParsedCertificate;
   readonly key: crypto.KeyObject;

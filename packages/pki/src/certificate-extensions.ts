@@ -13,7 +13,7 @@ export interface CertificateExtensions {
   readonly usages: X509Usages;
   readonly pathLength: number | undefined;
   readonly subjectKeyId: Buffer | undefined;
-  /** The DER-encoded subject, which is copied into the issuer field of certificates signed by this one. */
+  /** The DER-encoded subject. When this CA signs a certificate, these bytes are copied into the issuer field. */
   readonly subjectName: Buffer;
   readonly issuerName: Buffer;
   readonly publicKeyInfo: Buffer;
@@ -87,10 +87,7 @@ function readAltNames(value: Buffer | undefined): SubjectAltNames {
   };
 }
 
-/**
- * Decodes a name as printable ASCII. Throws on any other byte, because NUL bytes and line breaks can be used to spoof
- * names.
- */
+/** Decodes a name, and throws unless it is printable ASCII. NUL bytes and line breaks could be used to spoof names. */
 function asciiText(bytes: Buffer): string {
   if (bytes.some((byte) => byte < 0x20 || byte > 0x7e)) {
     throw new DerError('a subject alternative name contains a byte that is not printable ASCII');

@@ -1,6 +1,6 @@
 /**
- * Creates and parses PKCS#10 certificate signing requests (CSRs). Only the public key is taken from a CSR. Names and
- * usages come from the topology, never from the requester.
+ * Creates and parses PKCS#10 certificate signing requests (CSRs). The CA uses only the CSR's public key. A
+ * certificate's names and usages come from the cluster topology, never from the requester.
  */
 import crypto from 'node:crypto';
 import { children, DerError, expectTag, oidText, readSingleTlv, tags, wholeBitString } from './der-read.js';
@@ -25,9 +25,9 @@ export interface RequestedKey {
 }
 
 /**
- * Creates a CSR from the private key `key`. Both are PEM-encoded. The signature uses SHA-2, as in cfssl. The subject
- * and hosts are included for operators and external CAs; our CA ignores them. Throws PkiError `badKey`, `badSubject` or
- * `badHost`.
+ * Creates a PEM-encoded CSR and signs it with `key`, a PEM private key. The signature uses SHA-2, as in cfssl. The
+ * subject and hosts are included for operators and external CAs; the built-in CA ignores them. Throws PkiError
+ * `badKey`, `badSubject` or `badHost`.
  */
 export async function createRequest(input: {
   key: string;

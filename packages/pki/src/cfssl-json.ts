@@ -59,8 +59,8 @@ const defaultProfile: SigningProfile = {
 const jsonBytesMax = 1024 * 1024;
 
 /**
- * Parses a `csr.json` file. `label` identifies the file in errors. Throws PkiError `badJson` with a list of all
- * problems.
+ * Parses a `csr.json` file. `label` is the file name to show in error messages. Throws PkiError `badJson` with a list
+ * of all problems.
  */
 export function readCsrJson(text: string, label: string): CsrJson {
   const { ca, ...rest } = read(csrSchema, text, label);
@@ -68,7 +68,7 @@ export function readCsrJson(text: string, label: string): CsrJson {
   return { ...rest, ca: { expiry: ca.expiry || undefined, pathLength } };
 }
 
-/** Parses a signing configuration. Errors are reported as in `readCsrJson`. */
+/** Parses a cfssl signing configuration. Throws the same errors as `readCsrJson`. */
 export function readConfigJson(text: string, label: string): ConfigJson {
   const { signing } = read(configSchema, text, label);
   return {

@@ -1,6 +1,6 @@
 /**
- * Schemas for individual cfssl fields, shared by the cfssl file parsers and any other file that uses these fields. Each
- * schema validates its value completely, so a single pass reports all problems.
+ * Schemas for individual cfssl fields. They are used to parse both cfssl's own files and other formats that embed these
+ * fields. Each schema fully validates its value, so a single pass reports all problems.
  */
 import * as z from 'zod';
 import { parseExpiry } from './expiry.js';
@@ -43,7 +43,7 @@ export const hostSchema = z.string().superRefine((text, context) => {
   if (host.kind === 'bad') context.addIssue({ code: 'custom', message: host.message });
 });
 
-/** Validates cfssl's `expiry` field and keeps it as a string. */
+/** Validates cfssl's `expiry` field. The value is returned as a string, not as a parsed duration. */
 export const expirySchema = z.string().superRefine((text, context) => {
   try {
     parseExpiry(text);

@@ -1,7 +1,8 @@
 /**
- * A strict DER parser. It rejects indefinite or non-minimal lengths, multi-byte tags and trailing bytes. It returns
- * slices of the input, so signatures are verified over the original bytes. It is used only for fields that node:crypto
- * does not expose; trust decisions use node:crypto.
+ * A strict DER parser for fields that node:crypto does not expose. Trust decisions are left to node:crypto.
+ *
+ * The parser rejects multi-byte tags, trailing bytes, and indefinite or non-minimal lengths. It returns slices of the
+ * input so that signatures can be verified against the original bytes.
  */
 
 /** A tag-length-value element. `der` is the full encoding and `content` is the value; both are views into the input. */
@@ -24,7 +25,7 @@ export const tags = {
   explicit3: 0xa3,
 } as const;
 
-/** Invalid DER or an unexpected structure. Callers convert this to a PkiError. */
+/** Thrown if the input is not valid DER or has an unexpected structure. Callers convert it to a PkiError. */
 export class DerError extends Error {}
 
 /** Parses `bytes` as exactly one element with the given tag. */

@@ -1,7 +1,7 @@
 /**
- * Encodes DER with node-forge's ASN.1 module, the only part of node-forge that we use. The module is loaded lazily, so
- * agents that only verify certificates never load it. It makes no trust decisions and must never parse untrusted input.
- * Any DER passed to `embed` must already have been accepted by node:crypto.
+ * Encodes DER with node-forge's ASN.1 module, the only part of node-forge that we use. It is loaded lazily, so agents
+ * that only verify certificates never load it. Never use node-forge to make trust decisions or parse untrusted input:
+ * any DER passed to `embed` must first be validated by node:crypto.
  */
 import type { asn1 as Asn1Lib } from 'node-forge';
 
@@ -10,7 +10,7 @@ export type Asn1 = Asn1Lib.Asn1;
 
 export interface DerWriter {
   sequence(...parts: Asn1[]): Asn1;
-  /** SET OF, with the elements sorted by their encoding as DER requires. */
+  /** Creates an ASN.1 SET OF. Elements are sorted by their encoded bytes, as DER requires. */
   setOf(...parts: Asn1[]): Asn1;
   /** Creates a non-negative integer from big-endian bytes. */
   integer(bigEndian: Uint8Array): Asn1;
@@ -20,13 +20,13 @@ export interface DerWriter {
   octetString(bytes: Uint8Array): Asn1;
   /** Creates a bit string. `unusedBits` (0 to 7) is the number of padding bits at the end of the last byte. */
   bitString(bytes: Uint8Array, unusedBits?: number): Asn1;
-  /** Encodes text as a PrintableString if its characters allow it and as a UTF8String otherwise, like Go and cfssl. */
+  /** Encodes text as a PrintableString if possible, and otherwise as a UTF8String. Go and cfssl do the same. */
   directoryString(text: string): Asn1;
   /** Encodes a date as UTCTime through 2049, and as GeneralizedTime from 2050 (RFC 5280, 4.1.2.5). */
   time(date: Date): Asn1;
-  /** Wraps `parts` in an explicit `[tag]`. */
+  /** Wraps `parts` in an EXPLICIT context-specific tag. */
   explicit(tag: number, ...parts: Asn1[]): Asn1;
-  /** A primitive value tagged `[tag] IMPLICIT`. */
+  /** Creates a primitive value with an IMPLICIT context-specific tag. */
   implicit(tag: number, bytes: Uint8Array): Asn1;
   embed(der: Uint8Array): Asn1;
   encode(node: Asn1): Buffer;

@@ -22,7 +22,10 @@ export function classifyExpiry(life: CertificateLifetime, now: Date): ExpiryStat
   return leftMs < Math.min(90 * dayMs, lifeMs / 4) ? 'soon' : 'good';
 }
 
-/** Whether automatic renewal is due. It is due after two thirds of the lifetime, well before any expiry warning. */
+/**
+ * Whether a certificate is due for automatic renewal. This happens two thirds of the way through its lifetime, well
+ * before any expiry warning.
+ */
 export function isDueForRenewal(life: CertificateLifetime, now: Date): boolean {
   const leftMs = life.notAfter.getTime() - now.getTime();
   return leftMs < (life.notBefore === undefined ? 90 * dayMs : lifeMsOf(life) / 3);

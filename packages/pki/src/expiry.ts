@@ -6,12 +6,15 @@ const unitMs = { h: 3_600_000, m: 60_000, s: 1_000 } as const;
 /** Maximum certificate lifetime. As in cfssl, this is the longest Go duration: 2^63 nanoseconds, or about 292 years. */
 export const expiryMsMax = Math.floor(2 ** 63 / 1e6);
 
-/** How far NotBefore is backdated by default, so that hosts with a slightly slow clock accept a new certificate. */
+/**
+ * Default amount by which NotBefore is backdated. Backdating lets a host accept a new certificate even if its clock is
+ * slightly behind.
+ */
 const backdateMsDefault = 5 * unitMs.m;
 
 /**
- * Converts a Go duration in hours, minutes and seconds (`87600h`, `1h30m`, `1.5h`) to milliseconds.
- * Throws PkiError `badExpiry` if it is malformed, not positive, or longer than `expiryMsMax`.
+ * Converts a Go duration (`87600h`, `1h30m`, `1.5h`) to milliseconds. The supported units are h, m and s. Throws
+ * PkiError `badExpiry` if the duration is malformed, not positive, or longer than `expiryMsMax`.
  */
 export function parseExpiry(text: string): number {
   const fail = (why: string): never => {
@@ -34,7 +37,7 @@ export function parseExpiry(text: string): number {
   return rounded;
 }
 
-/** A certificate's validity period, in whole seconds as stored by X.509. */
+/** A certificate's validity period. X.509 stores these times with one-second precision. */
 export interface Validity {
   readonly notBefore: Date;
   readonly notAfter: Date;

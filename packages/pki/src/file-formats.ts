@@ -1,4 +1,4 @@
-/** Converts certificate and key files written by other tools to the plain PEM that the rest of this package expects. */
+/** Converts third-party certificate and key files to the plain PEM that the rest of this package expects. */
 import crypto from 'node:crypto';
 import { children, DerError, expectTag, readAll, type Tlv, tags } from './der-read.js';
 import { pkcs8Pem, signingKey } from './key.js';
@@ -7,9 +7,9 @@ import { PkiError, type PkiErrorCode } from './pki-error.js';
 import { parseCertificate } from './read-certificate.js';
 
 /**
- * Extracts the certificates from a PEM, DER, base64 or PKCS#7 file and returns them as PEM, without duplicates. Other
- * types of PEM block are ignored. `what` identifies the file in errors. Throws PkiError `badCertificate` if the file
- * contains no certificates or a malformed one.
+ * Extracts the certificates from a PEM, DER, base64 or PKCS#7 file and returns them as PEM, without duplicates. Ignores
+ * PEM blocks that do not contain certificates. `what` names the file in error messages. Throws PkiError
+ * `badCertificate` if a certificate is malformed or none is found.
  */
 export function decodeCertificateFile(bytes: Uint8Array, what: string): string[] {
   const blocks = readBlocks(bytes, what, 'badCertificate');
@@ -30,8 +30,8 @@ export function decodeCertificateFile(bytes: Uint8Array, what: string): string[]
 }
 
 /**
- * Extracts the private key from a PEM, DER or base64 file and returns it as PKCS#8 PEM. Throws PkiError `badKey`, whose
- * message never includes the file's contents.
+ * Extracts the private key from a PEM, DER or base64 file and returns it as PKCS#8 PEM. Throws PkiError `badKey` on
+ * failure. The error message never includes the file's contents.
  */
 export function decodeKeyFile(bytes: Uint8Array, what: string): string {
   const bad = (why: string) => new PkiError('badKey', `${what} ${why}`);
@@ -76,7 +76,10 @@ function readBlocks(input: Uint8Array, what: string, code: PkiErrorCode): Block[
   return label === undefined ? [] : [{ label, der }];
 }
 
-/** Decodes base64, or returns undefined if it is invalid. Tolerates escaped line breaks, as in cfssl or Vault JSON. */
+/**
+ * Decodes base64, or returns undefined for invalid input. Ignores the literal `\n` and `\r` escapes found in text
+ * copied from cfssl or Vault JSON output.
+ */
 function fromBase64(text: string): Buffer | undefined {
   const compact = text.replaceAll(/\s|\\[rn]/g, '');
   return base64Pattern.test(compact) ? Buffer.from(compact, 'base64') : undefined;
@@ -122,7 +125,7 @@ function certificatesIn(value: Tlv, what: string): string[] {
   const all = (type?.tag === tags.oid ? pkcs7Certificates(content) : [value]).map(
     ({ der }) => parseCertificate(certificatePem(der), what).x509,
   );
-  // PKCS#7 is unordered, so put the leaf first and its issuers after it.
+  // Certificates in a PKCS#7 bundle are unordered, so sort the leaf before its issuers.
   const rank = (one: crypto.X509Certificate) =>
     Number(all.some((other) => other !== one && other.issuer === one.subject));
   return [...all].sort((a, b) => rank(a) - rank(b)).map(({ raw }) => certificatePem(raw));

@@ -1,6 +1,6 @@
 /**
- * Converts cfssl's `hosts`, a mixed list of DNS names, IP addresses and email addresses, to subject alternative names.
- * URIs are passed separately because cfssl 1.2 does not support them in `hosts`.
+ * Converts cfssl's `hosts` list to subject alternative names. The list can mix DNS names, IP addresses and email
+ * addresses. URIs are passed separately because cfssl 1.2 does not support them in `hosts`.
  */
 import { formatIp, looksLikeIp, parseIp } from './ip-address.js';
 import { type Problem, throwProblems } from './pki-error.js';
@@ -36,7 +36,7 @@ export function toSubjectAltNames(hosts: readonly string[], uris: readonly strin
   return { dns: namesOf('dns'), emails: namesOf('email'), ips: namesOf('ip'), uris: unique(uris) };
 }
 
-/** Returns a problem for each invalid host, with a path such as `hosts[2]`. */
+/** Returns a validation error for each invalid host. Each error includes a field path such as `hosts[2]`. */
 export function hostProblems(hosts: readonly string[]): Problem[] {
   return hosts.flatMap((text, index) => {
     const host = readHost(text);

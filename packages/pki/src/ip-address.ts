@@ -1,6 +1,6 @@
 /**
- * Converts IP addresses between text and the 4 or 16 bytes stored in a certificate. Rejects leading zeros, zones and
- * ports.
+ * Converts IP addresses between text and the 4- or 16-byte form used in certificates. Rejects addresses with a port, an
+ * IPv6 zone ID or leading zeros.
  */
 
 /** Parses an IP address, or returns undefined if it is invalid. As in Go, an IPv4-mapped IPv6 address yields 4 bytes. */
@@ -12,7 +12,7 @@ export function parseIp(text: string): Uint8Array | undefined {
   return mapped ? bytes.slice(12) : bytes;
 }
 
-/** Formats 4 bytes as dotted decimal, and 16 bytes in the canonical form of RFC 5952. */
+/** Formats an IPv4 address in dotted decimal, or an IPv6 address in RFC 5952 canonical form. */
 export function formatIp(bytes: Uint8Array): string {
   if (bytes.length === 4) return bytes.join('.');
   const groups = Array.from({ length: 8 }, (_, i) => (bytes[2 * i]! << 8) | bytes[2 * i + 1]!);
@@ -20,9 +20,9 @@ export function formatIp(bytes: Uint8Array): string {
 }
 
 /**
- * Whether the text was probably meant as an IP address: it has a colon, brackets or a numeric last label, which RFC
- * 1123 host names never have. This keeps a typo such as `999.1.1.1` from becoming an unresolvable DNS name in a
- * certificate.
+ * Whether the text was probably meant as an IP address: it contains a colon or brackets, or its last label is numeric.
+ * No RFC 1123 host name looks like that. This check keeps a typo such as `999.1.1.1` from ending up in a certificate as
+ * a DNS name.
  */
 export function looksLikeIp(text: string): boolean {
   const lastLabel = text.replace(/\.$/, '').split('.').at(-1) ?? '';

@@ -1,12 +1,12 @@
-/** Supported key types, key generation, and inspection of externally supplied keys. */
+/** Defines the supported key types, generates keys and inspects user-supplied keys. */
 import crypto from 'node:crypto';
 import { promisify } from 'node:util';
 import { PkiError } from './pki-error.js';
 import { signatureAlgorithmFor, signingKinds } from './signature-algorithm.js';
 
 /**
- * cfssl's `key` object, with `size` in bits. This package generates keys and issues certificates only for these key
- * types. A user-supplied CA may have a different type of key.
+ * cfssl's `key` object; `size` is in bits. These are the only key types supported for new keys and certificates. A
+ * user-supplied CA may use a different key type.
  */
 export type KeyRequest =
   | { readonly algo: 'rsa'; readonly size: 2048 | 3072 | 4096 }
@@ -24,8 +24,8 @@ const curveOfSize = { 256: 'prime256v1', 384: 'secp384r1' } as const;
 const generateKeyPair = promisify(crypto.generateKeyPair);
 
 /**
- * Generates a private key as unencrypted PKCS#8 PEM, the only encoding that Java clients read. Does not block the event
- * loop. RSA 4096 takes 1 to 7 seconds of CPU time, and P-256 about 10 ms.
+ * Generates a private key without blocking the event loop. Returns unencrypted PKCS#8 PEM, the only format that Java
+ * clients can read. RSA 4096 takes 1 to 7 seconds of CPU time; P-256 takes about 10 ms.
  */
 export async function generateKey(request: KeyRequest): Promise<string> {
   switch (request.algo) {
@@ -44,7 +44,10 @@ export async function generateKey(request: KeyRequest): Promise<string> {
   }
 }
 
-/** Parses a PEM private key (PKCS#1, SEC1 or PKCS#8). Throws PkiError `badKey`, which never includes key material. */
+/**
+ * Parses a PEM private key (PKCS#1, SEC1 or PKCS#8). Throws PkiError `badKey` on failure. The error never includes key
+ * material.
+ */
 export function readPrivateKey(pem: string): crypto.KeyObject {
   let key: crypto.KeyObject;
   try {

@@ -30,5 +30,5 @@ export const constraintOids = {
 /** PKCS#9 extensionRequest, the attribute that carries extensions in a certificate request. */
 export const extensionRequestOid = '1.2.840.113549.1.9.14';
 
-/** Context tags of the GeneralName types (RFC 5280, 4.2.1.6). */
+/** ASN.1 context-specific tags for the GeneralName types (RFC 5280, 4.2.1.6). */
 export const generalNameTags = { email: 1, dns: 2, uri: 6, ip: 7 } as const;

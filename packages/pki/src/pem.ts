@@ -1,4 +1,4 @@
-/** Encodes and decodes a single PEM block with an expected label, without interpreting its contents. */
+/** Encodes and decodes individual PEM blocks. Checks the label but does not interpret the contents. */
 import { PkiError, type PkiErrorCode } from './pki-error.js';
 
 /** Maximum size of a CSR, checked before parsing. An RSA 4096 CSR with a dozen names is under 3 KiB. */
@@ -32,8 +32,9 @@ export interface PemExpectation {
 }
 
 /**
- * Decodes the single PEM block in `text`, ignoring surrounding text such as cfssl or openssl output. Throws PkiError
- * with `expected.code` unless there is exactly one block with an expected label and valid base64.
+ * Decodes the PEM block in `text`, ignoring any surrounding output from tools such as cfssl or openssl. There must be
+ * exactly one block, and it must have an expected label and valid base64. Otherwise, throws a PkiError with
+ * `expected.code`.
  */
 export function decodePem(text: string, expected: PemExpectation): Buffer {
   const fail = (message: string): never => {

@@ -1,6 +1,6 @@
 /**
- * The error class that this package uses for every failure that a caller or operator can cause. Callers can switch on
- * `code`. The message states the problem, its location and the likely cause, and never contains a private key.
+ * Defines PkiError, which this package throws for all errors caused by a caller or operator. Callers can switch on
+ * `code`. The message says what is wrong, where, and the likely cause. It never contains a private key.
  */
 
 /** A single validation problem. `path` is a field name or a JSON path such as `$.names[0].C`. */
@@ -35,7 +35,7 @@ export type PkiErrorCode =
 
 export class PkiError extends Error {
   readonly code: PkiErrorCode;
-  /** The individual problems if the error comes from validating several fields at once; otherwise empty. */
+  /** The individual validation errors. Empty unless several fields were validated together. */
   readonly problems: readonly Problem[];
   /** PKI errors are never retryable, because the same input always fails the same way. */
   readonly retryable = false;
@@ -52,7 +52,7 @@ export class PkiError extends Error {
   }
 }
 
-/** Throws a single error that lists all problems, if there are any. */
+/** Throws a single PkiError that lists all of `problems`. Does nothing if the list is empty. */
 export function throwProblems(code: PkiErrorCode, what: string, problems: readonly Problem[]): void {
   if (problems.length === 0) return;
   const lines = problems.map((problem) => `${problem.path}: ${problem.message}`);

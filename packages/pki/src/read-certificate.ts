@@ -11,11 +11,11 @@ import { PkiError } from './pki-error.js';
 import type { Subject, SubjectName } from './subject.js';
 import { cfsslUsageNames } from './usages.js';
 
-/** The fields of a certificate. Strings are verbatim, except that IP addresses are in canonical form. */
+/** The fields of a parsed certificate. IP addresses are normalized; all other strings are left unchanged. */
 export interface Certificate {
   readonly subject: Subject;
   readonly issuerCN: string;
-  /** The serial number, as an even number of lowercase hex digits. */
+  /** The serial number in lowercase hex, padded to an even number of digits. */
   readonly serial: string;
   readonly notBefore: Date;
   readonly notAfter: Date;
@@ -23,7 +23,7 @@ export interface Certificate {
   readonly emails: readonly string[];
   readonly ips: readonly string[];
   readonly uris: readonly string[];
-  /** Key usages, using cfssl's names. An extended key usage that cfssl has no name for appears as its OID. */
+  /** Key usages, using cfssl's names. If cfssl has no name for an extended key usage, the OID is used instead. */
   readonly usages: readonly string[];
   readonly isCA: boolean;
   /** Maximum depth of intermediate CAs; undefined if unlimited or if this is not a CA. */
@@ -59,7 +59,7 @@ export function keyMatches(certificate: string, key: string): boolean {
   return parseCertificate(certificate).x509.checkPrivateKey(readPrivateKey(key));
 }
 
-/** The quoted name of the first certificate, for messages. Throws PkiError `badCertificate`. */
+/** Returns the first certificate's subject or issuer name, quoted for use in messages. Throws PkiError `badCertificate`. */
 export function certificateName(pem: string, field: 'subject' | 'issuer' = 'subject'): string {
   return displayName(parseCertificate(pem), field);
 }
@@ -76,7 +76,7 @@ export interface ParsedCertificate {
   readonly extensions: CertificateExtensions;
 }
 
-/** Parses the first certificate in `pem`; `what` identifies it in errors. Internal to this package. */
+/** Parses the first certificate in `pem`. `what` names the certificate in error messages. Internal to this package. */
 export function parseCertificate(pem: string, what = 'the certificate'): ParsedCertificate {
   return parseCertificates(pem, what)[0];
 }

@@ -1,4 +1,4 @@
-/** Certificate revocation lists (CRLs), which etcd reads on every new connection. */
+/** Creates and parses certificate revocation lists (CRLs). etcd rereads its CRL file on every new connection. */
 import crypto from 'node:crypto';
 import { type Authority, openAuthority } from './authority.js';
 import { children, DerError, expectTag, readSingleTlv, tags, wholeBitString } from './der-read.js';
@@ -17,7 +17,10 @@ export async function createRevocationList(
   return signRevocationList(certificate, { revoked, number, validity: { notBefore: now, notAfter } }, key);
 }
 
-/** Whether `der` is a CRL signed by one of these CAs. etcd rejects all clients if its CRL file is invalid. */
+/**
+ * Whether `der` is a CRL signed by a CA in `authorities`. This check matters because etcd rejects all clients if its
+ * CRL file is invalid.
+ */
 export function isRevocationListOf(authorities: string, der: Uint8Array): boolean {
   return parseCertificates(authorities, 'the CA certificate').some(({ x509 }) =>
     isSignedBy(x509.publicKey, der),
@@ -25,13 +28,13 @@ export function isRevocationListOf(authorities: string, der: Uint8Array): boolea
 }
 
 /**
- * Returns the serial numbers in a CRL created by `createRevocationList`, in the same format as `serialsOf`. Returns
- * undefined if the CRL is malformed.
+ * Returns the revoked serial numbers in the same format as `serialsOf`, or undefined if the CRL is malformed. Expects a
+ * CRL created by `createRevocationList`.
  */
 export function revokedSerials(der: Uint8Array): string[] | undefined {
   try {
     const [body] = children(readSingleTlv(Buffer.from(der), tags.sequence));
-    // The revoked entries are the sixth field, after the version, algorithm, issuer and two dates.
+    // The list of revoked certificates is the sixth field, after the version, algorithm, issuer and two dates.
     const entries = children(expectTag(body, tags.sequence))[5];
     if (entries?.tag !== tags.sequence) return [];
     return children(entries).map((entry) =>
@@ -44,8 +47,8 @@ export function revokedSerials(der: Uint8Array): string[] | undefined {
 }
 
 /**
- * Returns the serial number of each certificate in `chain`, which may be empty. Signs and leading zero bytes are
- * stripped, because etcd ignores them when comparing serial numbers.
+ * Returns the serial number of each certificate in `chain`. An empty chain is allowed. Minus signs and leading zero
+ * bytes are stripped, because etcd ignores them when comparing serial numbers.
  */
 export function serialsOf(chain: string): string[] {
   return chain === ''
@@ -60,8 +63,8 @@ function magnitude(hex: string): string {
 
 function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   const algorithm = signatureAlgorithmFor(publicKey);
-  // Skip a CA whose key type is unsupported, because we could not have signed a CRL with that key. This applies to some
-  // corporate root CAs.
+  // Some corporate root CAs have an unsupported key type. Skip them, because we cannot have signed a CRL with such a
+  // key.
   if (algorithm === undefined) return false;
   try {
     const [body, , signature] = children(readSingleTlv(Buffer.from(der), tags.sequence));

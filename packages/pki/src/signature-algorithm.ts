@@ -11,7 +11,7 @@ export interface SignatureAlgorithm {
   readonly oid: string;
 }
 
-/** The supported signature algorithms. SHA-1 and MD5 are omitted so that requests signed with them are rejected. */
+/** The supported signature algorithms. SHA-1 and MD5 are omitted so that CSRs signed with them are rejected. */
 const signatureAlgorithms: readonly SignatureAlgorithm[] = [
   { algo: 'rsa', hash: 'sha256', oid: '1.2.840.113549.1.1.11' },
   { algo: 'rsa', hash: 'sha384', oid: '1.2.840.113549.1.1.12' },
@@ -68,8 +68,8 @@ const digestBytes: Readonly<Record<string, number>> = {
 };
 
 /**
- * Returns the name of the signature algorithm if Go or OpenSSL rejects it, or undefined if both accept it. Throws
- * DerError.
+ * Checks that both Go and OpenSSL accept a signature algorithm. Returns undefined if they do, and otherwise the
+ * algorithm's name. Throws DerError.
  */
 export function rejectedSignature(identifier: Tlv): string | undefined {
   const [id, parameters] = children(identifier);

@@ -1,7 +1,7 @@
-/** Certificate subjects in cfssl's format, and their validation. */
+/** Defines and validates certificate subjects in cfssl's format. */
 import { type Problem, throwProblems } from './pki-error.js';
 
-/** One entry of cfssl's `names`. An empty string counts as absent, as in cfssl. */
+/** An entry in cfssl's `names` list. As in cfssl, an empty string is treated as unset. */
 export interface SubjectName {
   readonly C?: string | undefined;
   readonly ST?: string | undefined;
@@ -28,14 +28,17 @@ export const subjectNameFields = [
 /** Maximum length of each subject field in characters (RFC 5280, appendix A.1). `C` must be exactly two letters. */
 const charactersMax = { C: 2, ST: 128, L: 128, O: 64, OU: 64, CN: 64 } as const;
 
-/** Throws PkiError `badSubject` listing every invalid field. `what` identifies the certificate in the message. */
+/**
+ * Validates a subject. On failure, throws PkiError `badSubject` with a list of the invalid fields. `what` names the
+ * certificate in the error message.
+ */
 export function checkSubject(subject: Subject, what: string, needsCN = true): void {
   throwProblems('badSubject', `invalid subject for ${what}`, subjectProblems(subject, needsCN));
 }
 
 /**
- * Returns all problems in a subject, with paths such as `CN` or `names[0].ST`. If `needsCN` is false, the CN may be
- * empty as long as another attribute is set.
+ * Returns a subject's validation errors. Each includes a field path such as `CN` or `names[0].ST`. If `needsCN` is
+ * false, the CN may be empty as long as another attribute is set.
  */
 export function subjectProblems(subject: Subject, needsCN = true): Problem[] {
   const problems: Problem[] = [];
@@ -54,12 +57,12 @@ export function subjectProblems(subject: Subject, needsCN = true): Problem[] {
 }
 
 /**
- * Invisible characters: control characters, lone surrogates, line separators, and format characters such as
- * bidirectional overrides. ZWNJ and ZWJ are allowed because Persian and Indic scripts need them.
+ * Matches invisible characters: control characters, lone surrogates, line separators, and format characters such as
+ * bidirectional overrides. Excludes the zero-width joiner and non-joiner, which Persian and Indic scripts need.
  */
 const unseen = /(?![\u200c\u200d])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/u;
 
-/** Returns the problem with a name attribute, or undefined if it is valid. An empty value counts as absent. */
+/** Validates one subject attribute and returns an error message if it is invalid. An empty value is treated as unset. */
 export function subjectFieldProblem(field: keyof typeof charactersMax, value: string): string | undefined {
   if (value === '') return undefined;
   const bad = unseen.exec(value)?.[0];

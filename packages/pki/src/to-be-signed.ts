@@ -1,6 +1,6 @@
 /**
- * Encodes certificates and CSRs with the same field order and encodings as cfssl. All signing happens in this module.
- * It uses node:crypto and does not block the event loop.
+ * Encodes and signs certificates and CSRs, with the same field order and encodings as cfssl. No other module in this
+ * package signs anything. Signing uses node:crypto and does not block the event loop.
  */
 import crypto from 'node:crypto';
 import type { Extension } from './certificate-extensions.js';
@@ -18,7 +18,7 @@ import type { X509Usages } from './usages.js';
 
 export interface CertificateContent {
   readonly serial: Uint8Array;
-  /** DER of the issuer's name, or undefined for a self-signed certificate. */
+  /** The DER-encoded issuer name, or undefined for a self-signed certificate. */
   readonly issuerName: Uint8Array | undefined;
   readonly validity: Validity;
   /** The certificate's subject. Pass raw DER to preserve an existing name byte for byte. */
@@ -26,12 +26,12 @@ export interface CertificateContent {
   readonly publicKey: crypto.KeyObject;
   readonly usages: X509Usages;
   readonly basicConstraints: { readonly isCA: boolean; readonly pathLength: number | undefined };
-  /** The issuer's key identifier; undefined if it has none or the certificate is self-signed. */
+  /** The issuer's key identifier. Undefined if the issuer has none or the certificate is self-signed. */
   readonly authorityKeyId: Uint8Array | undefined;
   readonly altNames: SubjectAltNames;
   /**
-   * The subject key identifier. Defaults to a hash of the public key. Set this to preserve an existing CA's identifier,
-   * which is referenced by the certificates that the CA has already issued.
+   * The subject key identifier. Defaults to a hash of the public key. When reissuing a CA certificate, pass its
+   * existing identifier, because previously issued certificates refer to it.
    */
   readonly subjectKeyId?: Uint8Array | undefined;
   /** A name constraints extension to copy verbatim from another certificate. */
@@ -173,7 +173,10 @@ function certificateExtensions(w: DerWriter, content: CertificateContent): Asn1[
   return [...list, ...altNameExtension(w, content.altNames)];
 }
 
-/** Builds the subjectAltName extension in Go's order: DNS, email, IP, URI. Omitted if there are no names. */
+/**
+ * Builds the subjectAltName extension, ordering the names as Go does: DNS, email, IP, URI. Returns an empty array if
+ * there are no names.
+ */
 function altNameExtension(w: DerWriter, names: SubjectAltNames): Asn1[] {
   const text = (tag: number) => (name: string) => w.implicit(tag, Buffer.from(name, 'ascii'));
   const list = [
@@ -199,7 +202,7 @@ function namedBits(w: DerWriter, bits: readonly number[]): Asn1 {
 }
 
 function algorithmOf(signer: crypto.KeyObject): SignatureAlgorithm {
-  // The lookup cannot fail, because the key comes from readPrivateKey, which accepts only supported types.
+  // This is never undefined: the key was loaded by readPrivateKey, which rejects unsupported key types.
   return signatureAlgorithmFor(signer)!;
 }
 

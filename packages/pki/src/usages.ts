@@ -63,7 +63,7 @@ export function x509Usages(usages: readonly Usage[]): X509Usages {
   return { keyUsageBits: [...new Set<number>(bits)].sort((a, b) => a - b), extended: [...new Set(extended)] };
 }
 
-/** Returns all problems in a usage list, with paths such as `usages[2]`. */
+/** Returns the validation errors for a list of usages. Each includes a field path such as `usages[2]`. */
 function usageProblems(usages: readonly string[]): Problem[] {
   if (usages.length === 0) return [{ path: 'usages', message: 'is empty; at least one usage is required' }];
   return usages.flatMap((word, index) =>

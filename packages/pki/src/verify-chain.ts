@@ -27,7 +27,7 @@ export type ChainVerdict =
 
 /**
  * Verifies a leaf certificate against the trusted CAs. Both inputs are PEM, and the leaf may be followed by
- * intermediates. Does not throw on invalid input, but reports it in the result.
+ * intermediates. Invalid input produces a failed result, not an exception.
  */
 export function verifyChain(input: {
   leaf: string;
@@ -55,7 +55,10 @@ export function verifyChain(input: {
   return fault === undefined ? { ok: true, certificate: describeCertificate(leaf) } : { ok: false, ...fault };
 }
 
-/** Whether the certificate was signed with the key of one of these CAs, ignoring dates. False for unparsable input. */
+/**
+ * Whether `leaf` was signed by a CA in `authorities`. Validity periods are not checked. Returns false if the input
+ * cannot be parsed.
+ */
 export function isIssuedBy(leaf: string, authorities: string): boolean {
   try {
     const { x509 } = parseCertificate(leaf);
@@ -91,8 +94,8 @@ export function pathToRoot(bundle: string): string[] {
 }
 
 /**
- * Like `pathToRoot`, but includes issuers that a verifier would reject, so that the caller can report what is wrong
- * with them.
+ * Like `pathToRoot`, but also returns invalid issuer certificates so that the caller can report what is wrong with
+ * them.
  */
 export function issuerPath(bundle: string): ParsedCertificate[] {
   const [first, ...others] = parseCertificates(bundle, 'the CA certificate');
@@ -114,7 +117,7 @@ export function issuerPath(bundle: string): ParsedCertificate[] {
   }
 }
 
-/** Returns the reason why this is not a CA certificate, or undefined if it is one. */
+/** Checks that a certificate is a CA certificate. Returns an error message if it is not. */
 export function whyNotCa({ x509, extensions }: ParsedCertificate): string | undefined {
   if (x509.ca) return undefined;
   const bits = extensions.usages.keyUsageBits;
@@ -151,11 +154,11 @@ interface Path {
   readonly between: readonly ParsedCertificate[];
   readonly trusted: readonly ParsedCertificate[];
   readonly now: Date;
-  /** The number of intermediate CAs already on the path from the leaf. */
+  /** The number of intermediate CAs traversed so far, starting from the leaf. */
   readonly below: number;
 }
 
-/** Returns undefined if any path to a trusted CA is valid, and otherwise the most relevant fault. */
+/** Looks for a valid path to a trusted CA. Returns undefined on success, or the most relevant error on failure. */
 function pathFault({ of, between, trusted, now, below }: Path): Fault | undefined {
   const faults = trusted.map(
     (root) =>
@@ -177,8 +180,8 @@ function pathFault({ of, between, trusted, now, below }: Path): Fault | undefine
     if (fault === undefined) return undefined;
     faults.push(fault);
   }
-  // Report a problem with the actual issuer, such as expiry, if there is one. That is more useful than reporting that
-  // an unrelated CA did not sign the certificate.
+  // Prefer an error about the actual issuer, such as an expired certificate. It is more useful than a signature
+  // mismatch with an unrelated CA.
   return faults.find((fault) => fault!.kind !== 'foreign') ?? faults.at(-1);
 }
 

@@ -36,7 +36,10 @@ import {
   storedSnapshotsMax,
 } from './schemas/stored-snapshots.js';
 
-/** Maximum duration of an announced defragmentation. This is enough for an 8 GB database on a slow disk. */
+/**
+ * Maximum grace period that `defrag.announce` accepts. This is long enough to defragment an 8 GB database on a slow
+ * disk.
+ */
 const announceMsMax = 2 * 60 * 60 * 1_000;
 
 /** Selects an etcd binary: the SHA-256 of an installed file, or `package` for the distribution's etcd. */
@@ -72,13 +75,13 @@ const keyRequest = z.discriminatedUnion('algo', [
   z.strictObject({ algo: z.literal('ecdsa'), size: z.union([z.literal(256), z.literal(384)]) }),
 ]);
 
-/** Maximum log size per response. JSON escaping can make the frame several times larger. */
+/** Maximum bytes of log text per response. After JSON escaping, the response can be several times this size. */
 export const logBytesMax = 512 * 1024;
 
 export const agentMethods = defineMethods({
   /**
-   * Returns the agent's identity, version and spec generation. This is the coordinator's first call on every
-   * connection. It also invalidates the join token, which is no longer needed.
+   * Returns the agent's identity, version and spec generation. The coordinator calls this first on every connection. As
+   * a side effect, the agent invalidates its join token, which is no longer needed.
    */
   'agent.hello': {
     roles: ['coordinator'],
@@ -100,21 +103,24 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ level: z.int().min(3) }),
   },
 
-  /** Returns the caller's source address, which etcd will check against the addresses in the peer certificate. */
+  /**
+   * Returns the caller's source IP address as seen by this host. etcd checks this address against the SANs in the
+   * caller's peer certificate.
+   */
   'peer.whoami': {
     roles: ['coordinator', 'peer'],
     params: z.strictObject({}),
     result: z.strictObject({ node: nameSchema, sourceAddress: z.string() }),
   },
-  /** Returns the host's current state. With `etcd: 'leave'`, the call is faster because it does not query etcd. */
+  /** Returns the host's current state. Pass `etcd: 'leave'` to skip querying etcd, which makes the call faster. */
   'node.observe': {
     roles: ['coordinator'],
     params: z.strictObject({ etcd: z.enum(['ask', 'leave']).optional() }),
     result: nodeObservationSchema,
   },
   /**
-   * Returns host facts and opens temporary listeners on both etcd ports until `preflight.end` is called or the link
-   * closes.
+   * Returns host facts and opens temporary listeners on etcd's client and peer ports. The listeners stay open until the
+   * coordinator calls `preflight.end` or disconnects.
    */
   'preflight.begin': { roles: ['coordinator'], params: preflightBeginSchema, result: preflightFactsSchema },
   'preflight.probe': {
@@ -124,8 +130,8 @@ export const agentMethods = defineMethods({
   },
   'preflight.end': { roles: ['coordinator'], params: z.strictObject({}), result: z.strictObject({}) },
   /**
-   * Checks whether proposed etcd settings would work on this host. Also listens on any new addresses until
-   * `preflight.end` is called, so that peers can test whether they are reachable.
+   * Checks whether the proposed etcd settings would work on this host. Also opens listeners on any new addresses so
+   * that peers can test connectivity. `preflight.end` closes the listeners.
    */
   'rehearsal.checkHost': {
     roles: ['coordinator'],
@@ -138,12 +144,12 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ settings: rehearsedSettingsSchema, program: etcdChoiceSchema.optional() }),
     result: rehearsalResultSchema,
   },
-  /** Reports the installed etcd and the available installation methods. */
+  /** Reports which etcd is installed and which installation methods are available. */
   'install.look': { roles: ['coordinator'], params: z.strictObject({}), result: etcdInstallationSchema },
   /**
-   * Starts or resumes an etcd upload. Returns the number of bytes already received, which is the offset of the next
-   * chunk. Removes other uploads that were never installed. Refused if installation is not allowed or disk space is
-   * insufficient.
+   * Starts or resumes the upload of an etcd release. Returns the number of bytes already received; send the next chunk
+   * from that offset. Deletes any other uploads that were never installed. Fails if installation is not allowed or
+   * there is not enough disk space.
    */
   'install.begin': {
     roles: ['coordinator'],
@@ -154,9 +160,9 @@ export const agentMethods = defineMethods({
     }),
     result: receivedSchema,
   },
-  /** Appends the next chunk and syncs it before responding. A chunk with the wrong offset is ignored. */
+  /** Appends a chunk to the upload and syncs it to disk before responding. A chunk with the wrong offset is ignored. */
   'install.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
-  /** Verifies the uploaded file, extracts etcd, etcdctl and etcdutl, and activates them. Idempotent. */
+  /** Verifies the uploaded release, then extracts and activates the etcd, etcdctl and etcdutl binaries. Idempotent. */
   'install.file': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, forLater: forLaterSchema }),
@@ -176,8 +182,8 @@ export const agentMethods = defineMethods({
     }),
   },
   /**
-   * Starts or resumes a snapshot upload, like `install.begin`. If the snapshot is already stored, `received` is its
-   * full size.
+   * Starts or resumes a snapshot upload (see `install.begin`). If the host already has the snapshot, `received` equals
+   * the snapshot's size.
    */
   'snapshot.begin': {
     roles: ['coordinator'],
@@ -186,16 +192,19 @@ export const agentMethods = defineMethods({
   },
   'snapshot.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
   /**
-   * Verifies a snapshot's SHA-256 and embedded checksum, and stores the snapshot if it was just uploaded. With `trial`,
-   * also runs a test restore in a temporary directory and reads the data back through etcd. The test takes minutes for
-   * a large snapshot. Idempotent.
+   * Verifies a snapshot's SHA-256 and embedded checksum. A newly uploaded snapshot is then added to the host's stored
+   * snapshots. If `trial` is set, also runs a test restore in a temporary directory and reads the data back through
+   * etcd, which takes minutes for a large snapshot. Idempotent.
    */
   'snapshot.verify': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, trial: z.boolean() }),
     result: storedSnapshotSchema,
   },
-  /** Runs a test restore like `snapshot.verify`, but with another etcd binary that is installed on the host. */
+  /**
+   * Like `snapshot.verify`, but runs the test restore with a different etcd binary. The binary must already be
+   * installed.
+   */
   'snapshot.verifyWith': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, program: etcdChoiceSchema }),
@@ -207,23 +216,23 @@ export const agentMethods = defineMethods({
    */
   'snapshot.ofDatabase': { roles: ['coordinator'], params: z.strictObject({}), result: storedSnapshotSchema },
   /**
-   * Stores a snapshot of the data that this operation quarantined, without modifying that data. Starts etcd on a copy
-   * of the data so that the snapshot includes every WAL entry. Takes minutes for a large database.
+   * Creates a snapshot from the data directory that the given operation quarantined. To include every WAL entry, the
+   * agent starts etcd on a copy of the directory; the original is not modified. Takes minutes for a large database.
    */
   'snapshot.ofOperation': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
     result: storedSnapshotSchema,
   },
-  /** Reads a chunk starting at `offset`. The chunk is empty at the end of the file. */
+  /** Reads a chunk of a stored snapshot, starting at `offset`. Returns an empty chunk at the end of the file. */
   'snapshot.read': {
     roles: ['coordinator'],
     params: z.strictObject({ sha256: sha256Schema, offset: z.int().min(0) }),
     result: z.strictObject({ bytes: z.int().min(1), piece: pieceSchema }),
   },
   /**
-   * Removes a snapshot that a coordinator uploaded. Scheduled snapshots cannot be removed; the agent prunes them
-   * itself.
+   * Deletes a snapshot that a coordinator uploaded to this host. Does not apply to scheduled snapshots, which the agent
+   * prunes automatically.
    */
   'snapshot.forget': {
     roles: ['coordinator'],
@@ -231,14 +240,14 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ removed: z.boolean() }),
   },
   /**
-   * Returns CSRs for the etcd and peer keys, generating keys of the requested type if necessary. Private keys never
-   * leave the host.
+   * Returns CSRs for etcd's server and peer certificates. Generates private keys of the requested type if necessary.
+   * The keys never leave the host.
    */
   'pki.request': {
     roles: ['coordinator'],
     params: z.strictObject({
       key: keyRequest,
-      /** Subjects and hosts to include in the CSRs, for a CA that copies them into the certificates. */
+      /** Subjects and hosts to include in the CSRs. Needed if the CA takes these values from the CSR. */
       names: z.strictObject({ etcd: namedSchema, peer: namedSchema }).optional(),
     }),
     result: z.strictObject({
@@ -247,8 +256,8 @@ export const agentMethods = defineMethods({
       /** The CSR for the agent's own etcd client certificate. */
       client: pemSchema.optional(),
       /**
-       * The current peer certificate and the host's addresses. The new certificate keeps the addresses that appear in
-       * both.
+       * The current peer certificate and the host's current addresses. An address in the old certificate is carried
+       * over to the new one if the host still has it.
        */
       present: z
         .strictObject({ peer: pemSchema, addresses: z.array(z.string().max(64)).max(256) })
@@ -256,8 +265,8 @@ export const agentMethods = defineMethods({
     }),
   },
   /**
-   * Installs certificates for the keys from `pki.request`. Each certificate may be followed by its chain. A trust
-   * bundle may contain several CAs, with the signing CA first. Refused if a certificate does not match its key.
+   * Installs the certificates issued for the CSRs from `pki.request`. Each certificate may be followed by its chain. If
+   * a trust bundle contains several CAs, the signing CA comes first. Fails if a certificate does not match its key.
    */
   'pki.install': {
     roles: ['coordinator'],
@@ -265,30 +274,33 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ etcdSha256: sha256Schema, peerSha256: sha256Schema }),
   },
   /**
-   * Installs certificates like `pki.install`, then tests a connection to the running member. `problem` is set if the
-   * connection worked with the old certificates but fails with the new ones.
+   * Like `pki.install`, but then tests a connection to the local etcd member. `problem` is set if the connection worked
+   * with the old certificates but fails with the new ones.
    */
   'pki.replace': {
     roles: ['coordinator'],
     params: z.strictObject({ certificates: nodeCertificatesSchema, rollBack: z.boolean() }),
     result: z.strictObject({ problem: z.string().nullable() }),
   },
-  /** Tests certificates with OpenSSL and a throwaway etcd, against each trust bundle separately. Installs nothing. */
+  /**
+   * Tests certificates without installing them, using OpenSSL and a temporary etcd. Each trust bundle is tested
+   * separately.
+   */
   'pki.rehearse': {
     roles: ['coordinator'],
     params: z.strictObject({
       certificates: nodeCertificatesSchema,
       trusts: z.array(z.strictObject({ etcd: pemSchema, peer: pemSchema })).max(2),
-      /** Also test against the CAs that the running member has loaded. */
+      /** If true, also test the certificates against the CAs that the running etcd loaded at startup. */
       running: z.boolean(),
-      /** An address of this host that appears in both member certificates. */
+      /** One of this host's addresses. It must appear in both the server and the peer certificate. */
       address: z.string().max(64),
     }),
     result: rehearsalResultSchema,
   },
   /**
-   * Returns the reason why the running member rejects its own peer certificate, or null if the certificate is accepted
-   * or the member is down.
+   * Checks that the local etcd member accepts its own peer certificate. Returns the error message if not. Returns null
+   * if the certificate is accepted or the member is down.
    */
   'pki.peerError': {
     roles: ['coordinator'],
@@ -310,8 +322,8 @@ export const agentMethods = defineMethods({
     result: z.strictObject({}),
   },
   /**
-   * Legacy version of `pki.revoke` that takes two DER-encoded CRLs signed by the node's CAs. Version 0.1.0 agents
-   * replace their revocation lists with these CRLs.
+   * Legacy version of `pki.revoke`, for agents running 0.1.0. Replaces the node's revocation lists with two DER-encoded
+   * CRLs, which must be signed by the node's CAs.
    */
   'pki.revoked': {
     roles: ['coordinator'],
@@ -334,15 +346,15 @@ export const agentMethods = defineMethods({
     params: z.strictObject({}),
     result: z.strictObject({ spec: memberSpecSchema.nullable() }),
   },
-  /** Stores the spec and renders `etcd.conf` and the systemd drop-in from it. Does not start etcd. Idempotent. */
+  /** Saves the node spec and uses it to generate `etcd.conf` and the systemd drop-in. Does not start etcd. Idempotent. */
   'spec.apply': {
     roles: ['coordinator'],
     params: z.strictObject({ spec: memberSpecSchema }),
     result: z.strictObject({ changed: z.boolean() }),
   },
   /**
-   * Starts etcd with the applied spec, using a first-start permit for `memberId` if the data directory is empty.
-   * Returns when the service manager has accepted the start, not when etcd is ready.
+   * Starts etcd with the current spec. If the data directory is empty, permits a first start as member `memberId`.
+   * Returns once the service manager accepts the request, without waiting for etcd to become ready.
    */
   'etcd.start': {
     roles: ['coordinator'],
@@ -350,35 +362,40 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ started: z.boolean() }),
   },
   /**
-   * Restarts etcd on its existing data to apply settings that are only read at startup. The healing guards apply: the
-   * other voters must keep quorum, the member must not be the leader, no other change may be in progress, and the
-   * generation must match. Returns when the service manager has accepted the start.
+   * Restarts etcd with its existing data, to apply settings that are read only at startup. The same safety checks apply
+   * as for automatic repairs: the other voters must keep quorum, this member must not be the leader, no other change
+   * may be in progress, and the spec generation must match. Returns once the service manager accepts the start request.
    */
   'etcd.restart': {
     roles: ['coordinator'],
     params: z.strictObject({
       generation: z.int().min(1),
       by: z.string().min(1).max(200),
-      /** Set if the operator accepts downtime. A restart causes downtime if the cluster has fewer than three members. */
+      /**
+       * If true, the operator has accepted downtime. Restarting a member causes downtime in clusters with fewer than
+       * three members.
+       */
       stopsService: z.literal(true).optional(),
       /**
-       * Switches to another etcd binary: a file installed with `forLater`, or the distribution's package. If this is
-       * set, the member is restarted even if it is unresponsive, because switching binaries may fix it.
+       * The etcd binary to switch to: either a release staged with `forLater` or the distribution's package. If set,
+       * even an unresponsive member is restarted, because a different binary may fix it.
        */
       program: etcdChoiceSchema.optional(),
-      /** Set to reboot the whole host. */
+      /** If true, reboot the host instead of restarting only etcd. */
       host: z.literal(true).optional(),
       /**
-       * Set if the restart is meant to repair a member that is not serving. Does not require quorum. Ignored if the
-       * member is healthy.
+       * If true, the restart is an attempt to recover a member that is not serving requests, so quorum is not required.
+       * Ignored if the member is healthy.
        */
       repair: z.literal(true).optional(),
     }),
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), restarted: z.boolean() }),
   },
   /**
-   * Reports the state of the latest change to etcd's settings or binary: confirmed by a successful write (`none`),
-   * still being verified (`pending`), or rolled back (`rolledBack`).
+   * Reports the status of the latest change to etcd's settings or binary:
+   * - `none`: nothing is pending, because a successful write confirmed the change;
+   * - `pending`: the change is still being verified;
+   * - `rolledBack`: the change was rolled back.
    */
   'etcd.trial': {
     roles: ['coordinator'],
@@ -386,7 +403,7 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ state: z.enum(['none', 'pending', 'rolledBack']), why: z.string().max(500) }),
   },
 
-  /** Returns the upgrade prerequisites that can only be checked on the member's host. */
+  /** Returns the host-local information needed for the pre-upgrade checks. */
   'etcd.upgradeFacts': {
     roles: ['coordinator'],
     params: z.strictObject({}),
@@ -396,8 +413,8 @@ export const agentMethods = defineMethods({
       /** The number of membership changes in the WAL. Only older agents report it; current agents send null. */
       memberChangesInLog: z.int().min(0).nullable(),
       /**
-       * The number of v2 API keys in the latest raft snapshot, and of v2 requests in the WAL since then. Null if
-       * unreadable.
+       * `v2Keys` counts the v2 keys in the latest raft snapshot. `v2Requests` counts the v2 requests in the WAL after
+       * that snapshot. A count is null if the data cannot be read.
        */
       v2Keys: z.int().min(0).nullable().optional(),
       v2Requests: z.int().min(0).nullable().optional(),
@@ -419,7 +436,10 @@ export const agentMethods = defineMethods({
         .max(1_000),
     }),
   },
-  /** Checks whether the installed etcd, or `program`, accepts these options and values. Does not start a member. */
+  /**
+   * Checks whether etcd accepts these options and values, without starting a member. `program` selects the binary and
+   * defaults to the installed etcd.
+   */
   'etcd.tryOptions': {
     roles: ['coordinator'],
     params: z.strictObject({ options: etcdOptionsSchema, program: etcdChoiceSchema.optional() }),
@@ -435,15 +455,18 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ forMs: z.int().min(0).max(announceMsMax), by: z.string().min(1).max(200) }),
     result: z.strictObject({ freeBytes: z.number().min(0) }),
   },
-  /** Stops etcd and quarantines the data directory. Refused unless the data belongs to `bootstrapId`. */
+  /**
+   * Stops etcd and quarantines the data directory. Fails unless the data was created by the bootstrap identified by
+   * `bootstrapId`.
+   */
   'etcd.quarantine': {
     roles: ['coordinator'],
     params: z.strictObject({ bootstrapId: z.uuid() }),
     result: z.strictObject({ movedTo: z.string().nullable(), dataDir: dataDirSchema }),
   },
   /**
-   * Reports the state of the data directory and any data that the operation quarantined on this node. Read-only, and
-   * allowed for any operation.
+   * Reports the state of this node's data directory and of any data that the given operation quarantined. Read-only, so
+   * it accepts any operation, not just the one in the node's spec.
    */
   'operation.look': {
     roles: ['coordinator'],
@@ -451,15 +474,15 @@ export const agentMethods = defineMethods({
     result: operationViewSchema,
   },
   /**
-   * Stops etcd and quarantines its data, which must belong to a previous cluster listed in the spec. This step and the
-   * following ones are idempotent, and are allowed only for the operation in this node's spec.
+   * Stops etcd and quarantines its data. The data must belong to one of the previous clusters listed in the spec. This
+   * method and the `operation.*` methods below are idempotent, and accept only the operation named in this node's spec.
    */
   'operation.quarantine': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
     result: z.strictObject({ movedTo: z.string().nullable() }),
   },
-  /** Restores the snapshot in the spec to a new data directory, which replaces the quarantined one. */
+  /** Restores the snapshot named in the spec into a new data directory, in place of the quarantined directory. */
   'operation.place': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
@@ -477,7 +500,7 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ operation: z.uuid(), program: etcdChoiceSchema }),
     result: z.strictObject({ version: z.string() }),
   },
-  /** Starts etcd, provided that the data directory contains the data that this operation restored. */
+  /** Starts etcd on the restored data. Fails if the data directory was not restored by the given operation. */
   'operation.start': {
     roles: ['coordinator'],
     params: z.strictObject({ operation: z.uuid() }),
@@ -487,8 +510,8 @@ export const agentMethods = defineMethods({
   'peer.view': { roles: ['coordinator', 'peer'], params: z.strictObject({}), result: peerViewSchema },
   'heal.status': { roles: ['coordinator'], params: z.strictObject({}), result: healStatusSchema },
   /**
-   * Blocks new repairs until the pause expires. A repair that has already removed the old member runs to completion.
-   * The pause survives restarts.
+   * Pauses automatic repairs for a limited time. A repair in progress still completes if it has already removed the old
+   * member. The pause persists across agent restarts.
    */
   'heal.pause': { roles: ['coordinator'], params: pauseSchema, result: z.strictObject({}) },
   'heal.resume': {
@@ -507,8 +530,8 @@ export const agentMethods = defineMethods({
     }),
   },
   /**
-   * Removes a member whose host is permanently lost, provided that the repair safety checks pass. Call this on a
-   * healthy voter's agent. With `dryRun`, only reports the results of the checks.
+   * Removes a member whose host is permanently lost. The same safety checks apply as for automatic repairs. Call this
+   * on a node that runs a healthy voting member. If `dryRun` is true, only runs the checks and reports the results.
    */
   'member.remove': {
     roles: ['coordinator'],
@@ -516,8 +539,8 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ guards: z.array(guardViewSchema).max(20), removed: z.boolean() }),
   },
   /**
-   * Asks the agent to replace its own member, even if that member is healthy. All repair safety checks apply. Returns
-   * once the request is accepted, without waiting for the replacement.
+   * Asks the agent to replace the local etcd member, even if the member is healthy. The same safety checks apply as for
+   * automatic repairs. Returns once the request is accepted, without waiting for the replacement.
    */
   'member.replace': {
     roles: ['coordinator'],
@@ -529,8 +552,8 @@ export const agentMethods = defineMethods({
     }),
   },
   /**
-   * Returns the tail of a log for a bug report. Private keys and application keys are redacted before the log leaves
-   * the host.
+   * Returns the end of a log for inclusion in a bug report. Private keys and applications' etcd keys are redacted
+   * before the log leaves the host.
    */
   'logs.read': {
     roles: ['coordinator'],
@@ -538,11 +561,11 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ text: z.string() }),
   },
   /**
-   * Reports the data on this node's disk and the last known positions of other members. Read-only; does not require
-   * quorum.
+   * Reports the state of this node's etcd data and the last known raft positions of the other members. Read-only; does
+   * not require quorum.
    */
   'disk.report': { roles: ['coordinator'], params: z.strictObject({}), result: diskReportSchema },
-  /** Accepts the data directory's current file system as correct, even though it is new and empty. */
+  /** Confirms that the data directory is meant to be on a new, empty file system, for example after a disk replacement. */
   'disk.accept': {
     roles: ['coordinator'],
     params: z.strictObject({ by: z.string().min(1).max(200) }),

@@ -1,6 +1,6 @@
 /**
- * Decodes a file as UTF-8, or as UTF-16 if it starts with a UTF-16 byte order mark (the "Unicode" option in Windows
- * editors).
+ * Decodes a text file. The encoding is UTF-8 unless the file starts with a UTF-16 byte order mark. Windows editors
+ * write UTF-16 when a file is saved as "Unicode".
  */
 
 export type Decoded =
@@ -21,7 +21,8 @@ function decodedAs(encoding: string, bytes: Uint8Array): Decoded {
   try {
     return { kind: 'text', text: new TextDecoder(encoding, { fatal: true }).decode(bytes) };
   } catch {
-    // Find the first invalid byte by decoding again in non-fatal mode, which replaces it with U+FFFD.
+    // To locate the first invalid byte, decode again in non-fatal mode and search for the replacement character
+    // (U+FFFD).
     const before = new TextDecoder(encoding).decode(bytes).split('\ufffd', 1)[0]!;
     const name = encoding === 'utf-8' ? 'UTF-8' : 'UTF-16';
     return {

@@ -1,6 +1,6 @@
 /**
- * Parses hand-written YAML against a schema, returning either the value or all problems with their line numbers. Shared
- * by the agent and the coordinator, and independent of any particular file format.
+ * Parses hand-written YAML and validates it against a caller-supplied schema. The result is either the parsed value or
+ * a list of all errors with line numbers. Used by both the agent and the coordinator.
  */
 import { isMap, isNode, LineCounter, type ParsedNode, parseDocument } from 'yaml';
 import type { z } from 'zod';
@@ -13,7 +13,7 @@ export { type Decoded, decodeText } from './decode-text.js';
 export interface Problem {
   /** A location such as `cluster.yaml:12`, or just the file name if the line is unknown. */
   readonly where: string;
-  /** Dotted path of the key, empty for the file as a whole. */
+  /** The key's path in dot notation. Empty if the problem applies to the whole file. */
   readonly path: string;
   readonly message: string;
 }
@@ -88,7 +88,7 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
   return { kind: 'problems', problems: problems.sort((a, b) => lineIn(a) - lineIn(b)) };
 }
 
-/** Converts schema issues to problems, reporting each unknown key separately. */
+/** Converts Zod issues to `Problem` objects. Each unknown key is reported separately. */
 function problemsOf(
   issues: readonly z.core.$ZodIssue[],
   body: unknown,
@@ -109,7 +109,10 @@ function problemsOf(
   });
 }
 
-/** Formats a schema issue. The message includes the offending value so that it makes sense without opening the file. */
+/**
+ * Formats a validation error. The message includes the invalid value, so the user does not have to look it up in the
+ * file.
+ */
 function messageOf(issue: z.core.$ZodIssue, value: unknown): string {
   const shown = quoted(value);
   switch (issue.code) {
@@ -168,7 +171,7 @@ export function dotted(path: Path): string {
   }, '');
 }
 
-// Returns the line of the key at `path`, or of its nearest ancestor present in the file.
+// Returns the line number of the key at `path`. If the key is missing, uses its nearest existing ancestor.
 function lineOf(root: unknown, path: Path, lines: LineCounter): number | undefined {
   let node = root as ParsedNode | null;
   let offset = isNode(node) ? node.range?.[0] : undefined;

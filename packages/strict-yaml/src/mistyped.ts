@@ -1,6 +1,6 @@
 /**
- * Explains YAML syntax errors in terms of the likely typo. The parser's own messages cite grammar rules and often point
- * to the wrong line. Line numbers start at 1.
+ * Finds the typo that most likely caused a YAML syntax error. The parser's own messages cite grammar rules and often
+ * point to the wrong line. Line numbers start at 1.
  */
 
 export interface Cause {
@@ -8,7 +8,10 @@ export interface Cause {
   readonly message: string;
 }
 
-/** Matches a Unicode space that YAML does not treat as whitespace, in indentation or after a dash or key. */
+/**
+ * Matches a Unicode space (such as a non-breaking space) in the indentation or after a dash or key. YAML does not treat
+ * these characters as whitespace.
+ */
 const strangeSpace = /^[ \t]*(?:- *)?(?:[\w.-]+:)?[ \t]*([\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff])/;
 
 /** Characters that resemble YAML punctuation. They typically come from word processors, chat apps and input methods. */
@@ -70,7 +73,10 @@ export function syntaxCause(text: string, line: number, code: string, message: s
       };
 }
 
-/** Whether the line aligns with an earlier line or is indented further than the previous line. */
+/**
+ * Whether a line's indentation looks valid: it matches that of an earlier line or is deeper than that of the previous
+ * line.
+ */
 function beginsWell(lines: readonly string[], line: number): boolean {
   const before = lines.slice(0, line - 1).filter((each) => /^\s*[^\s#]/.test(each));
   const indent = indentOf(lines[line - 1]!);
@@ -90,7 +96,7 @@ function linesOf(text: string): string[] {
   return text.split(/\r\n|\r|\n/);
 }
 
-/** Describes a character, which may be invisible, for use in an error message. */
+/** Describes a character for an error message. Includes the code point, because the character may be invisible. */
 function named(character: string): string {
   const code = `U+${character.codePointAt(0)!.toString(16).toUpperCase().padStart(4, '0')}`;
   if (character === '\u00a0') return `a no-break space (${code})`;

@@ -1,9 +1,12 @@
-/** Converts quoted numbers and booleans if the schema expects those types. The caller must validate the result again. */
+/**
+ * Coerces quoted values such as "5" and "true" when the schema expects a number or boolean. The caller must validate
+ * the result again.
+ */
 import type { z } from 'zod';
 
 /**
- * Converts the strings flagged by `issues` in a copy of `body`. Returns the copy, or undefined if nothing was
- * converted.
+ * Returns a copy of `body` in which the strings that failed validation are coerced to numbers or booleans. Returns
+ * undefined if no value could be coerced.
  */
 export function unquoted(body: unknown, issues: readonly z.core.$ZodIssue[]): unknown {
   const copy = structuredClone(body);

@@ -1,6 +1,6 @@
 /**
- * Sets the owner of a directory tree written by another program and syncs the tree to disk. The tree must not be in use
- * yet; otherwise another process could add symlinks during the walk.
+ * Recursively chowns and fsyncs a directory that another program created. The directory must not be in use yet;
+ * otherwise another process could add symlinks during the walk.
  */
 import { constants } from 'node:fs';
 import { open, readdir } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** The only error type that the Files port throws. It carries the operation, the path and the errno. */
+/** Defines FileError, the only error that `Files` methods throw. It includes the operation, the path and the errno. */
 
 /**
  * Thrown when a file operation fails. `code` is the errno name (`ENOENT`, `EACCES`, `ENOSPC` …), or `EFBIG` if a read
@@ -28,7 +28,7 @@ export class FileError extends Error {
   }
 }
 
-/** The errno name of a thrown system error, or `UNKNOWN`. */
+/** Returns an error's errno name, such as `ENOENT`, or `UNKNOWN` if it has none. */
 export function errnoOf(error: unknown): string {
   const code = (error as NodeJS.ErrnoException | undefined)?.code;
   return typeof code === 'string' ? code : 'UNKNOWN';

@@ -1,13 +1,14 @@
 /**
- * An exclusive lock on a local resource or operation, such as a state directory or a bootstrap. The lock file
- * identifies the process that holds it, so no manual cleanup is needed if that process is killed.
+ * An exclusive, file-based lock. It protects a local resource (such as a state directory) or an operation (such as
+ * bootstrap). The lock file identifies the process that holds the lock, so no manual cleanup is needed if that process
+ * is killed. All processes that use a lock must share a PID namespace.
  *
- * A lock named `L` consists of numbered files (`L.1`, `L.2` …). The highest-numbered file is the current one. To
- * acquire the lock, a process writes a temporary file and hard-links it under the next number. Only one process can
- * create that link. The process then checks that its number is still the highest.
+ * A lock named `L` consists of numbered files (`L.1`, `L.2` …), and only the highest-numbered file counts. To acquire
+ * the lock, a process writes a temporary file and hard-links it to the next numbered name. Only one process can create
+ * that link. The process then checks that its number is still the highest.
  *
- * The current file is never removed, so the highest number never decreases. If a process acts on a stale directory
- * listing, either the link or the check therefore fails. All processes that use a lock must share a PID namespace.
+ * The highest-numbered file is never removed. A process with a stale directory listing therefore cannot acquire the
+ * lock: it either fails to create the link or finds a higher number afterward.
  */
 import { randomBytes } from 'node:crypto';
 import { link, open, readdir, readFile, rename, unlink } from 'node:fs/promises';
@@ -23,7 +24,7 @@ export interface FileLock {
   release(): Promise<void>;
 }
 
-/** Thrown if the lock is already held by a running process, which may be the current one. */
+/** Thrown if the lock is already held, either by this process or by another running process. */
 export class LockedError extends Error {
   override readonly name = 'LockedError';
 
@@ -58,8 +59,9 @@ interface LockRecord {
 const roundsMax = 100;
 
 /**
- * Acquires the lock, or throws a LockedError without waiting. The parent directory must exist. Throws a FileError if
- * the directory is unusable or the lock file is invalid (code `EBADMSG`; remove the file manually).
+ * Acquires the lock. Throws a LockedError immediately if it is already held. The parent directory must exist. Throws a
+ * FileError if that directory is unusable or the lock file is corrupt (`EBADMSG`). A corrupt lock file must be removed
+ * manually.
  */
 export async function acquireLock(path: string, purpose: string): Promise<FileLock> {
   const self = await processIdentity(process.pid);
@@ -80,8 +82,8 @@ export async function acquireLock(path: string, purpose: string): Promise<FileLo
 }
 
 /**
- * Returns the current holder, or undefined if the lock is free or its directory does not exist. Read-only, so it never
- * blocks a process that is acquiring the lock. Throws the same FileErrors as `acquireLock`.
+ * Returns the current lock holder, or undefined if the lock is free or its directory does not exist. This function only
+ * reads, so it never prevents another process from acquiring the lock. Throws the same FileErrors as `acquireLock`.
  */
 export async function lockHolder(path: string): Promise<LockHolder | undefined> {
   return asFileError('inspect', path, async () => {
@@ -170,7 +172,7 @@ function lockOn(path: string, number: number, holding: LockRecord): FileLock {
   };
 }
 
-/** Writes and syncs the record under a temporary name that readers ignore. */
+/** Writes the lock record to a temporary file and fsyncs it. Other processes ignore this file when they check the lock. */
 async function writeTemporary(path: string, holding: LockRecord): Promise<string> {
   const temporary = join(dirname(path), `.${basename(path)}.${randomBytes(8).toString('hex')}.lock-tmp`);
   const handle = await open(temporary, 'wx', 0o600);

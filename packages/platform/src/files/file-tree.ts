@@ -1,7 +1,7 @@
 /**
- * Measures and removes directory trees. A tree may belong to the etcd user, who could swap a directory for a symlink
- * while root is removing it. Removal therefore opens each directory without following symlinks and accesses its entries
- * through the open descriptor.
+ * Computes the disk usage of directory trees and removes them. A tree may belong to the etcd user, who could replace a
+ * directory with a symlink while root is removing the tree. To prevent this attack, each directory is opened with
+ * O_NOFOLLOW and its entries are accessed through the file descriptor.
  */
 import { constants } from 'node:fs';
 import { lstat, open, readdir, realpath, rmdir, unlink } from 'node:fs/promises';
@@ -9,7 +9,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import { isWithin, readMounts } from '../host/mounts.js';
 import { errnoOf, FileError, missingAsUndefined } from './file-error.js';
 
-/** Size of the blocks that lstat counts, which is 512 bytes on every file system. */
+/** lstat reports `blocks` in 512-byte units on every file system. */
 const blockBytes = 512;
 const openDirectory = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
 

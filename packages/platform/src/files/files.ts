@@ -1,18 +1,18 @@
 /**
- * The file system port: the disk operations that the agent and the coordinator need, with their durability guarantees.
- * It is implemented by linux-files.ts and by the simulated disk. File formats (etcd.conf, certificates, WAL) are
+ * The file system interface used by the agent and the coordinator, including each operation's durability guarantees. It
+ * is implemented by linux-files.ts and by the simulated disk in tests. File formats (etcd.conf, certificates, WAL) are
  * handled elsewhere.
  */
 
-/** Numeric file owner. Use `lookupAccount` to resolve a user name. */
+/** A file owner's UID and GID. Use `lookupAccount` to look them up by user name. */
 export interface Owner {
   readonly uid: number;
   readonly gid: number;
 }
 
 /**
- * The status of a path after following symlinks. `link` is true if the path itself is a symlink. Renaming such a path
- * moves the link, not its target.
+ * The result of `stat`, which follows symlinks. `link` is true if the path itself is a symlink. Renaming such a path
+ * moves the symlink, not its target.
  */
 export type FileStatus =
   | { readonly kind: 'missing' }
@@ -36,17 +36,17 @@ export type FileStatus =
   | { readonly kind: 'denied'; readonly code: string };
 
 export interface WriteOptions {
-  /** Permission bits of the finished file; the umask does not apply. */
+  /** Permission bits to set. The umask is ignored. */
   readonly mode: number;
   /** Defaults to the current user. Setting a different owner requires root. */
   readonly owner?: Owner;
 }
 
-/** Latency of a small synced write, in milliseconds. */
+/** Latency of a small write followed by fdatasync, in milliseconds. */
 export interface FsyncLatency {
   readonly medianMs: number;
   readonly maxMs: number;
-  /** How many write+fdatasync pairs were measured, at most 15. */
+  /** Number of samples taken (at most 15). Each is one write followed by fdatasync. */
   readonly rounds: number;
 }
 
@@ -59,24 +59,27 @@ export interface Files {
   readText(path: string, bytesMax?: number): Promise<string>;
   /** Reads up to `bytes` bytes from the start of the file. */
   readHead(path: string, bytes: number): Promise<Uint8Array>;
-  /** Reads up to `bytes` bytes from `offset`. The result is short or empty at the end of the file. */
+  /**
+   * Reads up to `bytes` bytes starting at `offset`. Returns fewer bytes, possibly none, if it reaches the end of the
+   * file.
+   */
   readRange(path: string, offset: number, bytes: number): Promise<Uint8Array>;
-  /** Reads up to `bytes` bytes from the end of the file as UTF-8, without splitting a character. */
+  /** Reads at most the last `bytes` bytes of the file as UTF-8, without splitting a multi-byte character. */
   readTail(path: string, bytes: number): Promise<string>;
   /** True if an entry of any type exists at the path. Throws if permission is denied. */
   exists(path: string): Promise<boolean>;
   stat(path: string): Promise<FileStatus>;
-  /** Names in the directory, sorted, without `.` and `..`. */
+  /** Returns the sorted names of the directory's entries, excluding `.` and `..`. */
   list(directory: string): Promise<readonly string[]>;
   /**
-   * Ensures that the directory exists with this mode and owner, updating an existing one if necessary. Creates missing
-   * parents with mode 0755. Durable on return.
+   * Creates the directory if necessary, and sets its mode and owner even if it already exists. Missing parents are
+   * created with mode 0755. Syncs the changes to disk before returning.
    */
   makeDirectory(path: string, options: WriteOptions): Promise<{ readonly created: boolean }>;
   /**
-   * Replaces the file atomically: readers see either the old or the new content, even after a crash. The temporary file
-   * gets its final mode and owner before any data is written. Durable on return unless `volatile` is set. Use
-   * `volatile` for files that do not need to survive a reboot.
+   * Replaces the file atomically by renaming a temporary file: readers see either the old or the new content, even
+   * after a crash. The mode and owner are set before any data is written. Syncs to disk before returning, unless
+   * `volatile` is set. Use `volatile` for files that do not need to survive a reboot.
    */
   writeAtomic(
     path: string,
@@ -89,12 +92,12 @@ export interface Files {
    * (default 0600).
    */
   appendDurable(path: string, line: string, options?: { readonly mode?: number }): Promise<void>;
-  /** Removes a file or symlink, but not a directory. Succeeds if the path does not exist. Durable on return. */
+  /** Removes a file or symlink, but not a directory, and syncs the removal to disk. Succeeds if the path does not exist. */
   remove(path: string): Promise<void>;
   /**
-   * Recursively removes a directory or file without following symlinks. Fails before removing anything if the path has
-   * fewer than two components (`EINVAL`), or if it is or contains a mount point (`EBUSY`). Succeeds if the path does
-   * not exist. Durable on return. Call it again to finish an interrupted removal.
+   * Removes a file or directory tree without following symlinks, and syncs the removal to disk. Succeeds if the path
+   * does not exist. Refuses to remove `/` or a top-level path (`EINVAL`), or a path that is or contains a mount point
+   * (`EBUSY`); nothing is removed in those cases. An interrupted removal can be retried.
    */
   removeTree(path: string): Promise<void>;
   /**
@@ -102,13 +105,16 @@ export interface Files {
    * systems, or with `EEXIST` if `to` exists. If a crash interrupts a file move, call this again to complete it.
    */
   move(from: string, to: string): Promise<void>;
-  /** Bytes available to unprivileged users on the file system that contains the path or its nearest existing parent. */
+  /**
+   * Returns the disk space available to unprivileged users at `path`, in bytes. If the path does not exist, uses its
+   * nearest existing ancestor.
+   */
   freeBytes(path: string): Promise<number>;
   /** Disk usage of a file or directory tree in bytes, without following symlinks. Returns 0 if the path does not exist. */
   usedBytes(path: string): Promise<number>;
   /**
-   * Measures the latency of small synced writes in the directory, or in its nearest existing parent. Stops after 15
-   * writes or about 300 ms, and removes its test file.
+   * Measures fsync latency with small writes to a temporary file in `directory`. If the directory does not exist, uses
+   * its nearest existing ancestor. Stops after 15 writes or about 300 ms, then removes the file.
    */
   measureFsync(directory: string): Promise<FsyncLatency>;
 }

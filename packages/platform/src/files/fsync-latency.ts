@@ -9,16 +9,16 @@ import { removeStaleTemporaries, temporaryPath } from './temporary-file.js';
 
 const roundsMax = 15;
 /**
- * Time limit for the measurement. A fast disk completes all rounds in this time. A slow disk does not, but a few rounds
- * are enough to show that it is slow.
+ * Time limit for the fsync latency test. Only a slow disk hits this limit, and a few samples are enough to show that it
+ * is slow.
  */
 const budgetMs = 300;
 /** Size of each test write: about what a small etcd request adds to the WAL, rounded up to one block. */
 const blockBytes = 4096;
 
 /**
- * Times small synced writes to a temporary file in `directory`, which must exist. The file is always removed
- * afterwards. System errors are not wrapped in a FileError.
+ * Measures fsync latency with small writes to a temporary file, which is always removed afterward. `directory` must
+ * exist. System errors are not wrapped in a FileError.
  */
 export async function measureFsync(directory: string): Promise<FsyncLatency> {
   const target = join(directory, 'fsync-latency');

@@ -1,6 +1,6 @@
 /**
- * Operations on files that are too large to fit in memory: receiving a file in chunks, hashing it, and activating it by
- * switching a symlink. Other disk operations are in the Files port.
+ * Operations on files that are too large to fit in memory: writing a file in chunks, hashing it, and pointing a symlink
+ * at it. See the `Files` interface for other disk operations.
  */
 import { createHash } from 'node:crypto';
 import { constants, createReadStream } from 'node:fs';
@@ -10,8 +10,8 @@ import { asFileError, errnoOf, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './sync-directory.js';
 
 /**
- * Appends `bytes` only if the file is exactly `offset` bytes long, and returns the resulting size. The data is durable
- * on return. The directory entry of a new file is not synced, because a lost file is simply sent again.
+ * Appends `bytes` only if the file is exactly `offset` bytes long. Syncs the data to disk and returns the file's size.
+ * The parent directory is not synced: if a crash loses a new file, the sender simply uploads it again.
  */
 export function appendAt(path: string, offset: number, bytes: Uint8Array): Promise<number> {
   return asFileError('write', path, async () => {
@@ -27,7 +27,8 @@ export function appendAt(path: string, offset: number, bytes: Uint8Array): Promi
         }
         await handle.datasync();
       } catch (error) {
-        // Discard a partial write, for example on a full disk, so that it is not mistaken for a complete chunk.
+        // Roll back a partial write (caused by a full disk, for example) so that it is not mistaken for a complete
+        // chunk.
         await handle.truncate(offset).catch(() => undefined);
         throw error;
       }
@@ -38,14 +39,14 @@ export function appendAt(path: string, offset: number, bytes: Uint8Array): Promi
   });
 }
 
-/** SHA-256 of a whole file, lower-case hex. */
+/** Returns the file's SHA-256 checksum in lowercase hex. */
 export async function sha256OfFile(path: string): Promise<string> {
   const hash = createHash('sha256');
   await readChunks(path, (chunk) => hash.update(chunk));
   return hash.digest('hex');
 }
 
-/** Passes the file's contents to `take` in sequential chunks. */
+/** Reads the file sequentially and calls `take` with each chunk. */
 export function readChunks(path: string, take: (chunk: Uint8Array) => void): Promise<void> {
   return asFileError('read', path, async () => {
     for await (const chunk of createReadStream(path, { highWaterMark: 256 * 1024 })) take(chunk as Buffer);
@@ -53,8 +54,8 @@ export function readChunks(path: string, take: (chunk: Uint8Array) => void): Pro
 }
 
 /**
- * Atomically points the symlink `path` at `target`, replacing any previous symlink. Fails with `EEXIST` if `path`
- * exists and is not a symlink. Durable on return.
+ * Atomically creates or replaces the symlink `path` so that it points to `target`, and syncs the change to disk. Fails
+ * with `EEXIST` if `path` exists and is not a symlink.
  */
 export function switchLink(path: string, target: string): Promise<void> {
   return asFileError('link', path, async () => {

@@ -1,4 +1,4 @@
-/** Reads a file's modification time. It is for display only; no decision depends on it. */
+/** Reads a file's modification time, which is used only for display. */
 import { stat } from 'node:fs/promises';
 import { asFileError } from './file-error.js';
 

@@ -1,6 +1,6 @@
 /**
- * Streams a large file to `NAME.part` and gives it its final name only when it is complete and synced. Writing overlaps
- * with receiving, and memory use is bounded.
+ * Streams a large file to `NAME.part` and renames it only when it is complete and synced. Disk writes run in the
+ * background while more data arrives, and memory use is bounded.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';
@@ -8,12 +8,15 @@ import { dirname } from 'node:path';
 import { asFileError, FileError, missingAsUndefined } from './file-error.js';
 import { syncDirectory } from './sync-directory.js';
 
-/** Size of each write. Two blocks are kept in memory. */
+/** Size of each disk write. Two buffers of this size are kept in memory. */
 const blockBytes = 1024 * 1024;
 /** A background sync starts each time this many bytes have been written, which keeps the final sync short. */
 const syncEveryBytes = 32 * 1024 * 1024;
 
-/** A file that is being written under a temporary name. Methods reject with a FileError and must not run concurrently. */
+/**
+ * A file that is being written under a temporary name. Methods must not be called concurrently. On failure, they reject
+ * with a FileError.
+ */
 export class PartialFile {
   private block = Buffer.allocUnsafe(blockBytes);
   private spare = Buffer.allocUnsafe(blockBytes);
@@ -32,8 +35,8 @@ export class PartialFile {
   ) {}
 
   /**
-   * Creates the file with mode 0600, replacing any leftover from an earlier attempt. `onBlock` receives all data in
-   * order and must not retain the buffer, which is reused.
+   * Creates the temporary file with mode 0600, replacing any file left by an earlier attempt. `onBlock` is called with
+   * each block of data, in order. It must not keep a reference to the buffer, which is reused.
    */
   static begin(part: string, onBlock: (bytes: Uint8Array) => void = () => {}): Promise<PartialFile> {
     return asFileError('write', part, async () => {
@@ -43,7 +46,10 @@ export class PartialFile {
     });
   }
 
-  /** Appends a copy of `bytes`, so the caller can reuse the buffer afterwards. Waits if the disk falls behind. */
+  /**
+   * Appends `bytes` to the file. The data is copied, so the caller can reuse the buffer afterward. Applies backpressure
+   * if the disk cannot keep up.
+   */
   append(bytes: Uint8Array): Promise<void> {
     return asFileError('write', this.part, async () => {
       for (let from = 0; from < bytes.length; ) {
@@ -91,7 +97,7 @@ export class PartialFile {
     await this.handle.close().catch(() => {});
   }
 
-  /** Whether the temporary path still refers to the file that we opened. Another writer may have replaced it. */
+  /** Whether the temporary path still refers to the file that we opened. False if another writer has replaced the file. */
   private async isOurs(): Promise<boolean> {
     const [own, there] = await Promise.all([this.handle.stat(), lstat(this.part)]);
     return own.ino === there.ino && own.dev === there.dev;
@@ -109,12 +115,12 @@ export class PartialFile {
     // Avoid an unhandled rejection. A write error is thrown the next time this promise is awaited.
     this.writing.catch(() => {});
     this.written += bytes.length;
-    // Start a background sync if one is due and none is running. Do not await it here; the final `sync` call does that.
+    // Start a background sync if one is due and none is running. It is awaited later, in `sync()`.
     if (this.isSyncing || this.written - this.syncedTo < syncEveryBytes) return;
     this.syncedTo = this.written;
     this.isSyncing = true;
-    // If the sync fails, leave `isSyncing` set so that the rejected promise is never replaced. Linux reports a write
-    // error only once, so a later sync would succeed and mask the failure.
+    // If the sync fails, `isSyncing` stays true so that no later sync overwrites the rejected promise. Linux reports a
+    // write error only once, so a later sync would succeed and mask the failure.
     this.syncing = this.handle.datasync().then(() => {
       this.isSyncing = false;
     });

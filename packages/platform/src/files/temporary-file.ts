@@ -1,6 +1,7 @@
 /**
- * Naming and cleanup of temporary files. Each name includes the writer's PID, so the next writer can identify and
- * remove leftovers from a killed process. Files from other programs never match the pattern.
+ * Generates temporary file names and cleans up stale temporary files. Each name includes the writer's PID, so the next
+ * writer can find and remove files left by a killed process. Other programs' files do not match the naming pattern and
+ * are never removed.
  */
 import { randomBytes } from 'node:crypto';
 import { readdir, stat, unlink } from 'node:fs/promises';
@@ -20,8 +21,8 @@ export function temporaryPath(path: string): string {
 }
 
 /**
- * Removes temporary files for `path` that were left behind by processes that have exited. Errors are ignored because
- * leftovers are harmless.
+ * Removes each temporary file for `path` whose writer has exited. Errors are ignored because leftover files are
+ * harmless.
  */
 export async function removeStaleTemporaries(path: string): Promise<void> {
   const directory = dirname(path);

@@ -25,8 +25,8 @@ export interface GrpcServer {
 
 export interface GrpcCalls {
   /**
-   * Sends a request to a path such as `/etcdserverpb.KV/Range`, without retries. On failure, throws an Error with a
-   * standard gRPC prefix such as `14 UNAVAILABLE: `.
+   * Calls a gRPC method such as `/etcdserverpb.KV/Range`. Does not retry. On failure, throws an Error whose message
+   * starts with the gRPC status, such as `14 UNAVAILABLE: `.
    */
   call(path: string, request: Uint8Array, deadlineMs: number): Promise<Uint8Array>;
   /** Closes the connection and fails any calls in flight. Safe to call more than once. */
@@ -42,7 +42,7 @@ const answerBytesMax = 4 * 1024 * 1024;
  */
 let cached: { readonly pem: string; readonly secureContext: SecureContext } | undefined;
 
-/** Opens a gRPC connection immediately. Throws if the PEM data is invalid. */
+/** Creates a gRPC client and starts connecting immediately. Throws if the PEM data is invalid. */
 export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
   const pem = [ca, cert, key].join('\0');
   if (cached?.pem !== pem) cached = { pem, secureContext: createSecureContext({ ca, cert, key }) };
@@ -52,7 +52,7 @@ export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
   return {
     async call(path, request, deadlineMs) {
       if (session.destroyed) {
-        // Wait only briefly for a connection error, because Node emits none if the server rejects our certificate.
+        // Wait for a connection error, but only briefly: Node.js never emits one if the server rejects our certificate.
         await Promise.race([lost, nextTurn()]);
         throw last;
       }
@@ -97,8 +97,8 @@ async function answerOn(stream: ClientHttp2Stream): Promise<Uint8Array> {
 }
 
 /**
- * Builds a deadline error with the standard gRPC message. The message distinguishes a connection timeout from a
- * response timeout.
+ * Builds a standard gRPC DEADLINE_EXCEEDED error. The message says whether the call timed out while connecting or while
+ * waiting for the response.
  */
 function tooLate(deadlineMs: number, isConnecting: boolean): Error {
   const why = isConnecting

@@ -1,6 +1,6 @@
 /**
- * A server-streaming gRPC call on a dedicated HTTP/2 connection, for transfers so large that the overhead of a gRPC
- * library would dominate. Message encoding is left to the caller.
+ * Makes a server-streaming gRPC call on a dedicated HTTP/2 connection. This avoids the overhead of a gRPC library,
+ * which dominates the cost of large transfers. Message encoding is left to the caller.
  */
 import { type ClientHttp2Stream, connect } from 'node:http2';
 import {
@@ -27,14 +27,14 @@ export interface GrpcCall {
 
 /** HTTP/2 flow-control window. With the default of 64 KiB, the server stalls about 20,000 times per gigabyte. */
 const windowBytes = 4 * 1024 * 1024;
-/** Maximum size of one message. Streamed data arrives in much smaller chunks. */
+/** Maximum size of one gRPC message. In practice, streamed messages are much smaller. */
 const messageBytesMax = 16 * 1024 * 1024;
 const lotBytes = 1024 * 1024;
 const pauseMs = 50;
 
 /**
- * Yields batches of complete messages in order. Stopping the iteration or aborting the signal cancels the call. If the
- * stream does not complete, throws an Error with a standard gRPC prefix such as `14 UNAVAILABLE: `.
+ * Yields the response messages in order, in batches. To cancel the call, stop iterating or abort `signal`. If the
+ * stream fails or ends early, throws an Error whose message starts with the gRPC status, such as `14 UNAVAILABLE: `.
  */
 export async function* grpcStream(call: GrpcCall, signal?: AbortSignal): AsyncGenerator<Uint8Array[]> {
   const session = connect(call.endpoint, {
@@ -81,8 +81,8 @@ async function* messagesIn(stream: ClientHttp2Stream, lost: Promise<never>): Asy
 }
 
 /**
- * Batches incoming data, because awaiting each 16 KiB HTTP/2 frame would dominate the CPU cost. Pauses the stream while
- * two batches are buffered.
+ * Batches incoming data, because awaiting each 16 KiB HTTP/2 frame separately uses too much CPU. Pauses the stream once
+ * the buffer holds two full batches.
  */
 class Arrivals {
   private chunks: Buffer[] = [];
@@ -112,8 +112,8 @@ class Arrivals {
   }
 
   /**
-   * Returns the next batch of data, or an empty array at the end of the stream. The caller must then check the trailers
-   * to see whether the call succeeded.
+   * Returns the next batch of data. An empty array means that the stream has ended; check the trailers to see whether
+   * the call succeeded.
    */
   async next(): Promise<Buffer[]> {
     const isReady = () => this.bytes >= lotBytes || this.ended || this.failure !== undefined;

@@ -81,7 +81,7 @@ const statusNames = [
   'UNAUTHENTICATED',
 ];
 
-/** Throws an error in gRPC's format unless the status is OK. A missing status means that the response was truncated. */
+/** Throws a gRPC-style error unless `grpc-status` is OK. A missing status means that the response was truncated. */
 export function assertOk(headers: IncomingHttpHeaders): void {
   const status = headers['grpc-status'];
   if (status === '0') return;

@@ -1,6 +1,6 @@
 /**
- * Looks up users and groups by name. Checks the local files first, then falls back to `getent` for LDAP and
- * systemd-userdb. This module does not create accounts.
+ * Looks up users and groups by name. Checks /etc/passwd and /etc/group first, then falls back to `getent` to find LDAP
+ * and systemd-userdb accounts. This module does not create accounts.
  */
 import { readFile } from 'node:fs/promises';
 import { runProgram } from './run-program.js';
@@ -17,7 +17,7 @@ export interface Accounts {
   lookupGroup(name: string): Promise<GroupLookup>;
 }
 
-/** Names that useradd accepts. Any other name is reported as missing and is never passed to `getent`. */
+/** Matches the names that useradd accepts. Looking up any other name reports "not found" without running `getent`. */
 const namePattern = /^[a-z_][a-z0-9_-]{0,31}$/i;
 
 /** Looks up a user in /etc/passwd, then with getent. Never throws. */

@@ -1,6 +1,6 @@
 /**
- * The clock port. Loops and deadlines take a Clock so that the simulator can run hours of activity in milliseconds.
- * Date formatting and parsing are handled elsewhere.
+ * An injectable clock. Loops and timeouts use it so that the simulator can run hours of activity in milliseconds. Date
+ * formatting and parsing are handled elsewhere.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 
@@ -10,9 +10,9 @@ const timerMsMax = 2_147_483_647;
 export interface Clock {
   /** Returns the wall-clock time. It can jump, so do not use it to measure durations. */
   now(): Date;
-  /** Milliseconds since an arbitrary start; never goes backwards. For durations and deadlines. */
+  /** Returns monotonic time in milliseconds, measured from an arbitrary origin. Use this for durations and deadlines. */
   monotonicMs(): number;
-  /** Resolves after `ms` milliseconds. Rejects with the signal's reason when `signal` is or becomes aborted. */
+  /** Resolves after `ms` milliseconds. Rejects with the abort reason if `signal` is aborted before or during the sleep. */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
 }
 

@@ -1,7 +1,10 @@
-/** Lists the clients connected to a local port, using the kernel's world-readable TCP tables. */
+/** Lists the clients connected to a local port. Reads /proc/net/tcp and tcp6, which does not require root. */
 import { readFile } from 'node:fs/promises';
 
-/** Counts established connections by remote address. The result is empty if the TCP tables are unavailable. */
+/**
+ * Counts the established connections to `port`, grouped by remote address. Returns an empty map if /proc/net/tcp and
+ * tcp6 cannot be read.
+ */
 export async function connectionsTo(port: number): Promise<ReadonlyMap<string, number>> {
   const texts = await Promise.all(
     ['/proc/net/tcp', '/proc/net/tcp6'].map((path) => readFile(path, 'utf8').catch(() => '')),
@@ -26,7 +29,10 @@ export function parseRemoteAddresses(text: string, port: number): string[] {
     });
 }
 
-/** Decodes an address printed as 32-bit words in host byte order (little-endian). */
+/**
+ * Decodes a hex IP address from /proc/net/tcp or tcp6. The kernel prints it as 32-bit words in host byte order
+ * (little-endian).
+ */
 function addressOf(hex: string): string {
   const bytes = (hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex').reverse()]);
   const isMapped = bytes.length === 16 && bytes.slice(0, 12).join() === '0,0,0,0,0,0,0,0,0,0,255,255';

@@ -1,21 +1,21 @@
 /**
- * Detects whether this process or a descendant is in uninterruptible disk sleep (state D). Uses synchronous reads,
- * because a stalled disk blocks the thread pool.
+ * Detects whether this process or a descendant is in uninterruptible disk sleep (state D). Reads /proc synchronously,
+ * because a stalled disk can block the libuv thread pool.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /**
- * Returns the name of a thread that is blocked on disk I/O (such as `libuv-worker` or `etcd`), if there is one. `proc`
- * is the procfs mount point. Never throws.
+ * Looks for a thread that is blocked on disk I/O and returns its name, such as `libuv-worker` or `etcd`. `proc` is the
+ * procfs mount point. Never throws.
  */
 export function waitingForDisk(pid: number = process.pid, proc = '/proc'): string | undefined {
   for (const thread of entries(join(proc, String(pid), 'task'))) {
     const task = join(proc, String(pid), 'task', thread);
     const name = uninterruptible(text(join(task, 'stat')));
     if (name !== undefined) return name;
-    // Check child processes too. If the kernel was built without CONFIG_PROC_CHILDREN, the `children` file does not
-    // exist and they are skipped.
+    // Check child processes too. They are skipped on kernels built without CONFIG_PROC_CHILDREN, which have no
+    // `children` file.
     for (const child of text(join(task, 'children')).split(' ').filter(Boolean)) {
       const found = waitingForDisk(Number(child), proc);
       if (found !== undefined) return found;
@@ -24,7 +24,10 @@ export function waitingForDisk(pid: number = process.pid, proc = '/proc'): strin
   return undefined;
 }
 
-/** Returns the name from a /proc/PID/stat line if the state is D. The name may contain parentheses and spaces. */
+/**
+ * Parses a /proc/PID/stat line and returns the command name if the process is in uninterruptible sleep (state D). The
+ * name may contain parentheses and spaces.
+ */
 export function uninterruptible(stat: string): string | undefined {
   const end = stat.lastIndexOf(') ');
   return end > 0 && stat.startsWith('D', end + 2) ? stat.slice(stat.indexOf('(') + 1, end) : undefined;

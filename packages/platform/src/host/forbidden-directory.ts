@@ -1,6 +1,7 @@
 /**
- * Checks whether another user can access a directory. The check runs as that user, so groups and ACLs apply. Under
- * systemd it runs in a transient unit, because the agent's unit is not allowed to switch users.
+ * Checks whether another user can access a directory. The check runs as that user, so it takes group membership and
+ * ACLs into account. Under systemd it runs in a transient unit, because the agent's unit is not allowed to switch
+ * users.
  */
 import { realpath } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -16,17 +17,20 @@ export interface TestedAccount {
 
 const tryMsMax = 15_000;
 /**
- * The check script exits with this code plus the index of the inaccessible directory. Lower exit codes come from
- * systemd-run.
+ * Base exit code of the access check script. If the directory at index N is inaccessible, the script exits with
+ * `firstCode + N`. Lower exit codes come from systemd-run.
  */
 const firstCode = 100;
-/** Maximum number of directories to check, so that the script's exit code stays below 256. */
+/**
+ * Maximum number of directories to check. The script reports a directory's index in its exit code, which must be below
+ * 256.
+ */
 const directoriesMax = 100;
 const script = `n=${firstCode}; for each; do cd -- "$each" || exit $n; n=$((n + 1)); done`;
 
 /**
- * Checks the existing directories in each path, from the root down, and returns the first one that the user cannot
- * enter. Returns undefined if all are accessible or the check could not run.
+ * Walks each path down from `/` and returns the first existing directory that the user cannot enter. Returns undefined
+ * if all are accessible or the check could not run.
  */
 export async function firstForbiddenDirectory(
   account: TestedAccount,

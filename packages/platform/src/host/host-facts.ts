@@ -1,5 +1,5 @@
 /**
- * Collects information about the host. Values that rarely change are cached. Values that are cheap to read are not.
+ * Collects information about the host. Values that rarely change are cached, unless they are cheap to read.
  *
  * The systeminformation package is used only for memory statistics. Avoid its osInfo function: it runs `hostname -f`,
  * which blocks for many seconds if DNS is down (for example, after a power outage).
@@ -18,7 +18,7 @@ export interface HostFacts {
     /** The distribution version, such as `12`. */
     readonly release: string;
     readonly kernel: string;
-    /** Node's architecture name, such as `x64` or `arm64`. */
+    /** The CPU architecture as reported by Node.js, such as `x64` or `arm64`. */
     readonly arch: string;
   };
   readonly memoryBytes: number;
@@ -64,7 +64,7 @@ export function hostFacts(): Promise<HostFacts> {
   return remembered;
 }
 
-/** Every address of every interface that is up. */
+/** Returns the IP addresses of all network interfaces that are up. */
 export function localAddresses(): readonly LocalAddress[] {
   return Object.entries(networkInterfaces()).flatMap(([name, addresses]) =>
     (addresses ?? []).map(({ address, family, internal }) => ({
@@ -119,8 +119,8 @@ async function readOsRelease(): Promise<Distribution> {
 }
 
 /**
- * Parses os-release(5). Missing values become `unknown`. A rolling release is identified by its codename, if it has
- * one.
+ * Parses os-release(5). Missing values default to `unknown`. Rolling releases have no version number, so the codename
+ * is used if there is one.
  */
 export function parseOsRelease(text: string): Distribution {
   const { NAME, VERSION_ID, VERSION_CODENAME } = parseEnv(text);

@@ -1,6 +1,6 @@
 /**
- * Reads /proc/self/mountinfo and derives a stable ID for the file system that contains a path. The agent decides what
- * to do if that ID changes.
+ * Reads /proc/self/mountinfo to compute a stable ID for the file system that contains a given path. The agent uses the
+ * ID to detect a replaced or unmounted file system.
  */
 import { readdir, readFile, realpath } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -29,7 +29,7 @@ export interface FileSystemView {
 
 const byUuid = '/dev/disk/by-uuid';
 
-/** Returns the file system that contains the path or its nearest existing parent. */
+/** Returns the file system that contains `path`. If the path does not exist, uses its nearest existing ancestor. */
 export async function fileSystemOf(path: string): Promise<FileSystemView> {
   const [mounts, place] = [await readMounts(), await realpath(await nearestExisting(path))];
   const mount = mountAt(mounts, place);
@@ -60,8 +60,8 @@ export function parseMountInfo(text: string): readonly Mount[] {
 }
 
 /**
- * Returns the mount that contains a resolved path. The longest matching mount point wins. If several mounts are stacked
- * on that mount point, the topmost one is returned.
+ * Returns the mount that contains `path`, which must not contain symlinks. The longest matching mount point wins. If
+ * several mounts are stacked on that mount point, the topmost one is returned.
  */
 export function mountAt(mounts: readonly Mount[], path: string): Mount | undefined {
   return mounts
@@ -78,7 +78,10 @@ export function isWithin(path: string, directory: string): boolean {
   return path === directory || path.startsWith(directory === '/' ? '/' : `${directory}/`);
 }
 
-/** Looks up the UUID of the mount's block device from the symlinks in `directory`. Returns undefined if none matches. */
+/**
+ * Finds the UUID of the mount's block device by scanning `directory` (normally /dev/disk/by-uuid). Returns undefined if
+ * no symlink there points to the device.
+ */
 export async function deviceUuid(mount: Mount, directory: string): Promise<string | undefined> {
   const device = await devicePath(mount);
   const names = device === undefined ? [] : await readdir(directory).catch(() => []);
@@ -94,7 +97,8 @@ async function devicePath({ source, device }: Mount): Promise<string | undefined
   if (!source.startsWith('/')) {
     return undefined;
   }
-  // Fall back to the device number, because the root file system may be listed as /dev/root, which does not exist.
+  // If the source path does not exist, look up the device by number. This happens when the root file system is listed
+  // as /dev/root.
   return realpath(source).catch(() =>
     realpath(`/sys/dev/block/${device}`).then(
       (directory) => `/dev/${basename(directory)}`,

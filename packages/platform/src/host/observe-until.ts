@@ -1,4 +1,4 @@
-/** Polling for conditions that have no change notification. */
+/** A polling helper for conditions that cannot be watched. */
 import type { Clock } from './clock.js';
 
 export interface PollSchedule {
@@ -9,8 +9,8 @@ export interface PollSchedule {
 }
 
 /**
- * Polls `observe` until a result satisfies `suffices` or the deadline passes, and returns the last result. Always polls
- * at least once.
+ * Calls `observe` repeatedly until the `suffices` predicate accepts the result or the deadline passes. Always polls at
+ * least once, and returns the last result.
  */
 export async function observeUntil<T>(
   observe: () => Promise<T>,

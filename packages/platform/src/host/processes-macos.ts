@@ -1,4 +1,4 @@
-/** Process identity on macOS, which has no /proc. Provides just enough for the coordinator's locks. */
+/** Identifies processes on macOS, where /proc is not available. Implements only what the coordinator's file locks need. */
 import { runProgram } from './run-program.js';
 
 const callMsMax = 5_000;

@@ -1,6 +1,6 @@
 /**
- * Process identity, read from /proc. The kernel reuses PIDs, but the PID, start time and boot ID together identify a
- * process uniquely. This module does not start processes.
+ * Identifies processes using /proc. A PID alone is not unique because the kernel reuses PIDs, so it is combined with
+ * the start time and boot ID. This module does not start processes.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { bootSession, startSeconds } from './processes-macos.js';
@@ -41,8 +41,8 @@ export async function isSameProcess(identity: ProcessIdentity): Promise<boolean>
 }
 
 /**
- * Sends a signal to the process, or returns `gone` if it has exited. The identity is checked immediately beforehand, so
- * an unrelated process that has reused the PID is not signaled. Other errors, such as EPERM, propagate.
+ * Sends a signal to the process, or returns `gone` if it has exited. Verifies the process identity first, in case the
+ * PID has been reused. Throws on other errors, such as EPERM.
  */
 export async function signalProcess(
   identity: ProcessIdentity,
@@ -62,7 +62,7 @@ export async function signalProcess(
   }
 }
 
-/** Finds all other processes that have `path`, or a path under it, as a command-line argument. */
+/** Finds processes whose arguments include `path` or a path under it. Excludes the current process. */
 export async function processesWithArgument(path: string): Promise<ProcessIdentity[]> {
   const found: ProcessIdentity[] = [];
   for (const name of await readdir('/proc')) {
@@ -104,8 +104,8 @@ export async function processStat(pid: number): Promise<ProcessStat | undefined>
 }
 
 /**
- * Parses a /proc/PID/stat line. The name (field 2) may contain spaces and parentheses, so fields are counted from the
- * last `)`.
+ * Parses a /proc/PID/stat line. The command name (field 2) may contain spaces and parentheses, so fields are counted
+ * from the last `)`.
  */
 export function parseStat(text: string): ProcessStat | undefined {
   const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
@@ -126,7 +126,10 @@ export function parseStat(text: string): ProcessStat | undefined {
 
 const capIpcLock = 1n << 14n;
 
-/** How much memory the process may lock. Infinity if it has no limit, or if the limit cannot be read. */
+/**
+ * Returns the process's locked memory limit (RLIMIT_MEMLOCK) in bytes. Returns Infinity if no limit applies or the
+ * limit cannot be read.
+ */
 export async function lockableBytes(pid: number): Promise<number> {
   const read = (name: string) => readFile(`/proc/${pid}/${name}`, 'utf8').catch(() => '');
   const capabilities = BigInt(`0x${/^CapEff:\s+(\w+)/m.exec(await read('status'))?.[1] ?? 0}`);

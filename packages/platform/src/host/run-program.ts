@@ -7,21 +7,24 @@ import { spawn } from 'node:child_process';
 import type { Owner } from '../files/files.js';
 
 export interface RunOptions {
-  /** After this many milliseconds the program and its children are killed. */
+  /** Timeout in milliseconds. When it expires, the program and its children are killed. */
   readonly timeoutMs: number;
   /**
    * Output limit, applied separately to stdout and stderr. The program is killed if it exceeds the limit. Defaults to 1
    * MiB.
    */
   readonly maxBytes?: number;
-  /** The complete environment. Defaults to a system PATH and LC_ALL=C, for consistent output on every host. */
+  /**
+   * The program's environment; nothing is inherited. Defaults to a standard PATH and LC_ALL=C, so that output is the
+   * same on every host.
+   */
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
   /** The user to run as. Requires root. */
   readonly owner?: Owner;
-  /** Text to write to stdin before closing it. Defaults to empty. */
+  /** Text to write to the program's stdin, which is then closed. Defaults to an empty string. */
   readonly input?: string;
-  /** Aborting this signal kills the program and its children, which produces a `signalled` result. */
+  /** If aborted, the program and its children are killed and the result has kind `signalled`. */
   readonly signal?: AbortSignal;
 }
 

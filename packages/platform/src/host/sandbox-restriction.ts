@@ -3,7 +3,7 @@ import { readFile, realpath } from 'node:fs/promises';
 import { nearestExisting } from '../files/nearest-existing.js';
 import { isWithin } from './mounts.js';
 
-/** The unit setting that must be disabled to lift the restriction. */
+/** The systemd unit setting that must be disabled to make the path accessible. */
 type SandboxSetting = 'ProtectHome' | 'ProtectSystem' | 'PrivateTmp';
 
 export interface SandboxRestriction {
@@ -18,7 +18,10 @@ export async function sandboxRestrictionOn(path: string): Promise<SandboxRestric
   return findSandboxRestriction(await readFile('/proc/self/mountinfo', 'utf8'), place);
 }
 
-/** Pure version of `sandboxRestrictionOn` that takes mountinfo text (proc_pid_mountinfo(5)) and a resolved path. */
+/**
+ * Like `sandboxRestrictionOn`, but does no I/O. Takes the contents of /proc/self/mountinfo and a path with symlinks
+ * already resolved.
+ */
 export function findSandboxRestriction(mountInfo: string, path: string): SandboxRestriction | undefined {
   const mount = mountInfo
     .split('\n')

@@ -1,6 +1,7 @@
 /**
- * Checks whether a TCP port is currently free or accepting connections. To wait for another process to start listening,
- * use `acceptsConnections`. Do not use `probeListen` for that, because it briefly binds the port itself.
+ * TCP port checks: `probeListen` tests whether a port is free, and `acceptsConnections` tests whether a server is
+ * listening. Use `acceptsConnections` to wait for a server to start. `probeListen` briefly binds the port, which could
+ * make the server's own bind fail.
  */
 import { type AddressInfo, connect, createServer } from 'node:net';
 
@@ -44,8 +45,8 @@ export function acceptsConnections(host: string, port: number, timeoutMs: number
 }
 
 /**
- * Finds free ports on 127.0.0.1. Another process may bind one of them first, in which case the caller should retry with
- * new ports.
+ * Finds free ports on 127.0.0.1. The ports are not reserved, so the caller should retry with new ones if another
+ * process binds one first.
  */
 export async function freeLoopbackPorts(count: number): Promise<number[]> {
   const servers = Array.from({ length: count }, () => createServer());

@@ -14,7 +14,7 @@ export interface LinkLimits {
   readonly pingMs: number;
 }
 
-/** One established connection. */
+/** An established WebSocket connection. */
 export interface LinkChannel {
   /** The peer's leaf certificate in DER format, if it sent one. */
   readonly peerCertificate: Buffer | undefined;
@@ -31,7 +31,7 @@ export interface LinkChannel {
 const abnormal = 1006;
 const overloaded = 4429;
 
-/** Wraps an open WebSocket over `socket`. */
+/** Creates a channel from an open WebSocket. `socket` is the underlying TLS socket. */
 export function createLinkChannel(ws: WebSocket, socket: TLSSocket, limits: LinkLimits): LinkChannel {
   const early: string[] = [];
   let frame = (text: string): void => void early.push(text);
@@ -102,6 +102,6 @@ export function withoutIpv4Prefix(address: string): string {
 
 /** Returns the peer's leaf certificate in DER format, or undefined if the peer sent none or has disconnected. */
 export function leafCertificate(socket: TLSSocket): Buffer | undefined {
-  // Despite its type declarations, Node returns null for a destroyed socket.
+  // getPeerCertificate() returns null for a destroyed socket, although its declared type does not include null.
   return (socket.getPeerCertificate() as { raw?: Buffer } | null)?.raw;
 }

@@ -1,6 +1,6 @@
 /**
- * The client side of a link. Every failure is reported as a DialError that identifies the stage: name resolution, TCP,
- * TLS or rejection by the server.
+ * The WebSocket client for connecting to agents. Every failure is reported as a DialError that says what went wrong: a
+ * DNS, TCP or TLS error, or a rejection by the server.
  */
 import type { TLSSocket } from 'node:tls';
 import { WebSocket } from 'ws';
@@ -16,9 +16,9 @@ export interface DialOptions {
   readonly key: string;
   /**
    * How to authenticate the server.
-   * - `ca`: the certificate must chain to this CA (PEM), and `accept` must approve the leaf (DER). With `mayBeExpired`,
-   *   the chain is not verified, so `accept` must pin the key.
-   * - `nobody`: accept any server. Only for enrolment, which has its own authentication.
+   * - `ca`: the server's certificate must chain to this PEM-encoded CA, and the `accept` callback must approve the
+   *   DER-encoded leaf. If `mayBeExpired` is set, the chain is not verified, so `accept` must pin the public key.
+   * - `nobody`: accept any server. Use this only for enrolment, which has its own authentication.
    */
   readonly trust:
     | {
@@ -43,7 +43,7 @@ export class DialError extends Error {
     readonly status?: number,
     /** The system error code, such as ECONNREFUSED. */
     readonly code?: string,
-    /** The server's clock minus the local clock. Set only if the stage is `refused`. */
+    /** Clock skew: server time minus local time. Set only if `stage` is `refused`. */
     readonly offsetMs?: number,
   ) {
     super(message);
@@ -52,8 +52,8 @@ export class DialError extends Error {
 
 export interface DialledChannel extends LinkChannel {
   /**
-   * Remote clock minus local clock, with one-second resolution. Undefined for older agents, which do not send their
-   * time.
+   * Clock skew: remote time minus local time, with one-second resolution. Undefined if the remote agent runs an older
+   * version that does not report its time.
    */
   readonly offsetMs: number | undefined;
 }
@@ -76,8 +76,8 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
       key: options.key,
       ...(trust.kind === 'ca' ? { ca: trust.ca } : {}),
       rejectUnauthorized: trust.kind === 'ca' && trust.mayBeExpired !== true,
-      // Skip host name verification, because the server is identified by a URI in its certificate, which `accept`
-      // checks below. The cast is needed because the ws types require a boolean, whereas Node expects undefined.
+      // Skip host name verification. The server is identified by a URI SAN instead, and `accept` checks it below. The
+      // cast is needed because the typings for `ws` require a boolean return value, but Node.js expects undefined.
       checkServerIdentity: (() => undefined) as never,
     });
     let socket: TLSSocket | undefined;

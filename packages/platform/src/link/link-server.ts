@@ -1,6 +1,6 @@
 /**
- * The server side of a link: HTTPS with TLS 1.3 and client certificates, upgraded to a WebSocket. The caller's `admit`
- * callback decides which clients to accept.
+ * The WebSocket server for incoming connections to an agent. Uses TLS 1.3 with client certificates. The caller's
+ * `admit` callback decides which clients to accept.
  */
 import type { IncomingMessage } from 'node:http';
 import { createServer } from 'node:https';
@@ -152,7 +152,7 @@ function offers(request: IncomingMessage, subprotocol: string): boolean {
   return header.split(',').some((name) => name.trim() === subprotocol);
 }
 
-/** Builds the HTTP Date header. The client uses it to detect clock skew, which is a common cause of certificate errors. */
+/** Builds the HTTP Date header. Clients use this header to detect clock skew, a common cause of certificate errors. */
 function dateHeader(): string {
   return `Date: ${new Date().toUTCString()}`;
 }

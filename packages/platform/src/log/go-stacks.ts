@@ -1,9 +1,13 @@
 /**
- * Strips goroutine stack traces from logs. A Go runtime fault dumps every goroutine: about 200 lines at startup, and
- * tens of thousands if etcd is serving clients. The cause of the crash is printed before the traces.
+ * Strips goroutine stack traces from logs so that the cause of a crash is easy to find. On a fatal error, Go prints the
+ * cause and then every goroutine's stack. That is about 200 lines if etcd has just started, and tens of thousands if it
+ * is serving clients.
  */
 
-/** Removes stack trace lines, preserving order. Cannot rely on indentation, because journald strips leading whitespace. */
+/**
+ * Filters out Go stack trace lines. They cannot be recognized by their indentation, because journald strips leading
+ * whitespace.
+ */
 export function withoutGoStacks<T>(lines: Iterable<T>, textOf: (line: T) => string): T[] {
   const kept: T[] = [];
   let inStack = false;
@@ -12,12 +16,12 @@ export function withoutGoStacks<T>(lines: Iterable<T>, textOf: (line: T) => stri
     if (stackHead.test(text)) inStack = true;
     const isPart: boolean = inStack && !otherLine.test(text);
     if (!isPart) kept.push(line);
-    // The blank line after a stack trace is part of the trace.
+    // Treat the first blank line as the last line of the stack trace.
     inStack = isPart && text.trim() !== '';
   }
   return kept;
 }
 
 const stackHead = /^goroutine \d+ .*\[.*\]:$/;
-/** Lines that can directly follow a stack trace: normal log lines and further runtime errors. */
+/** Matches a line that shows the stack trace has ended: a normal log line or another runtime error. */
 const otherLine = /^(\{"|\d{4}-\d\d-\d\d |panic: |fatal error: |unexpected fault address )/;

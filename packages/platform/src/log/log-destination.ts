@@ -5,7 +5,7 @@
 import { mkdirSync, openSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** Maximum number of retries when the log pipe is full, so that a slow reader cannot hang the program. */
+/** Maximum number of retries when the log pipe is full. The limit keeps a slow reader from hanging the program. */
 const busyTriesMax = 10;
 const busyMs = 10;
 
@@ -15,8 +15,8 @@ export interface LogDestination {
 }
 
 /**
- * Creates a log destination that drops a line if the write fails. `target` is a file descriptor or the path of a file
- * to append to. The file and its directory are created if necessary.
+ * Creates a log destination that drops a line if the write fails. `target` is a file descriptor or a path. A path is
+ * opened in append mode, and the file and its directory are created if necessary.
  */
 export function lossyDestination(target: number | string): LogDestination {
   let lost = 0;
@@ -48,7 +48,7 @@ function lostLine(count: number): string {
   return `${JSON.stringify({ level: 'warn', time: new Date().toISOString(), msg })}\n`;
 }
 
-/** Writes all of `text`, or throws. Calls `begun` after each partial write. */
+/** Writes all of `text`, or throws. The `begun` callback runs after each short write. */
 function writeWhole(fd: number, text: string, begun: () => void): void {
   let rest = Buffer.from(text);
   for (let busy = 0; rest.length > 0; ) {

@@ -22,7 +22,7 @@ export interface Logger {
   readonly warn: LogMethod;
   readonly error: LogMethod;
   readonly fatal: LogMethod;
-  /** A logger that adds these fields to every line. */
+  /** Returns a child logger that adds `fields` to every log line. */
   child(fields: Record<string, unknown>): Logger;
 }
 

@@ -9,8 +9,8 @@ const depthMax = 8;
 const entriesMax = 200;
 
 /**
- * Names of the fields to redact, lowercased and without `_` or `-`. `key` is included because it holds either a private
- * key or an etcd key.
+ * Names of the log fields to redact, lowercased and without `_` or `-`. A field named `key` is redacted because it may
+ * hold a private key or a key stored in etcd.
  */
 const secretNames = new Set([
   'key',

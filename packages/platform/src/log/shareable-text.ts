@@ -1,6 +1,6 @@
 /**
- * Sanitizes logs for bug reports by removing private keys and request contents. etcd logs the contents of slow
- * requests, including application keys.
+ * Sanitizes logs for bug reports by removing private keys and request contents. When etcd logs a slow request, it
+ * includes the contents, which can reveal an application's etcd keys.
  */
 import { redactText } from './redaction.js';
 

@@ -1,9 +1,9 @@
 /** Environment variables that are never passed to etcd, regardless of where they are set. */
 
 /**
- * Proxy variables to remove from etcd's environment. etcd would otherwise send peer traffic through the proxy. If the
- * proxy could not reach the members, they would be cut off from each other. These variables are often set system-wide
- * for package managers and containers, for example in systemd's `DefaultEnvironment=`.
+ * Proxy variables to remove from etcd's environment. Otherwise etcd would send peer traffic through the proxy, and a
+ * proxy that cannot reach the members would partition the cluster. These variables are often set system-wide for
+ * package managers and containers, for example in systemd's `DefaultEnvironment=`.
  */
 export const proxyVariables: readonly string[] = [
   'http_proxy',

@@ -1,13 +1,14 @@
 /**
  * The interface for starting and restarting etcd. There are three implementations: systemd for servers, the built-in
- * process manager for containers and laptops, and a model for the simulator.
+ * process manager for containers and laptops, and a fake for the simulator.
  *
- * Every implementation enforces the start conditions in start-condition.ts. etcd never starts on an empty data
- * directory without the first-start permit, because a member that silently comes up with no data breaks the cluster. If
- * the unit has a `diskVerifiedFile`, the disk must also have been verified since the last boot.
+ * All of them enforce the start conditions in start-condition.ts:
+ * - etcd can start with an empty data directory only if `firstStartPermitFile` exists. A member that silently restarts
+ *   without its data would break the cluster.
+ * - If `diskVerifiedFile` is set, the agent must have verified etcd's data since the last boot.
  */
 
-/** Everything an implementation needs to run etcd. Plain JSON; paths are absolute. */
+/** The settings that a service manager needs to run etcd. Must be JSON-serializable, and all paths must be absolute. */
 export interface EtcdUnit {
   /** The etcd binary. It runs without arguments; all configuration comes from the environment file. */
   readonly binary: string;
@@ -16,14 +17,16 @@ export interface EtcdUnit {
   readonly dataDir: string;
   /** The WAL directory. Defaults to `<dataDir>/member/wal`. */
   readonly walDir?: string;
-  /** While this file exists, etcd may start on an empty data directory. */
+  /** Path of a marker file that allows etcd to start with an empty data directory. */
   readonly firstStartPermitFile: string;
   /**
-   * A file that must exist before etcd can start (see `diskVerifiedText`). The agent writes it after checking the data
-   * on disk against the raft position that the peers recorded. The file becomes invalid after a reboot, or if etcd
-   * exits while unsupervised. If the file contains a WAL position, the WAL must also be intact up to that position.
+   * Path of a marker file that must exist before etcd can start (see `diskVerifiedText`). The agent writes it after
+   * checking the local data against this member's last raft position, as recorded by its peers. The file becomes
+   * invalid after a reboot, or if etcd exits while unsupervised. If the file contains a WAL position, the WAL must also
+   * be intact up to that position.
    *
-   * systemd does not check the boot ID, so under systemd the file must be in /run, which is cleared on reboot.
+   * systemd cannot tell whether the file predates a reboot, so under systemd it must be in /run, which is cleared at
+   * boot.
    */
   readonly diskVerifiedFile?: string;
   /**
@@ -31,7 +34,7 @@ export interface EtcdUnit {
    * recorded.
    */
   readonly startedWithFile?: string;
-  /** The CA files, which etcd reads only at startup. */
+  /** Paths of the trusted CA files. etcd reads them only at startup. */
   readonly trustFiles?: readonly string[];
   /**
    * The user that etcd runs as. Under systemd, the default comes from the distribution's unit file. Under the process
@@ -40,7 +43,10 @@ export interface EtcdUnit {
   readonly user?: string;
   /** The group that etcd runs as. Defaults to the primary group of `user`, if `user` is set. */
   readonly group?: string;
-  /** Receives etcd's stdout and stderr (process manager only). Defaults to `etcd.log` next to the state file. */
+  /**
+   * The log file for etcd's stdout and stderr. Used only by the built-in process manager. Defaults to `etcd.log` in the
+   * same directory as the manager's state file.
+   */
   readonly logFile?: string;
   readonly workingDirectory?: string;
 }
@@ -55,21 +61,21 @@ export type ExitCause =
   | { readonly kind: 'unknown' };
 
 /**
- * The state of the etcd service. `exitsInARow` counts consecutive exits, or is 0 if unknown. The process manager resets
- * the count after etcd has run for a minute. systemd counts only automatic restarts and resets the count on an explicit
- * start.
+ * The state of the etcd service. `exitsInARow` is the number of consecutive exits, or 0 if unknown. The built-in
+ * process manager resets it after etcd has run for a minute. Under systemd, it is the number of automatic restarts
+ * since the last explicit start.
  */
 export type ServiceState =
-  /** No unit with this name is installed. */
+  /** The etcd unit is not installed. */
   | { readonly kind: 'missing' }
   /** The unit was masked with `systemctl mask` and cannot start (systemd only). */
   | { readonly kind: 'masked' }
   /**
-   * etcd is running. Under systemd, this means that it has also joined the cluster and reported that it is ready. Under
-   * the process manager, it may not have joined yet.
+   * etcd is running. Under systemd, etcd has also joined the cluster and reported readiness. The built-in process
+   * manager reports this state even before etcd joins.
    */
   | { readonly kind: 'active'; readonly pid: number; readonly startedAt?: Date }
-  /** etcd has started but is not ready yet. Under systemd, this state lasts until it has joined the cluster. */
+  /** etcd has started but is not ready yet. systemd reports this state until etcd has joined the cluster. */
   | { readonly kind: 'activating'; readonly pid?: number; readonly startedAt?: Date }
   | { readonly kind: 'deactivating'; readonly pid?: number }
   /** etcd exited and will be restarted automatically. */
@@ -81,12 +87,12 @@ export type ServiceState =
       readonly restartAt?: Date;
     }
   /**
-   * etcd is not running. `enabled` indicates whether it should be running. Under systemd, `yes` means that the unit
-   * starts at boot. Under the process manager, it means that etcd was started and has not been explicitly stopped.
+   * etcd is not running. Under systemd, `enabled` says whether the unit starts at boot. Under the built-in process
+   * manager, it says whether etcd should be running (it was started and never explicitly stopped).
    */
   | {
       readonly kind: 'inactive';
-      /** How the service last stopped, for display only. */
+      /** The reason the service last stopped. Used only for display. */
       readonly result: string;
       /** Whether etcd was stopped on request. Under systemd, this is also true for a unit that has not run yet. */
       readonly stoppedCleanly: boolean;
@@ -101,14 +107,20 @@ export type ServiceState =
       /** Whether the unit starts at boot. Set only under systemd. */
       readonly enabled?: 'yes' | 'no' | 'unknown';
     }
-  /** The last start was blocked by a start condition (start-condition.ts) or by another systemd condition. */
+  /**
+   * The last start attempt was blocked by an unmet condition: either one defined in start-condition.ts or another one
+   * in the systemd unit.
+   */
   | { readonly kind: 'conditionFailed'; readonly why: string }
   /** The service manager did not respond. */
   | { readonly kind: 'unknown'; readonly why: string };
 
 export interface ServiceDescription {
   readonly manager: 'systemd' | 'process';
-  /** The name shown to operators: `etcd.service` or the path of the state file. */
+  /**
+   * The service name shown to operators: `etcd.service` under systemd, or the state file path under the built-in
+   * process manager.
+   */
   readonly name: string;
   /** The command that shows the etcd log. */
   readonly logCommand: string;
@@ -123,25 +135,26 @@ export interface ServiceManager {
   describe(): ServiceDescription;
   observe(): Promise<ServiceState>;
   /**
-   * A cheaper `observe` for frequent polling. Reuses the last result for up to `observationAgeMsMax`, provided that the
-   * same etcd process is running and this manager has taken no action since. An exit is detected immediately, but an
-   * external stop request is not.
+   * A cached version of `observe` for frequent polling. The result is reused for up to `observationAgeMsMax`, unless
+   * the etcd process changes or this manager performs an operation. An exit is therefore detected immediately, but a
+   * pending external stop request may not be.
    */
   observeCached(): Promise<ServiceState>;
   /**
-   * Installs or updates the unit without starting or restarting etcd. If `changed` is true, a running etcd still has
-   * the old settings.
+   * Installs or updates the unit without starting or restarting etcd. If `changed` is true, etcd picks up the new
+   * settings the next time it starts.
    */
   install(unit: EtcdUnit): Promise<{ readonly changed: boolean }>;
   /**
-   * Requests a start and returns immediately; use `observe` to get the outcome. Does nothing if etcd is already
-   * running. Clears any earlier failure, so the start is always attempted.
+   * Starts etcd without waiting for the result; use `observe` to check it. Does nothing if etcd is already running.
+   * Resets any failed state first, so that earlier failures do not block the start.
    */
   start(): Promise<void>;
   /**
-   * Stops etcd with SIGTERM, then sends SIGKILL if etcd is still running at the deadline. If the deadline is 0 or the
-   * process is frozen, SIGKILL is sent without waiting, although systemd still sends SIGTERM first. Returns once etcd
-   * has exited. etcd is not restarted afterwards. Does nothing if etcd is not running.
+   * Stops etcd and waits for it to exit. etcd is not restarted afterward. Does nothing if etcd is not running.
+   *
+   * Sends SIGTERM, then SIGKILL after `deadlineMs`. If `deadlineMs` is 0 or the process is suspended, there is no grace
+   * period (systemd still sends SIGTERM just before SIGKILL).
    */
   stop(deadlineMs: number): Promise<void>;
   /**
@@ -151,24 +164,24 @@ export interface ServiceManager {
    */
   restart(): Promise<void>;
   /**
-   * Controls whether systemd starts etcd at boot. Has no effect with the process manager, which restarts etcd until it
-   * is explicitly stopped.
+   * `enable` and `disable` control whether systemd starts etcd at boot. They have no effect with the built-in process
+   * manager, which keeps etcd running until `stop` is called.
    */
   enable(): Promise<void>;
   disable(): Promise<void>;
   /** Returns up to `bytesMax` bytes of UTF-8 from the end of the etcd log, or '' if there is no log. */
   logTail(bytesMax: number): Promise<string>;
   /**
-   * Subscribes to state changes and returns an unsubscribe function. The process manager calls the listener as soon as
-   * the state changes. The systemd adapter never calls it: the adapter could detect changes only by polling, and the
-   * caller already polls.
+   * Subscribes to state changes and returns an unsubscribe function. The built-in process manager calls the listener on
+   * every change. Under systemd the listener is never called, because detecting changes would require polling, which
+   * the caller already does.
    */
   onChange(listener: () => void): () => void;
   /** Stops this manager's watchers and timers without affecting etcd. */
   close(): Promise<void>;
 }
 
-/** A service manager operation failed or was rejected. */
+/** Thrown when a service manager operation fails or is rejected. */
 export class ServiceError extends Error {
   override readonly name = 'ServiceError';
 

@@ -1,7 +1,7 @@
 /**
- * Checks whether etcd may start on hosts without systemd. The systemd unit runs the same checks itself. Starting with
- * an empty data directory requires an explicit permit, because etcd would start as a new member. The agent must also
- * have verified the disk, because etcd cannot detect that its data was rolled back.
+ * Pre-start checks for etcd on hosts without systemd. (Under systemd, the unit runs the same checks.) If the data
+ * directory is empty, the first-start permit file must exist, because etcd would start as a new member. The agent must
+ * also have verified the data on disk, because etcd cannot detect that its data was rolled back.
  */
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
@@ -23,7 +23,10 @@ export type StartCondition =
   | { readonly kind: 'met'; readonly because: 'wal' | 'permit' }
   | { readonly kind: 'unmet'; readonly why: string };
 
-/** Contents of the disk verification file, which is valid for one boot and one WAL. */
+/**
+ * Contents of the file that the agent writes after verifying etcd's data. The file becomes invalid if the host reboots
+ * or the WAL is replaced.
+ */
 export interface DiskVerified {
   /** The boot ID at the time of verification. Empty if an operator created the file manually. */
   readonly bootId: string;
@@ -49,8 +52,8 @@ export async function readDiskVerified(files: Files, path: string): Promise<Disk
 }
 
 /**
- * Checks whether etcd may start. A `*.wal` file or the first-start permit must exist. If the unit has a
- * `diskVerifiedFile`, it must match the current boot and WAL. Unreadable files count as missing.
+ * Checks whether etcd may start. Either a `*.wal` file or the first-start permit file must exist. If `diskVerifiedFile`
+ * is set, that file must match the current boot ID and WAL. Unreadable files are treated as missing.
  */
 export async function startCondition(
   files: Files,

@@ -1,9 +1,10 @@
 /**
- * Records the binary, trusted CAs and settings that etcd was started with. etcd reads them only at startup, so a later
- * change requires a restart. The service manager writes the record; systemd uses `recordStartScript` in start-scripts.ts.
+ * Records the binary, trusted CAs and settings that etcd was started with, so that the agent can tell when a restart is
+ * needed. etcd reads them only at startup. The service manager writes the file; under systemd, this is done by
+ * `recordStartScript` in start-scripts.ts.
  *
  * The file contains the binary's `<device>:<inode>`, a `sha256sum` line for the CA files, and a copy of the environment
- * file. The inode cannot be reused while etcd is running, so a replaced binary always has a different one.
+ * file. A running binary's inode cannot be reused, so a new binary always has a different inode.
  */
 import { createHash } from 'node:crypto';
 import type { Files } from '../files/files.js';
@@ -20,7 +21,7 @@ export interface StartedWith {
 
 type StartFiles = Pick<EtcdUnit, 'binary' | 'environmentFile' | 'trustFiles'>;
 
-/** Returns the configuration that etcd would use if it started now. Rejects with a FileError. */
+/** Returns the configuration that etcd would use if it started now. Rejects with a FileError on failure. */
 export async function wouldStartWith(files: Files, unit: StartFiles): Promise<StartedWith> {
   const [program, settings, ...trusted] = await Promise.all([
     files.stat(unit.binary),
@@ -34,7 +35,7 @@ export async function wouldStartWith(files: Files, unit: StartFiles): Promise<St
   };
 }
 
-/** Reads the configuration that etcd was last started with. Returns undefined if there is no valid record. */
+/** Reads the configuration that etcd was last started with. Returns undefined if the file is missing or invalid. */
 export async function readStartedWith(files: Files, path: string): Promise<StartedWith | undefined> {
   const text = await files.readText(path).catch(() => undefined);
   const match = /^(\d+:\d+)\n([0-9a-f]{64}) .*\n([\s\S]*)$/.exec(text ?? '');
@@ -42,10 +43,10 @@ export async function readStartedWith(files: Files, path: string): Promise<Start
 }
 
 /**
- * Records etcd's startup configuration. Used by service managers that spawn etcd directly. If the record cannot be
- * written, the previous one is removed because it is now stale.
- * @param startedAt etcd's start time. Pass it if etcd is already running with the current settings. A binary that was
- * modified after this time is recorded as `0:0`, so the record does not match the installed binary.
+ * Saves etcd's startup configuration to `startedWithFile`. Used by service managers that spawn etcd directly. If the
+ * write fails, the old file is removed because it is now stale.
+ * @param startedAt etcd's start time, if it is already running with the current settings. If the binary has changed
+ * since then, its device and inode are saved as `0:0` so that the change is still detected.
  */
 export async function recordStart(files: Files, unit: EtcdUnit, startedAt?: Date): Promise<void> {
   const { startedWithFile } = unit;

@@ -1,4 +1,7 @@
-/** A temporary etcd that runs under the same conditions as the real member. Each service manager has an implementation. */
+/**
+ * The interface for running a temporary etcd instance under the same conditions as the real member. Each service
+ * manager implements it.
+ */
 
 export interface ThrowawayUnit {
   /** The name of the temporary unit, which must be unique on the host. */
@@ -16,7 +19,10 @@ export interface ThrowawayUnit {
 export interface Throwaway {
   /** Resolves with a description of how etcd exited. Never rejects. */
   readonly exited: Promise<string>;
-  /** Returns the PID of etcd, or of a wrapper process with the same resource limits and capabilities. */
+  /**
+   * Returns etcd's PID. May instead return the PID of a wrapper process that has the same resource limits and
+   * capabilities.
+   */
   pid(): Promise<number | undefined>;
   /** Kills etcd and waits for it to exit. */
   stop(): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * Incremental checksum of a WAL segment prefix, in `sha1sum` format. Segments are append-only, so each byte is read
- * only once.
+ * Computes a running checksum of a WAL segment up to a given offset, in `sha1sum` format. Segments are append-only, so
+ * each update reads only the new bytes.
  */
 import { createHash, type Hash } from 'node:crypto';
 import type { Files } from '../files/files.js';

@@ -1,11 +1,11 @@
 /**
- * A WAL mark is an offset near the end of the write-ahead log plus the bytes at that offset. The WAL is append-only, so
- * a WAL that contains the mark is the same log and is at least as long, whereas an older copy lacks it. Record
- * checksums are chained, so matching bytes imply a matching history.
+ * WAL marks detect a write-ahead log that was replaced or rolled back. A mark consists of an offset near the end of the
+ * WAL and the bytes at that offset. The WAL is append-only, so those bytes never change, and an older copy does not
+ * contain them. Record checksums are chained, so if the bytes match, the earlier records match too.
  *
- * The mark is stored as one line, which a shell script checks before each start (start-scripts.ts):
+ * A shell script checks the mark before each etcd start (start-scripts.ts). The mark is stored on one line:
  * `<member> <device>:<data directory inode> <segment> <offset> <space-separated hex bytes>`.
- * The checksum and the PID are on separate lines.
+ * The segment checksum and etcd's PID are stored on separate lines.
  */
 import { join } from 'node:path';
 import type { Files } from '../files/files.js';
@@ -22,19 +22,19 @@ export interface WalMark {
   readonly offset: number;
   /** The bytes at `offset`, in hex as printed by `od -An -tx1`. */
   readonly bytes: string;
-  /** SHA-1 of the segment up to the mark (wal-checksum.ts). Older agents omit this field. */
+  /** SHA-1 of the WAL segment from its start to the marked position (see wal-checksum.ts). Older agents omit this field. */
   readonly sum?: string;
-  /** The process that was writing the WAL when the mark was taken. Older agents omit this field. */
+  /** PID of the etcd process that was writing the WAL when this position was recorded. Older agents omit this field. */
   readonly pid?: number;
 }
 
 type WalLocation = Pick<EtcdUnit, 'dataDir' | 'walDir'>;
 
-/** Maximum length of a WAL mark, chosen to fit on one line of `od` output. */
+/** Maximum number of WAL bytes to store in a WalMark. This many fit on one line of `od` output. */
 const markBytesMax = 16;
 /**
- * Size of each read when searching for the end of the WAL. An all-zero page is treated as the end. At worst, this
- * places the mark earlier than necessary.
+ * Size of each read when searching for the end of the WAL. An all-zero page is treated as the end. At worst, the search
+ * stops short of the true end.
  */
 const pageBytes = 64 * 1024;
 
@@ -57,8 +57,8 @@ export function parseWalMark(line: string): WalMark | undefined {
 }
 
 /**
- * Returns a mark for the current end of the WAL, or undefined if the WAL is empty. To avoid rereading data, pass an
- * earlier mark of the same WAL as `known` and its running checksum as `sum`.
+ * Returns a WalMark for the current end of the WAL, or undefined if the WAL is empty. To avoid rereading data, pass the
+ * previous result as `known` and the running checksum as `sum`.
  */
 export async function readWalMark(
   files: Files,
@@ -82,7 +82,10 @@ export async function readWalMark(
   return undefined;
 }
 
-/** True if the WAL contains the mark, or has advanced so far that etcd has purged the marked segment. */
+/**
+ * Whether the WAL still has the bytes recorded in `mark`. Also true if etcd has moved on to newer segments and purged
+ * the marked one.
+ */
 export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark): Promise<boolean> {
   const walDir = walDirectory(place);
   const segments = await walSegments(files, walDir);
@@ -93,8 +96,9 @@ export async function hasWalMark(files: Files, place: WalLocation, mark: WalMark
 }
 
 /**
- * Returns whether the marked WAL segment is unchanged up to the mark. etcd 3.6 and earlier can mistake corruption in
- * the newest segment for the end of the log. Older segments are not checked, because etcd's own checks cover them.
+ * Verifies the checksum of the WAL segment up to the position in `mark`. This is needed because etcd 3.6 and earlier
+ * can mistake corruption in the newest segment for the end of the log. Older segments are skipped, because etcd detects
+ * corruption in them.
  */
 export async function walChecksumMatches(
   files: Files,
@@ -103,12 +107,12 @@ export async function walChecksumMatches(
   sum: WalChecksum = new WalChecksum(),
 ): Promise<boolean> {
   const walDir = walDirectory(place);
-  // There is nothing to verify if the mark has no checksum or etcd has already purged its segment.
+  // There is nothing to verify if no checksum was recorded or etcd has already purged the segment.
   if (mark.sum === undefined || !(await walSegments(files, walDir)).includes(mark.segment)) return true;
   return (await sum.upTo(files, join(walDir, mark.segment), mark.offset)) === mark.sum;
 }
 
-/** True if the data directory has the device and inode recorded in the mark, and its WAL contains the mark. */
+/** Whether the data directory's device, inode and WAL contents all match the values recorded in `mark`. */
 export async function dataDirMatchesMark(files: Files, place: WalLocation, mark: WalMark): Promise<boolean> {
   return (
     (await identityOf(files, place.dataDir)) === mark.directory && (await hasWalMark(files, place, mark))
@@ -134,8 +138,8 @@ async function writtenEnd(files: Files, path: string, from: number): Promise<num
   };
   let written = Math.floor(from / pageBytes);
   let end = (await endIn(written)) ?? 0;
-  // Find the last written page with an exponential search followed by a binary search. This takes a handful of reads
-  // for a whole segment, and only two if little was appended.
+  // Find the last written page with an exponential search followed by a binary search. This takes only a few reads even
+  // for a full segment, and just two if the WAL has barely grown.
   let unwritten = pages;
   for (let step = 1; written + step < unwritten; step *= 2) {
     const found = await endIn(written + step);

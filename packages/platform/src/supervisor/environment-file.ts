@@ -9,8 +9,8 @@ export type EnvironmentParseResult =
   | { readonly kind: 'unterminated'; readonly line: number };
 
 /**
- * Parses lines of the form `KEY=value`, `KEY="value"` or `KEY='value'`. Like systemd, it ignores comments (`#` or `;`)
- * and other lines without an assignment. The last assignment to a key wins.
+ * Parses lines of the form `KEY=value`, `KEY="value"` or `KEY='value'`. As in systemd, comments (`#` or `;`) and lines
+ * that are not assignments are ignored. The last assignment to a key wins.
  */
 export function readEnvironment(text: string): EnvironmentParseResult {
   const values: Record<string, string> = {};

@@ -11,8 +11,8 @@ export const stableAfterMs = 60_000;
 const jitterMax = 0.2;
 
 /**
- * Returns the restart delay after `failures` consecutive exits. The first delay is 100 ms. Later delays double from 1 s
- * to a maximum of 60 s, plus up to 20% jitter. `chance` is a random number from 0 to 1 that scales the jitter.
+ * Returns the restart delay after `failures` consecutive exits. The first delay is 100 ms. After that, the delay starts
+ * at 1 s and doubles up to 60 s, plus up to 20% jitter. `chance` is a random number from 0 to 1 that scales the jitter.
  */
 export function restartDelayMs(failures: number, chance: number): number {
   return failures <= 1

@@ -1,12 +1,12 @@
 /**
- * Supervises etcd without systemd, for containers and laptops. etcd outlives this process, and the next agent adopts it
- * by PID and start time. If the agent crashed between spawning etcd and recording it, the next agent finds etcd by a
- * marker in its environment, so a duplicate is never started.
+ * Supervises etcd where systemd is not available, such as in containers and on laptops. etcd keeps running when the
+ * agent exits. After a restart, the agent finds etcd by its saved PID and start time. If the agent crashed before
+ * saving them, it searches for a unique marker in etcd's environment instead, so it never starts a second etcd.
  *
- * etcd is restarted automatically only if it exits while supervised. After an unsupervised exit, the agent must first
- * check the disk against the raft position that the peers recorded.
+ * etcd is restarted automatically only if it exits while the agent is running. Otherwise, the agent must first check
+ * the local data against this member's last raft position, as recorded by its peers.
  *
- * Only one manager may use a state file at a time. The caller must hold the exclusive lock on its directory.
+ * Only one manager may use a state file at a time. The caller must hold the exclusive lock on the file's directory.
  */
 import { randomUUID } from 'node:crypto';
 import { dirname, join } from 'node:path';
@@ -44,23 +44,29 @@ import {
 } from './supervision-record.js';
 
 export interface ProcessServicesOptions {
-  /** Path of the supervision record, such as `/var/lib/etcd-agent/etcd-process.json`. */
+  /** Path of the supervisor's state file, such as `/var/lib/etcd-agent/etcd-process.json`. */
   readonly stateFile: string;
   readonly files?: Files;
   readonly clock?: Clock;
   readonly logger?: Logger;
-  /** Polling interval for an adopted etcd. Defaults to 500 ms. The exit of a direct child is detected immediately. */
+  /**
+   * How often to check whether etcd has exited, if a previous agent process started it. Defaults to 500 ms. No polling
+   * is needed when etcd is our own child process.
+   */
   readonly pollMs?: number;
-  /** Random source in [0, 1) for restart jitter. Defaults to Math.random. */
+  /** Returns a random number in [0, 1) for restart jitter. Defaults to Math.random. */
   readonly chance?: () => number;
 }
 
 /**
- * Delay before searching for the etcd process again if the previous agent died while spawning it. The marker in etcd's
- * environment is not visible until the child process calls exec.
+ * How long to wait before retrying the search for etcd when the previous agent died while spawning it. The search looks
+ * for a marker environment variable, which is not visible until the child process calls exec.
  */
 const execGraceMs = 250;
-/** How much of the etcd log to read. This covers three consecutive crashes with 1,000 goroutine stacks each. */
+/**
+ * Maximum number of bytes to read from the etcd log. This is enough for three consecutive crashes with 1,000 goroutine
+ * stacks each.
+ */
 const searchedBytesMax = 4 * 1024 * 1024;
 
 /** One etcd process, from start to exit. */
@@ -86,9 +92,9 @@ type Phase =
   | { readonly kind: 'refused'; readonly why: string };
 
 /**
- * Opens the manager and adopts the recorded etcd process if it is running. Never starts etcd. If etcd should be running
- * but is not, it is reported as `inactive` with `enabled: 'yes'` until the next start or stop. Throws a ServiceError if
- * the state file is unusable.
+ * Creates the process manager. If the etcd process in the state file is still running, resumes supervising it. Never
+ * starts etcd: if etcd should be running but is not, its state is `inactive` with `enabled: 'yes'` until `start` or
+ * `stop` is called. Throws a ServiceError if the state file is unusable.
  */
 export async function openProcessServices(options: ProcessServicesOptions): Promise<ServiceManager> {
   const files = options.files ?? linuxFiles;
@@ -240,7 +246,7 @@ class Supervisor implements ServiceManager {
     this.closing.abort();
     this.cancelRestart();
     await this.queue.catch(() => undefined);
-    // Cancel again, because a queued operation may have scheduled another restart.
+    // Cancel the restart timer again, because a queued operation may have scheduled a new restart.
     this.cancelRestart();
   }
 
@@ -260,8 +266,8 @@ class Supervisor implements ServiceManager {
         'resumed supervising a running etcd process',
       );
     } else {
-      // Report an unsupervised exit if the state file lists a process or says that etcd should be running. The second
-      // condition is also true if a start was refused, or if an earlier agent already detected the exit.
+      // If the state file lists a process or has `wanted` set, report that etcd exited while unsupervised. Note that
+      // `wanted` also remains set after a blocked start, or after an earlier agent detected the exit.
       const ended = this.record.wanted || child.kind !== 'none';
       await this.setStopped(ended ? 'ended while nobody watched' : 'not running');
     }
@@ -285,8 +291,8 @@ class Supervisor implements ServiceManager {
   }
 
   /**
-   * Starts etcd if the start conditions are met. If spawning fails, schedules a retry instead of throwing. Pass
-   * `marker` if it has already been saved to the state file.
+   * Starts etcd if the start conditions are met. If spawning fails, schedules a retry instead of throwing. `marker` is
+   * the unique ID placed in etcd's environment; pass it only if it is already saved in the state file.
    */
   private async launch(marker = randomUUID()): Promise<void> {
     const { unit } = this.record;
@@ -316,8 +322,8 @@ class Supervisor implements ServiceManager {
       });
     } catch (error) {
       if (this.phase.kind === 'running') {
-        // The state file could not be saved, but etcd is running, so just log the error. The next agent can still find
-        // the process by the marker that was saved earlier.
+        // The state file could not be saved, but etcd is running, so just log the error. If the agent restarts, it can
+        // still find etcd by the marker environment variable, whose value was saved earlier.
         this.logger.error({ err: error }, 'failed to update the process supervisor state file');
       } else {
         this.scheduleRestart({
@@ -402,7 +408,7 @@ class Supervisor implements ServiceManager {
     }
   }
 
-  /** Changes the record on disk first, then in memory. */
+  /** Applies `change` to the state file first, then to the in-memory copy. */
   private async save(change: Partial<SupervisionRecord>): Promise<void> {
     const next = { ...this.record, ...change };
     if (isDeepStrictEqual(next, this.record)) {

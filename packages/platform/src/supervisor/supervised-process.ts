@@ -1,6 +1,6 @@
 /**
- * Spawns, stops and watches a detached etcd process, and finds it again by the marker in its environment.
- * services-process.ts decides whether etcd should be running.
+ * Spawns, stops and monitors a detached etcd process. A marker environment variable lets a restarted agent find the
+ * process. services-process.ts decides whether etcd should be running.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { type FileHandle, open, readdir, readFile, rename, stat } from 'node:fs/promises';
@@ -24,7 +24,7 @@ import { readEnvironment } from './environment-file.js';
  * unrecognized variables with that prefix.
  */
 const markerVariable = 'SUPERVISED_ETCD_INSTANCE';
-/** At each start, a log above this size is rotated to `.1`. Only one rotated log is kept. */
+/** If the etcd log exceeds this size when etcd starts, it is renamed with a `.1` suffix. Only one old log is kept. */
 const logBytesMax = 16 * 1024 * 1024;
 
 /** A process that has not exited this long after SIGKILL is considered stuck. */
@@ -41,9 +41,9 @@ export type SpawnOutcome =
   | { readonly kind: 'ended'; readonly cause: ExitCause };
 
 /**
- * Starts etcd in a new session and appends its output to the log file. etcd gets its environment variables from the
- * environment file and inherits none from the agent. Throws a ServiceError if that file is unusable, or if the user or
- * group does not exist.
+ * Starts etcd in a new session (setsid) and appends its output to the log file. etcd's environment comes from the
+ * environment file; nothing is inherited from the agent. Throws a ServiceError if the environment file is unusable, or
+ * if the user or group does not exist.
  */
 export async function spawnSupervised(
   files: Files,
@@ -76,7 +76,10 @@ export async function spawnSupervised(
   }
 }
 
-/** Polls a process spawned by a previous agent until it exits or `signal` is aborted. The exit status is not available. */
+/**
+ * Monitors an etcd process that a previous agent spawned. Polls until etcd exits or `signal` is aborted. The exit
+ * status is not available, because etcd is not our child process.
+ */
 export function watchAdopted(
   identity: ProcessIdentity,
   clock: Clock,
@@ -89,12 +92,15 @@ export function watchAdopted(
     }
     return { kind: 'unknown' };
   };
-  // If watching is aborted, leave the promise pending so that no exit is reported.
+  // If polling is aborted, leave the promise pending so that no exit is reported.
   const ended = watch().catch(() => new Promise<ExitCause>(() => undefined));
   return { identity, ended };
 }
 
-/** Stops the process as described in `ServiceManager.stop`. Throws a ServiceError if it survives SIGKILL. */
+/**
+ * Stops the process as described in `ServiceManager.stop`. Throws a ServiceError if the process is still running after
+ * SIGKILL.
+ */
 export async function stopSupervised(
   supervised: SupervisedProcess,
   deadlineMs: number,
@@ -122,13 +128,17 @@ async function exitsWithin(supervised: SupervisedProcess, waitMs: number, clock:
   return Promise.race([ended, late]).finally(() => waiting.abort());
 }
 
-/** Finds the running session leader with this marker, among the processes that the current user can inspect. */
+/**
+ * Finds the etcd process that has `marker` in its environment. Matches only session leaders, and skips processes that
+ * the current user cannot inspect.
+ */
 export async function findByMarker(marker: string): Promise<ProcessIdentity | undefined> {
   const wanted = Buffer.from(`${markerVariable}=${marker}\0`);
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
   for (const pid of pids) {
     const environment = await readFile(`/proc/${pid}/environ`).catch(() => undefined);
-    // Child processes inherit the marker, so match only the session leader, which is the process that we spawned.
+    // etcd's child processes inherit the marker variable. Match only the session leader, which is the process that we
+    // spawned.
     if (environment?.includes(wanted) && (await processStat(pid))?.sessionId === pid) {
       const found = await processIdentity(pid);
       if (found.kind === 'running') {
@@ -164,8 +174,8 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
 }
 
 /**
- * Resolves the user and group to run etcd as. Returns undefined, meaning the current user, if neither is configured or
- * the agent is not root.
+ * Looks up the UID and GID for the etcd process. Returns undefined if the agent is not root, or if no user or group is
+ * configured. etcd then runs as the current user.
  */
 async function ownerOf(unit: EtcdUnit): Promise<Owner | undefined> {
   if (process.getuid?.() !== 0 || (unit.user === undefined && unit.group === undefined)) {
@@ -185,8 +195,8 @@ async function ownerOf(unit: EtcdUnit): Promise<Owner | undefined> {
 }
 
 /**
- * Opens the etcd log for appending, rotating it first if it is too large. Returns undefined on failure, for example on
- * a full disk, because etcd should start even without a log.
+ * Opens the etcd log for appending, rotating it first if it is too large. On failure (a full disk, for example),
+ * returns undefined instead of throwing, so that etcd can still start.
  */
 async function openLog(path: string): Promise<FileHandle | undefined> {
   try {

@@ -1,6 +1,6 @@
 /**
- * The process manager's persistent state, which lets a new agent process adopt a running etcd. It is written before and
- * after every step that a crash could interrupt.
+ * The built-in process manager's state file, which lets a restarted agent resume supervising etcd. The file is updated
+ * before and after every step that a crash could interrupt.
  */
 import { dirname } from 'node:path';
 import { FileError } from '../files/file-error.js';
@@ -10,7 +10,7 @@ import { type EtcdUnit, ServiceError } from '../services/service-manager.js';
 
 export type SupervisedChild =
   | { readonly kind: 'none' }
-  /** etcd may or may not have been spawned. The only way to find out is to search for the environment marker. */
+  /** etcd may or may not have been spawned yet. To find out, search for a process that has `marker` in its environment. */
   | { readonly kind: 'starting'; readonly marker: string }
   | {
       readonly kind: 'running';
@@ -30,7 +30,10 @@ export interface SupervisionRecord {
 
 const recordBytesMax = 64 * 1024;
 
-/** Reads the record, or returns an empty one if the file is missing. Throws a ServiceError if the file is invalid. */
+/**
+ * Reads the supervisor's state file. Returns an empty record if the file is missing, and throws a ServiceError if it is
+ * invalid.
+ */
 export async function loadRecord(files: Files, stateFile: string): Promise<SupervisionRecord> {
   let text: string;
   try {
@@ -47,13 +50,16 @@ export async function loadRecord(files: Files, stateFile: string): Promise<Super
       return value;
     }
   } catch {
-    // Invalid JSON and an invalid record produce the same error below.
+    // Fall through: malformed JSON is reported with the same error as invalid contents.
   }
   const detail = `${stateFile} is not a valid process supervisor state file; make sure that etcd is not running, then remove the file`;
   throw new ServiceError('supervise', detail, false);
 }
 
-/** Returns the recorded etcd process if it is still running. Read-only, because an active manager may own the record. */
+/**
+ * Returns the etcd process listed in the state file, if that process is still running. Never modifies the file, because
+ * a running process manager may be using it.
+ */
 export async function supervisedProcess(
   files: Files,
   stateFile: string,
@@ -62,7 +68,7 @@ export async function supervisedProcess(
   return child.kind === 'running' && (await isSameProcess(child.identity)) ? child.identity : undefined;
 }
 
-/** Writes the record durably, creating its directory if necessary. */
+/** Writes the supervisor's state file and syncs it to disk. Creates the parent directory if necessary. */
 export async function saveRecord(files: Files, stateFile: string, record: SupervisionRecord): Promise<void> {
   try {
     if (!(await files.exists(dirname(stateFile)))) {

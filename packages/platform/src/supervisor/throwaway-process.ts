@@ -6,8 +6,8 @@ import { plainEnvironment } from '../host/run-program.js';
 import type { Throwaway, ThrowawayUnit } from '../services/throwaway.js';
 
 /**
- * A shell script that runs etcd ($1) until stdin closes, then removes its directory ($2). This cleans up even if the
- * parent is killed with SIGKILL, because the kernel then closes the pipe.
+ * A shell script that runs etcd ($1) until stdin closes, then removes the scratch directory ($2). Cleanup happens even
+ * if the parent process is killed with SIGKILL, because the kernel then closes the stdin pipe.
  */
 const script = `exec 3<&0
 "$1" 3<&- & etcd=$!

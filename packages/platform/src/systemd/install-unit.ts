@@ -1,4 +1,4 @@
-/** Installs the systemd files for etcd: the drop-ins, and a base unit if the distribution does not provide one. */
+/** Installs etcd's systemd drop-ins. Also installs a base unit if the distribution does not provide one. */
 import { join } from 'node:path';
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';

@@ -23,8 +23,8 @@ export function readJournal(journal: string): readonly JournalEntry[] {
 }
 
 /**
- * Groups entries by run. Each run lists systemd's start message, direct journal messages, process output, and then
- * systemd's remaining messages.
+ * Groups journal entries by systemd invocation. Within each invocation, the order is: systemd's start message, messages
+ * sent directly to journald, stdout and stderr, and finally systemd's other messages.
  */
 export function orderByRun(entries: readonly JournalEntry[]): readonly JournalEntry[] {
   if (entries.some(({ run }) => run === undefined)) return entries;
@@ -37,7 +37,7 @@ export function orderByRun(entries: readonly JournalEntry[]): readonly JournalEn
   return [...runs.values()].flatMap((run) => {
     const of = (way: JournalEntry['way']) => run.filter((entry) => entry.way === way);
     const said = of('systemd');
-    // Put systemd's start message first, unless the input begins partway through the run and does not include it.
+    // Put systemd's start message first. It may be missing if the journal excerpt begins after the service started.
     const starts = run[0]?.way === 'systemd' ? said.slice(0, 1) : [];
     return [...starts, ...of('sent'), ...of('output'), ...said.slice(starts.length)];
   });

@@ -4,27 +4,30 @@
  */
 import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../host/run-program.js';
 
-/** Timeout for systemd-notify, which itself waits up to five seconds for systemd to process the message. */
+/** Timeout for the systemd-notify command. The command can wait up to five seconds for systemd to process the message. */
 const notifyTimeoutMs = 10_000;
-/** Maximum length of a notification value, so that it fits on one or two lines of `systemctl status`. */
+/** Maximum length of an sd_notify value. The limit keeps the status text to one or two lines in `systemctl status`. */
 const valueCharactersMax = 300;
 
 export interface NotifySettings {
   /** The notification socket: a path, or `@` followed by an abstract socket name. */
   readonly socket: string;
-  /** systemd kills the service after this long without a ping. Undefined if the watchdog is disabled. */
+  /**
+   * The watchdog timeout. systemd kills the service if it receives no ping within this time. Undefined if the watchdog
+   * is disabled.
+   */
   readonly watchdogMs: number | undefined;
 }
 
 /** The fields of one notification, such as `{ READY: '1', STATUS: 'healthy' }`. */
 export type NotifyMessage = Readonly<Partial<Record<'READY' | 'WATCHDOG' | 'STOPPING' | 'STATUS', string>>>;
 
-/** Sends one notification. Rejects with the reason if delivery fails. */
+/** Sends a notification to systemd. Rejects if delivery fails. */
 export type Notify = (message: NotifyMessage) => Promise<void>;
 
 /**
- * Reads the notification settings from the environment. Returns undefined outside systemd, for example in development
- * or in a container.
+ * Reads the sd_notify settings from the environment. Returns undefined when not running under systemd, for example in
+ * development or in a container.
  */
 export function notifySettings(
   environment: Readonly<Record<string, string | undefined>>,

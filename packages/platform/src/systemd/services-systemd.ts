@@ -1,4 +1,7 @@
-/** Starts, stops and observes etcd under systemd. See systemctl.ts for the calls and install-unit.ts for the unit files. */
+/**
+ * Starts, stops and monitors etcd under systemd. systemctl.ts runs the commands, and install-unit.ts writes the unit
+ * files.
+ */
 import { join } from 'node:path';
 import type { Files } from '../files/files.js';
 import { linuxFiles } from '../files/linux-files.js';
@@ -36,9 +39,9 @@ export interface SystemdOptions {
   readonly unitDirectory?: string;
   readonly files?: Files;
   readonly clock?: Clock;
-  /** Runs systemctl with these arguments; replaced in tests. */
+  /** The function that runs systemctl. Tests override it. */
   readonly systemctl?: CallProgram;
-  /** Runs journalctl; replaced in tests. */
+  /** The function that runs journalctl. Tests override it. */
   readonly journalctl?: CallProgram;
 }
 
@@ -53,7 +56,7 @@ export interface SystemdServiceManager extends ServiceManager {
   unmask(): Promise<void>;
 }
 
-/** The systemd implementation of the ServiceManager port. Changes require root. */
+/** Creates a ServiceManager backed by systemd. Operations that modify the service require root. */
 export function systemdServices(options: SystemdOptions = {}): SystemdServiceManager {
   const name = options.name ?? 'etcd.service';
   const unitDirectory = options.unitDirectory ?? '/etc/systemd/system';
@@ -62,12 +65,15 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   const systemctl = new Systemctl(name, options.systemctl ?? callSystemctl);
   const journal = new UnitJournal(name, options.journalctl ?? callJournalctl);
 
-  /** The last observation of a running etcd. */
+  /** The cached result of `observe`. Results are cached only while etcd is running. */
   let observed:
     | { readonly state: ServiceState; readonly atMs: number; readonly process: ProcessIdentity }
     | undefined;
 
-  /** The number of actions performed on the unit. If it changes during `observe`, the result is not cached. */
+  /**
+   * Counts operations on the unit, such as start and stop. If the count changes while `observe` is running, its result
+   * may be stale and is not cached.
+   */
   let acts = 0;
 
   function forgetObservation(): void {
@@ -108,9 +114,9 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function enable(): Promise<void> {
-    // Do nothing if the unit is already enabled, because `systemctl enable` reloads all units. The agent's decision to
-    // start etcd is valid only for a limited time, and on a busy host the reload would exceed that limit on every
-    // attempt.
+    // Skip `systemctl enable` if the unit is already enabled, because it triggers a daemon-reload. The agent must start
+    // etcd within a time limit after deciding that it is safe to do so. On a busy host, the reload would make every
+    // attempt miss that deadline.
     const shown = await systemctl.show(['UnitFileState']);
     if (typeof shown !== 'string' && shown.get('UnitFileState') === 'enabled') return;
     await act('enable', ['enable', '--no-ask-password', name], reloadTimeoutMs);
@@ -132,8 +138,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function start(): Promise<void> {
-    // Clear any failed state and the start limit counter. Ignore the result, because this fails if the unit has never
-    // run.
+    // Clear any failed state and reset the start rate limit. Ignore errors, because `reset-failed` fails if the unit
+    // has never run.
     await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
     await act('start', ['start', '--no-block', '--no-ask-password', name]);
   }
@@ -162,7 +168,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     await kill(() => endsWithin(looked.identity, killGraceMs)).finally(forgetObservation);
   }
 
-  /** Sends SIGKILL and uses `gone` to confirm the exit. */
+  /** Sends SIGKILL, then calls `gone` to confirm that etcd has exited. */
   async function kill(gone: () => Promise<boolean>): Promise<void> {
     // Do not rely on the exit code: `systemctl kill` fails ("not loaded", "no main process") if the unit has just
     // exited.

@@ -25,8 +25,8 @@ interface RecordedStart {
 }
 
 /**
- * Builds a script that records etcd's startup configuration (see started-with.ts). If the script cannot write the
- * record, it removes the previous one, which is now stale.
+ * Builds a script that saves etcd's startup configuration to a file (see started-with.ts). If the write fails, the
+ * script removes the old file, which is now stale.
  */
 export function recordStartScript({
   startedWithFile,
@@ -51,9 +51,9 @@ interface VerifiedDisk {
 }
 
 /**
- * Builds a script that checks that the disk verification file exists. If the file contains a WAL mark or checksum (see
- * wal-mark.ts), the WAL must also match it. The check is cheap: hashing a full segment takes about 0.1 s, and etcd is
- * about to read the segment anyway.
+ * Builds a script that fails unless `diskVerifiedFile` exists. If that file records a WAL position or checksum (see
+ * wal-mark.ts), the script also checks the WAL against it. This is cheap: hashing a full segment takes about 0.1 s, and
+ * etcd is about to read the segment anyway.
  */
 export function diskVerifiedScript({ diskVerifiedFile, dataDir, walDir }: VerifiedDisk): string {
   return [

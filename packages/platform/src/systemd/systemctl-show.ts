@@ -1,4 +1,4 @@
-/** Parses `systemctl show` output. The calls are made in systemctl.ts. */
+/** Parses `systemctl show` output. systemctl.ts runs the command. */
 import { constants } from 'node:os';
 import type { ExitCause, ServiceState } from '../services/service-manager.js';
 
@@ -79,7 +79,8 @@ export function stateFromProperties(
     case 'activating':
       return value('SubState').startsWith('auto-restart')
         ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow: exitsInARow }
-        : // Until there is a PID, the start time still refers to the previous process, so omit it.
+        : // Omit the start time until the new process has a PID. Before that, systemd reports the previous process's
+        // start time.
           { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}) };
     case 'deactivating':
       return { kind: 'deactivating', ...withPid };

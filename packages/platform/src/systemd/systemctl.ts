@@ -1,6 +1,6 @@
 /**
- * Controls a unit through systemctl. All systemctl and journalctl calls go through this module. They use fixed argument
- * lists and a timeout, and never use a shell or prompt for input.
+ * Controls a unit through systemctl. All systemctl and journalctl calls go through this module. Each call has a fixed
+ * argument list and a timeout, and runs non-interactively without a shell.
  */
 import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../host/run-program.js';
 import { ServiceError } from '../services/service-manager.js';
@@ -8,7 +8,10 @@ import { parseShow, type ShownProperties } from './systemctl-show.js';
 import { journalBytesMax } from './unit-journal.js';
 
 export const callTimeoutMs = 10_000;
-/** Timeout for calls that reload systemd. A reload runs every generator, which can take a long time on slow hosts. */
+/**
+ * Timeout for commands that trigger a daemon-reload. A reload runs all systemd generators and can take a long time on
+ * slow hosts.
+ */
 export const reloadTimeoutMs = 60_000;
 
 export type CallProgram = (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
@@ -19,7 +22,7 @@ export class Systemctl {
     readonly call: CallProgram,
   ) {}
 
-  /** Runs a systemctl command and throws a ServiceError if it fails. `operation` is the verb for the error message. */
+  /** Runs a systemctl command and throws a ServiceError if it fails. `operation` names the action in the error message. */
   async act(operation: string, args: readonly string[], timeoutMs = callTimeoutMs): Promise<void> {
     const result = await this.call(args, timeoutMs);
     if (result.kind === 'exited' && result.code === 0) return;

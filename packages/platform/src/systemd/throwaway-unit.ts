@@ -15,13 +15,14 @@ import { openFilesMax, path, quoted } from './unit-file.js';
 import { readUnit } from './unit-reading.js';
 import { renderSandbox, sandboxFileName } from './unit-sandbox.js';
 
-/** Maximum lifetime of the temporary unit, so that systemd stops it even if the agent has died. */
+/** Maximum lifetime of the temporary unit. systemd stops the unit after this time, even if the agent has died. */
 const lifetimeSeconds = 120;
 const stopAgainMs = 200;
 
 /**
- * Matches the settings to copy from etcd.service: the user, resource limits and sandbox. Commands, dependencies and
- * managed directories are excluded because they would affect the real member.
+ * Matches the settings that the temporary unit copies from etcd.service: the user, resource limits and sandbox.
+ * Commands, dependencies and systemd-managed directories are not copied, because they would affect the real etcd
+ * member.
  */
 const inherited =
   /^(User|Group|SupplementaryGroups|Environment|UMask|NoNewPrivileges|LockPersonality|KeyringMode|ProcSubset|TasksMax|CapabilityBoundingSet|AmbientCapabilities|(Limit|Memory|Protect|Private|Restrict|SystemCall)\w+|(ReadOnly|Inaccessible|NoExec|Exec)Paths)\s*=/;
@@ -44,7 +45,8 @@ export async function startThrowawayUnit(unit: ThrowawayUnit, real: RealUnit): P
       return typeof shown === 'string' ? undefined : Number(shown.get('MainPID'));
     },
     async stop() {
-      // Repeat the stop request until etcd exits, because it can reach systemd before the start request does.
+      // Keep sending stop requests until etcd exits, because the first one can reach systemd before the start request
+      // does.
       do await removeThrowawayUnit(unit.name);
       while ((await Promise.race([exited, sleep(stopAgainMs)])) === undefined);
     },
@@ -103,8 +105,8 @@ export function renderThrowawayUnit(
 }
 
 /**
- * Returns the contents of etcd.service and its drop-ins, in the order that systemd applies them. The sandbox drop-in is
- * generated rather than read, because it is not installed until bootstrap.
+ * Returns the contents of etcd.service and its drop-ins, in the order that systemd applies them. The sandbox drop-in
+ * does not exist on disk until bootstrap, so it is rendered in memory.
  */
 async function realUnitTexts(real: RealUnit): Promise<string[]> {
   const unit = await readUnit(new Systemctl('etcd.service', callSystemctl));
@@ -118,7 +120,7 @@ async function realUnitTexts(real: RealUnit): Promise<string[]> {
   return Promise.all([...fragment.map(read), ...before.map(read), renderSandbox(real), ...after.map(read)]);
 }
 
-/** Lists the drop-ins for etcd.service from disk, because systemd does not report them until the unit exists. */
+/** Scans etcd.service.d for drop-ins, because systemd does not report them until the unit exists. */
 async function pendingDropIns(): Promise<string[]> {
   const directory = '/etc/systemd/system/etcd.service.d';
   const names = await files.list(directory).catch(() => []);

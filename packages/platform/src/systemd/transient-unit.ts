@@ -1,6 +1,6 @@
 /**
- * Runs programs as transient systemd units, outside the agent's sandbox. Each has a fixed name and command line, so
- * systemd rejects a duplicate and a restarted agent can find a program that is still running.
+ * Runs programs as transient systemd units, outside the agent's sandbox. Each unit has a fixed name and command line.
+ * The fixed name prevents concurrent runs, and lets a restarted agent find a program that is still running.
  */
 import { readFile, rm } from 'node:fs/promises';
 import { type Clock, systemClock } from '../host/clock.js';
@@ -10,7 +10,7 @@ import { parseShow } from './systemctl-show.js';
 
 const callTimeoutMs = 15_000;
 const pollMs = 250;
-/** systemd enforces the program's timeout. This is how much longer we wait for a result before giving up. */
+/** Extra time to wait for a result after the program's timeout expires. The timeout itself is enforced by systemd. */
 const graceMs = 120_000;
 const tailCharsMax = 1_500;
 
@@ -32,9 +32,9 @@ export type TransientResult =
   | { readonly kind: 'failed'; readonly why: string; readonly tail: string; readonly mayRun: boolean };
 
 export interface TransientUnits {
-  /** Runs the unit to completion, or waits for it if it is already running. Never rejects. */
+  /** Starts the unit unless it is already running, then waits for it to finish. Never rejects. */
   run(unit: TransientUnit): Promise<TransientResult>;
-  /** Waits for the named unit to finish or time out, without starting it. Never rejects. */
+  /** Waits for the unit to finish or time out. Does not start the unit, and never rejects. */
   waitForEnd(name: string): Promise<void>;
 }
 
@@ -55,7 +55,7 @@ export function transientUnits({
   async function run(unit: TransientUnit): Promise<TransientResult> {
     const service = `${unit.name}.service`;
     const before = await look(service);
-    // If the unit's state cannot be read, fail without stopping it, because the program may still be running.
+    // If the unit's state cannot be read, report a failure but do not stop the unit: the program may still be running.
     if (before === undefined)
       return {
         kind: 'failed',

@@ -1,6 +1,6 @@
 /**
- * Reads a unit's most recent runs from the journal. Each run is queried separately, so its last log lines are found
- * regardless of how much was logged. Finished runs are cached.
+ * Reads the logs of a unit's most recent runs (systemd invocations) from the journal. Each run is queried separately,
+ * so a run with a lot of output cannot hide the last lines of an earlier one. Logs of finished runs are cached.
  */
 
 import { describeResult, type ProgramResult } from '../host/run-program.js';
@@ -13,13 +13,16 @@ export type Journalctl = (args: readonly string[], timeoutMs: number) => Promise
 
 const callTimeoutMs = 10_000;
 /**
- * Number of runs to read: three consecutive crashes (the threshold for a repair), the current run, and one refused
- * start.
+ * Number of recent unit invocations to read logs for. This covers three consecutive crashes (which trigger a repair),
+ * the current invocation, and one start that was blocked by a condition.
  */
 const runsMax = 5;
-/** How many of systemd's own messages about the unit to read. It logs about eight per run. */
+/** Maximum number of systemd messages to read. systemd logs about eight each time the unit runs. */
 const systemdLines = 80;
-/** Maximum number of lines to read per run, enough for 1,000 goroutine stacks of about 15 lines each. */
+/**
+ * Maximum number of log lines to read per unit invocation. This is enough for 1,000 goroutine stacks of about 15 lines
+ * each.
+ */
 const runLines = 20_000;
 /** Output limit for journalctl, enough for `runLines` entries of about 500 bytes each. Much longer lines are rare. */
 export const journalBytesMax = 32 * 1024 * 1024;
@@ -34,8 +37,8 @@ export class UnitJournal {
   ) {}
 
   /**
-   * Returns the messages of the most recent runs, oldest first, without Go stack traces. Keeps only the tail of each
-   * run, so that a long run cannot crowd out the others. Throws if the journal cannot be read.
+   * Returns the logs of the unit's most recent runs, oldest first, without Go stack traces. Keeps only the end of each
+   * run's log, so that one run cannot use up all of `bytesMax`. Throws if the journal cannot be read.
    */
   async lastRuns(bytesMax: number): Promise<string> {
     const own = await this.read(['_PID=1'], systemdLines);

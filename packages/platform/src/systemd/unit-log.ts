@@ -1,4 +1,4 @@
-/** Reads the log of any systemd unit for a bug report. */
+/** Collects a systemd unit's log for inclusion in a bug report. */
 import { callJournalctl } from './systemctl.js';
 import { UnitJournal } from './unit-journal.js';
 

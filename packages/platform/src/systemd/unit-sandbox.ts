@@ -1,7 +1,7 @@
 /**
- * Renders the sandbox for etcd.service as a separate drop-in. The file sorts before the operator's drop-ins, so the
- * operator can override these settings. The drop-in with the start conditions (unit-file.ts) sorts after the
- * operator's.
+ * Renders the sandbox settings for etcd.service. They have their own drop-in, which sorts before the operator's
+ * drop-ins so that they can be overridden. In contrast, the start conditions (unit-file.ts) are applied after the
+ * operator's drop-ins.
  */
 import { isWithin } from '../host/mounts.js';
 import type { EtcdUnit } from '../services/service-manager.js';
@@ -45,8 +45,8 @@ const always = [
 ];
 
 /**
- * Settings that restrict access to directories. A setting is omitted if etcd's data is under a directory that it
- * covers.
+ * Sandbox settings and the directories that they restrict. A setting is omitted if it would block access to etcd's
+ * data.
  */
 const closing = [
   { setting: 'ProtectSystem=full', places: ['/usr', '/boot', '/efi', '/etc'] },
@@ -55,9 +55,9 @@ const closing = [
 ] as const;
 
 /**
- * Renders the drop-in. ProtectSystem=strict is not used, because it would need an exception for the data directory,
- * which may be a mount point or a symlink and does not always exist. The etcd user has write access to few other paths
- * anyway.
+ * Renders the sandbox drop-in. ProtectSystem=strict is not used because it would need an exception for the data
+ * directory, and that path may be a mount point, a symlink or missing. It would also add little, because the etcd user
+ * can write almost nowhere else.
  */
 export function renderSandbox({ dataDir, walDir }: Pick<EtcdUnit, 'dataDir' | 'walDir'>): string {
   const data = walDir === undefined ? [dataDir] : [dataDir, walDir];

@@ -21,8 +21,8 @@ const handshakeMsMax = 30_000;
 const anyName = { checkServerIdentity: () => undefined };
 
 /**
- * Tests the chain as a server or client certificate in a loopback TLS handshake that trusts only `ca`. Returns
- * OpenSSL's reason if the chain is rejected.
+ * Tests a server or client certificate chain with a TLS handshake over loopback. The verifying side trusts only `ca`.
+ * Returns OpenSSL's error message if the chain is rejected.
  */
 export async function opensslRejection(
   { cert, key }: TlsIdentity,
@@ -64,8 +64,9 @@ export async function opensslRejection(
 }
 
 /**
- * Tests mutual TLS with a server, ignoring host names, and returns the reason if it fails. Sends a full request,
- * because a TLS 1.3 server rejects a client certificate only after the handshake.
+ * Tests a mutual TLS connection to a server, without host name verification. Returns an error message on failure. Sends
+ * a full request, because in TLS 1.3 the client does not learn that its certificate was rejected until after the
+ * handshake.
  */
 export function requestRejection(
   url: string,

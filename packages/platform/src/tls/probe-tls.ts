@@ -7,13 +7,13 @@ const probeMsMax = 1_000;
 interface Handshake {
   /** The server's certificate as PEM, whether or not it is trusted. */
   readonly certificate: string | undefined;
-  /** The reason why the client or server rejected the other's certificate. Undefined after a network error. */
+  /** The error message if either side rejected the other's certificate. Not set for network errors. */
   readonly error: string | undefined;
 }
 
 /**
- * Performs a TLS handshake, then waits briefly, because a TLS 1.3 server rejects a client only after the handshake.
- * Sends no data, because a write could cause a connection reset that hides the server's alert.
+ * Performs a TLS handshake, then waits briefly for an alert. In TLS 1.3, the server's rejection of a client certificate
+ * arrives after the handshake. Sends no data, because a write could cause a connection reset that hides the alert.
  */
 export function probeTls(
   host: string,

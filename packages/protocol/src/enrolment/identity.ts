@@ -1,24 +1,27 @@
 /**
- * Identifies the other end of a connection. The identity always comes from its certificate's SAN URI, never from a
- * message.
+ * Identifies the remote side of a connection. The identity always comes from the URI SAN in its certificate, never from
+ * message contents.
  */
 import * as z from 'zod';
 
-/** The roles that a certificate issued by the agent CA can carry. */
+/** The valid roles in certificates issued by the agent CA. */
 export const identityRoles = ['coordinator', 'agent'] as const;
 type IdentityRole = (typeof identityRoles)[number];
 
-/** Determines which agent methods a caller may use. Other agents have the `peer` role. */
+/**
+ * A caller's role, which determines the RPC methods that it may call. An agent that calls another agent has the `peer`
+ * role.
+ */
 export type CallerRole = 'coordinator' | 'peer';
 
-/** The identity in a link certificate. */
+/** The identity encoded in an agent or coordinator certificate. */
 export interface Identity {
   readonly cluster: string;
   readonly role: IdentityRole;
   readonly name: string;
 }
 
-/** Cluster and node names. They must be safe in URIs, file names, environment files and certificates. */
+/** Validates a cluster or node name. Names must be safe to use in URIs, file names, environment files and certificates. */
 export const nameSchema = z
   .string()
   .regex(
@@ -38,8 +41,8 @@ export function identityUri({ cluster, role, name }: Identity): string {
 }
 
 /**
- * Extracts the identity from a certificate's SAN URIs. Exactly one URI must use our scheme; otherwise the holder could
- * choose between identities.
+ * Extracts the identity from a certificate's URI SANs. Requires exactly one `etcd-agent://` URI, so that a certificate
+ * cannot claim multiple identities.
  */
 export function identityOf(uris: readonly string[]): Identity | undefined {
   // Match the scheme case-insensitively (RFC 3986 section 3.1) to find all identity URIs. The check below then requires

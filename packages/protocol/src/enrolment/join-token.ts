@@ -33,8 +33,8 @@ export type TokenParseResult =
   | { readonly kind: 'malformed'; readonly why: string };
 
 /**
- * Parses the output of `encodeToken`, ignoring surrounding whitespace. Errors never quote the input, which may be
- * secret.
+ * Decodes a join token, ignoring surrounding whitespace. Error messages never include the input, because it may contain
+ * the secret.
  */
 export function decodeToken(text: string): TokenParseResult {
   const line = text.trim();
@@ -60,8 +60,8 @@ function jsonIn(body: string): unknown {
   }
 }
 
-// Computes the token's checksum. It is not a security measure; it only catches typos, which would otherwise be reported
-// as a wrong CA or secret during enrolment.
+// Computes the join token's checksum, which catches typos and is not a security measure. Without it, a typo would cause
+// a misleading CA or secret mismatch during enrolment.
 function checkOf(body: string): string {
   return createHash('sha256').update(body).digest('hex').slice(0, 8);
 }

@@ -1,7 +1,8 @@
 /**
- * Mutual authentication for enrolment. Both sides prove that they know the token's secret without sending it. The key
- * is bound to the TLS connection through its exporter (RFC 5705, RFC 8446 section 7.5), so a proof cannot be replayed
- * on another connection. Each direction has its own label, which prevents reflection attacks.
+ * Mutual authentication for enrolment. Each side sends an HMAC to prove that it knows the join token's secret without
+ * revealing it. The HMAC key is bound to the TLS connection with exported keying material (RFC 5705, RFC 8446 section
+ * 7.5), so a proof cannot be replayed on another connection. The two sides use different labels to prevent reflection
+ * attacks.
  */
 import { createHmac, hkdfSync, timingSafeEqual } from 'node:crypto';
 
@@ -29,16 +30,16 @@ export function enrolmentKey(secret: string, exporter: Uint8Array): Uint8Array {
 }
 
 /**
- * Computes the coordinator's proof that it knows the secret. The coordinator sends its proof first. The proof also
- * authenticates the cluster name, the node name and the agent CA.
+ * Computes the HMAC that proves the coordinator knows the join token's secret. The HMAC also covers the cluster name,
+ * node name and agent CA. The coordinator sends its proof before the agent does.
  */
 export function coordinatorProof(key: Uint8Array, context: ProofContext, agentCaSha256: string): string {
   return hmac(key, ['coordinator', context.cluster, context.node, agentCaSha256]);
 }
 
 /**
- * Computes the agent's proof that it knows the secret. The agent sends this proof in reply to the coordinator's. The
- * proof also authenticates the public key in the agent's CSR (given as the hex SHA-256 of the SPKI).
+ * Computes the HMAC that proves the agent knows the join token's secret. The HMAC also covers the public key in the
+ * agent's CSR (as the hex SHA-256 of the SPKI). The agent sends it in response to the coordinator's proof.
  */
 export function agentProof(key: Uint8Array, context: ProofContext, publicKeySha256: string): string {
   return hmac(key, ['agent', context.cluster, context.node, publicKeySha256]);

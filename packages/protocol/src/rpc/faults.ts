@@ -1,6 +1,6 @@
 /**
- * Errors sent over the wire. A fault carries a kind, which determines whether it is retryable, and a hint for the
- * operator. Stack traces and causes stay on the originating host.
+ * RPC errors that are sent to the caller. Each Fault has a kind and an optional hint for the operator. The kind
+ * determines whether the call can be retried. Stack traces and underlying errors are never sent.
  */
 import { limits } from './limits.js';
 
@@ -15,11 +15,11 @@ export const faultCodes = {
   unauthorised: 4001,
   /** A safety check rejected the request; nothing was changed. */
   refused: 4002,
-  /** The request's generation is older than the agent's. */
+  /** The spec generation in the request is older than the one that the agent has. */
   staleGeneration: 4003,
   /** Too many concurrent requests; retry later. */
   busy: 4004,
-  /** The operation failed on the host, for example because of a disk error, permissions or a missing program. */
+  /** The operation failed on the host, for example because of an I/O error, a permission error or a missing binary. */
   failed: 4005,
 } as const;
 export type FaultKind = keyof typeof faultCodes;
@@ -31,7 +31,7 @@ const kindsByCode = new Map<number, FaultKind>(
 /** An expected error that an RPC handler throws to report a failure to the caller. */
 export class Fault extends Error {
   override readonly name = 'Fault';
-  /** The likely remedy, in one sentence or one command. */
+  /** A suggested fix, as a single sentence or command. */
   readonly hint: string | undefined;
 
   constructor(
@@ -40,7 +40,7 @@ export class Fault extends Error {
     hint?: string,
     options?: ErrorOptions,
   ) {
-    // Truncate here so that every fault fits the wire limit.
+    // Truncate the message and hint so that they never exceed the protocol's length limit.
     super(message.slice(0, limits.messageCharsMax), options);
     this.hint = hint?.slice(0, limits.messageCharsMax);
   }

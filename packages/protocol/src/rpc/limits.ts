@@ -5,9 +5,12 @@ export const limits = {
    * much larger.
    */
   frameBytesMax: 4 * 1024 * 1024,
-  /** Timeout for the TLS handshake and HTTP upgrade, which take well under a second even on a busy single-core host. */
+  /**
+   * Timeout for the TLS handshake and HTTP upgrade. Together they take well under a second, even on a busy single-core
+   * host.
+   */
   handshakeMsMax: 10_000,
-  /** Lifetime of an enrolment connection, which serves a single attempt. */
+  /** Maximum lifetime of an enrolment connection. Each connection allows only one enrolment attempt. */
   enrolmentMsMax: 30_000,
   /** Delay before rejecting an enrolment, to slow down brute-force attempts. */
   enrolmentRefusalDelayMs: 1_000,
@@ -39,9 +42,9 @@ export const closeCodes = {
   goingAway: 1001,
   /** The frame was not a valid JSON-RPC 2.0 message. */
   malformed: 4400,
-  /** The certificate does not grant a role on this link. */
+  /** The client certificate does not grant any role on this agent. */
   unauthenticated: 4401,
-  /** Enrolment was rejected. The close reason is a fixed word that reveals no details. */
+  /** Enrolment was rejected. The close reason is deliberately generic and reveals no details. */
   enrolmentRefused: 4403,
   /** No message arrived before the deadline. */
   timeout: 4408,
@@ -49,7 +52,7 @@ export const closeCodes = {
   overloaded: 4429,
 } as const;
 
-/** WebSocket subprotocols: the version of the wire format is part of the name. */
+/** WebSocket subprotocol names. Each name includes the wire format version. */
 export const subprotocols = {
   link: 'etcd-agent.link.v1',
   enrolment: 'etcd-agent.enrolment.v1',

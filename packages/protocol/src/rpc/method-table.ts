@@ -10,7 +10,7 @@ interface MethodDefinition {
 }
 export type MethodTable = Readonly<Record<string, MethodDefinition>>;
 
-/** Checks the table's shape and keeps its exact types. */
+/** Type-checks an RPC method table without widening its type. Returns the table unchanged. */
 export function defineMethods<T extends MethodTable>(table: T): T {
   return table;
 }

@@ -1,6 +1,6 @@
 /**
- * The RPC client and server for a method table, over any Channel. Both validate outgoing and incoming messages and
- * limit the requests in flight. Every call has a timeout.
+ * An RPC client and server that work over any Channel. Both validate incoming and outgoing messages against a method
+ * table, and limit the number of in-flight requests. Every call has a timeout.
  */
 
 import type { CallerRole } from '../enrolment/identity.js';
@@ -10,7 +10,7 @@ import { Fault, LinkError } from './faults.js';
 import { closeCodes, limits } from './limits.js';
 import type { Handlers, MethodTable, Params, ResultOf } from './method-table.js';
 
-/** Calls methods of table `T`. */
+/** A typed client for the RPC methods defined in `T`. */
 export interface RpcClient<T extends MethodTable> {
   /**
    * Calls a method. Rejects with:
@@ -69,7 +69,7 @@ export function rpcClient<T extends MethodTable>(
       channel.close(closeCodes.malformed, 'not a JSON-RPC 2.0 response');
       return;
     }
-    // A response that arrives after its timeout has no pending call and is dropped.
+    // If the call has already timed out, the lookup finds nothing and the late response is dropped.
     open.get(message.id)?.settle(message);
   });
   channel.onClose(end);
@@ -151,8 +151,8 @@ export function serveRpc<T extends MethodTable, Context>(
     void serve(message);
   });
 
-  // The try block covers everything that can throw, including encoding an oversized result, so a request cannot crash
-  // the process.
+  // Handles one request. All code that can throw is inside the try block, so that a request cannot crash the process.
+  // That includes encoding the result, which throws if the result is too large.
   async function serve({ id, method, params }: Request): Promise<void> {
     inFlight += 1;
     try {

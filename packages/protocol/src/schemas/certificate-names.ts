@@ -1,4 +1,7 @@
-/** The names under which an agent reports the CAs that it trusts. They are identifiers on the wire and must not change. */
+/**
+ * The names that agents use when reporting their trusted CAs. These strings are part of the wire protocol and must not
+ * change.
+ */
 
 /**
  * Why a certificate is still in use. A `previous` CA remains trusted during a rotation. A `loaded` CA has been replaced
@@ -21,7 +24,7 @@ const uses = {
 
 export type TrustedCaName = keyof typeof uses;
 
-/** Looks up how a reported certificate is used. Certificates other than CAs are always `current`. */
+/** Returns whether the named certificate is `current`, `previous` or `loaded`. Leaf certificates are always `current`. */
 export function certificateUse(name: string): CertificateUse {
   return Object.hasOwn(uses, name) ? uses[name as TrustedCaName] : 'current';
 }

@@ -1,6 +1,7 @@
 /**
- * A report on one node's data, which helps an operator choose a node to recover from after quorum loss. Each part
- * identifies its source: the etcd API if etcd is running, otherwise the files on disk.
+ * The schema for a report on a node's etcd data. After quorum loss, operators use these reports to choose which node to
+ * recover from. Each section states where its values came from: the etcd API if etcd is running, otherwise the files on
+ * disk.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -29,7 +30,7 @@ const runningEtcd = z.discriminatedUnion('kind', [
     version: z.string().max(100),
     clusterId: hexIdSchema,
     memberId: hexIdSchema,
-    /** A linearizable read through this member succeeded. */
+    /** Whether a linearizable read on this member succeeded. */
     healthy: z.boolean(),
     isLearner: z.boolean(),
     revision: uint64Schema,
@@ -42,14 +43,17 @@ const runningEtcd = z.discriminatedUnion('kind', [
 const walEnd = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('read'),
-    /** The last write was incomplete (torn). The fields below give the position before that write. */
+    /** Whether the last WAL write was incomplete. If so, the fields below give the position before that write. */
     torn: z.boolean(),
     /** The term and commit index from the member's last persisted raft hard state. */
     term: uint64Schema,
     commit: uint64Schema,
     lastTerm: uint64Schema,
     lastIndex: uint64Schema,
-    /** When the newest segment was last modified. Entries, votes, commit index updates and preallocation all modify it. */
+    /**
+     * Modification time of the newest WAL segment. It is updated not only by new entries, but also by votes, commit
+     * index changes and preallocation.
+     */
     changedAt: instantSchema,
   }),
   z.strictObject({ kind: z.literal('unreadable'), why: z.string().max(1_000) }),
@@ -64,8 +68,9 @@ const database = z.discriminatedUnion('kind', [
     consistentIndex: uint64Schema,
     members: z.array(reportedMemberSchema).max(membersMax),
     /**
-     * The source of `members`. `log` means the raft log, which gives the membership that etcd will start with. If
-     * omitted, the source is the database, which may list a voter as a learner or include removed members.
+     * Where `members` was read from. `log` means the raft log; this is the membership that etcd will start with. If
+     * unset, the list came from the database and may be stale: it can show a voter as a learner or include removed
+     * members.
      */
     membersFrom: z.literal('log').optional(),
   }),
@@ -110,9 +115,8 @@ export const diskReportSchema = z.strictObject({
    */
   remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
   /**
-   * The last successful linearizable read on this member, or null if none was observed. `at` is the start time of the
-   * read according to this node's clock. The read proves that the log up to `index` contains every write acknowledged
-   * before that time.
+   * The last successful linearizable read on this member, or null if none was observed. `at` is when the read started,
+   * by this node's clock. Every write acknowledged before that time is in the raft log at or below `index`.
    */
   served: z.strictObject({ memberId: hexIdSchema, at: instantSchema, index: uint64Schema }).nullable(),
   paused: z.boolean(),

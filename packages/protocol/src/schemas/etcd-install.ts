@@ -1,6 +1,6 @@
 /**
- * Schemas for installing etcd on a host: the current installation and the chunked upload. The coordinator decides what
- * to install on each host, and the agent decides whether that is allowed.
+ * Schemas for reporting a host's etcd installation and for uploading a release in chunks. The coordinator decides what
+ * to install on each host, and the agent decides whether to allow it.
  */
 import * as z from 'zod';
 import { sha256Schema } from './ids.js';
@@ -10,8 +10,8 @@ import { etcdProgramSchema } from './preflight.js';
 export const etcdFileBytesMax = 512 * 1024 * 1024;
 
 /**
- * The package manager and packages that can install etcd on this host, if any. The install command itself is built into
- * the agent and is never sent over the wire.
+ * The package manager and package names to use for installing etcd on this host, if available. The install command is
+ * hard-coded in the agent and is never sent over the wire.
  */
 const packageChoiceSchema = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -23,7 +23,7 @@ const packageChoiceSchema = z.discriminatedUnion('kind', [
 ]);
 export type PackageChoice = z.infer<typeof packageChoiceSchema>;
 
-/** The file from which the agent installed the active etcd. */
+/** Identifies the uploaded release file that the current etcd was installed from. */
 export const installedFileSchema = z.strictObject({ version: z.string(), sha256: sha256Schema });
 export type InstalledFile = z.infer<typeof installedFileSchema>;
 
@@ -31,18 +31,24 @@ const installationSchema = z.strictObject({
   etcd: etcdProgramSchema,
   /** The file that this etcd was installed from, or null if the agent did not install it from a file. */
   installed: installedFileSchema.nullable(),
-  /** The install directory for uploaded versions. Null if agent.yaml pins an etcd binary, which is never replaced. */
+  /**
+   * The directory where uploaded etcd releases are installed. Null if agent.yaml pins an etcd binary, because the agent
+   * never replaces a pinned binary.
+   */
   directory: z.string().nullable(),
-  /** The CPU architecture that a binary's ELF header must match, such as `x64`. */
+  /** The host's CPU architecture, such as `x64`. The ELF header of an uploaded binary must match it. */
   architecture: z.string(),
   installPackage: packageChoiceSchema,
-  /** The reason installation is currently blocked: etcd is running or member data exists. */
+  /** Why etcd cannot be installed right now (it is running, or the host has etcd data). Null if installation is allowed. */
   held: z.string().nullable(),
-  /** A package installation is in progress or was interrupted. */
+  /** Whether a package installation is in progress or was interrupted. */
   unfinished: z.boolean(),
 });
 
-/** A host's etcd installation. Also accepts `package`, the name that the earliest agents use for `installPackage`. */
+/**
+ * Describes a host's etcd installation. For compatibility with early agent versions, `package` is accepted as an alias
+ * for `installPackage`.
+ */
 export const etcdInstallationSchema = z.preprocess((sent) => {
   if (typeof sent !== 'object' || sent === null || !('package' in sent)) return sent;
   const { package: installPackage, ...rest } = sent;

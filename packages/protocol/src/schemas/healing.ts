@@ -1,6 +1,6 @@
 /**
- * The healing policy, which is part of the member spec, and the healing status that agents report to each other and to
- * the coordinator. Durations are in milliseconds. The decision logic is in the agent.
+ * Schemas for the self-healing policy and status. The policy is part of the member spec. Agents report their status to
+ * each other and to the coordinator. Durations are in milliseconds. The decision logic is in the agent.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -11,7 +11,7 @@ const day = 24 * 60 * 60 * 1000;
 
 /** Settings for automatic repairs. Operators can override the defaults under `healing:` in the topology file. */
 export const healingPolicySchema = z.strictObject({
-  /** In `watch` mode, the agent observes, plans and explains, but takes no action. */
+  /** `watch` is a dry-run mode: the agent reports what it would do and why, but takes no action. */
   mode: z.enum(['heal', 'watch']).default('heal'),
   /** How long a newly started agent must observe the cluster before it may begin a repair. */
   watchMs: ms(0, day).default(5_000),
@@ -28,19 +28,22 @@ export const healingPolicySchema = z.strictObject({
   /** Minimum uptime before etcd can be considered hung. Until then, it may still be replaying its log or catching up. */
   hangUptimeMs: ms(0, day).default(60_000),
   /**
-   * How long the agent waits before starting etcd after a manual stop. This gives the operator time to restart it
-   * first.
+   * How long the agent waits before restarting an etcd that was stopped manually. The delay gives operators time to
+   * restart etcd themselves.
    */
   stoppedMs: ms(0, day).default(60_000),
   /** Delay before a manually removed member rejoins, in case the operator is about to add it back. */
   removedMs: ms(0, day).default(60_000),
-  /** How long to keep an unstarted member whose node is unreachable. Provisioning a host can take several minutes. */
+  /**
+   * How long to wait before removing a member that was added but never started, if its node is unreachable.
+   * Provisioning a host can take several minutes.
+   */
   orphanMs: ms(1_000, 7 * day).default(15 * 60_000),
-  /** How long all peers must see a member as inactive before a reinstalled host can replace it. */
+  /** How long all peers must report a member as inactive before its reinstalled host may join as a replacement. */
   replaceMs: ms(1_000, day).default(10_000),
-  /** A repair counts as flapping if the member fails again within this time. */
+  /** A member is considered to be flapping if it fails again within this time after a repair. */
   holdMs: ms(0, day).default(10 * 60_000),
-  /** Maximum number of repairs per node per day. Needing more indicates a problem that repairs cannot fix. */
+  /** Maximum number of automatic repairs per node per day. A node that needs more has a problem that repairs cannot fix. */
   repairsPerDayMax: z.int().min(1).max(100).default(3),
   /** A joining member that receives no data for this long is removed and added again. */
   joinStallMs: ms(1_000, day).default(5 * 60_000),
@@ -82,7 +85,7 @@ export const peerViewSchema = z.strictObject({
   generation: z.int().min(0),
   bootstrapId: z.uuid().nullable(),
   clusterId: hexIdSchema.nullable(),
-  /** Nodes excluded from the cluster in this generation. */
+  /** Nodes that the agent's current spec excludes from the cluster. */
   unwanted: z.array(nameSchema).max(9),
   memberId: hexIdSchema.nullable(),
   /** The state of the agent's local etcd. */
@@ -106,18 +109,18 @@ export const peerViewSchema = z.strictObject({
 export type PeerView = z.infer<typeof peerViewSchema>;
 
 /**
- * Maximum database size for automatic hash comparison between members. Hashing blocks a member's writes for about a
- * second at this size.
+ * The largest database for which members' hashes are compared automatically. At this size, hashing blocks a member's
+ * writes for about a second.
  */
 export const comparedBytesMax = 1024 ** 3;
 
 /**
- * Startup time allowance per byte of database size. etcd reads the entire database before serving requests. Assumes a
- * disk throughput of 10 MB/s.
+ * Extra startup time to allow per byte of database, because etcd reads the entire database before serving requests.
+ * Assumes a disk throughput of 10 MB/s.
  */
 export const loadMsPerByte = 1 / 10_000;
 
-/** The values on which a decision was based. */
+/** The observed values that led the agent to a decision. */
 const evidenceSchema = z.record(z.string().max(40), z.union([z.string().max(500), z.number(), z.boolean()]));
 export type Evidence = z.infer<typeof evidenceSchema>;
 
@@ -125,8 +128,8 @@ export type Evidence = z.infer<typeof evidenceSchema>;
 export const waitingSchema = z.strictObject({
   rule: z.string(),
   /**
-   * The cause of the wait: one of `waitCauses`, or an unknown name from a newer agent. Omitted if the rule name already
-   * identifies the cause.
+   * A code that identifies what is blocking the rule. Normally one of `waitCauses`, but newer agents may send other
+   * values. Omitted if the rule name already implies the cause.
    */
   cause: z.string().max(60).optional(),
   reason: z.string(),
@@ -135,8 +138,8 @@ export const waitingSchema = z.strictObject({
 export type Waiting = z.infer<typeof waitingSchema>;
 
 /**
- * An event log entry for an agent's decision, action or refusal. `seq` increases by one per event and survives
- * restarts.
+ * An event log entry. It records something that the agent decided, did or declined to do. `seq` increases by one per
+ * event and is not reset when the agent restarts.
  */
 export const agentEventSchema = z.strictObject({
   seq: z.int().min(1),
@@ -148,7 +151,7 @@ export const agentEventSchema = z.strictObject({
 });
 export type AgentEvent = z.infer<typeof agentEventSchema>;
 
-/** Maximum events per response, which keeps a page well below the frame limit. */
+/** Maximum number of events per response. This keeps responses well below the frame size limit. */
 export const eventsPageMax = 500;
 
 export const pauseSchema = z.strictObject({
@@ -158,7 +161,7 @@ export const pauseSchema = z.strictObject({
 });
 export type Pause = z.infer<typeof pauseSchema>;
 
-/** A repair in progress, as recorded in its journal. */
+/** A repair in progress, as recorded in the agent's repair journal. */
 const repairViewSchema = z.strictObject({
   id: z.uuid(),
   rule: z.string(),
@@ -174,7 +177,7 @@ export type RepairView = z.infer<typeof repairViewSchema>;
 export const guardViewSchema = z.strictObject({ guard: z.string(), ok: z.boolean(), reason: z.string() });
 export type GuardView = z.infer<typeof guardViewSchema>;
 
-/** The per-node data behind `coordinator heal status` and `explain`. */
+/** A node's self-healing status, as shown by `coordinator heal status` and `explain`. */
 export const healStatusSchema = z.strictObject({
   node: nameSchema,
   policy: healingPolicySchema.nullable(),
@@ -194,10 +197,13 @@ export const healStatusSchema = z.strictObject({
     .max(20),
   /** Human-readable observations, including measured values. */
   seen: z.array(z.strictObject({ what: z.string(), text: z.string() })).max(40),
-  /** The step chosen by the latest plan, or null if there is nothing to do. */
+  /** The next step that the agent plans to take, or null if there is nothing to do. */
   next: z.strictObject({ rule: z.string(), step: z.string(), why: z.string() }).nullable(),
   waiting: z.array(waitingSchema).max(40),
-  /** Metric totals since the agent's state was created, such as `repairs_total{rule="rejoinDataGone"}`. */
+  /**
+   * Cumulative counters, such as `repairs_total{rule="rejoinDataGone"}`. They reset only if the agent's state is
+   * recreated.
+   */
   counters: z.record(z.string(), z.number()),
   view: peerViewSchema,
 });

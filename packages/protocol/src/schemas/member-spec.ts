@@ -1,6 +1,6 @@
 /**
- * The member spec is the desired configuration for one agent. The coordinator writes it. The agent stores the highest
- * generation and rejects older ones.
+ * The member spec is the desired configuration that the coordinator sends to an agent. The agent keeps the spec with
+ * the highest generation and rejects older specs.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -31,11 +31,11 @@ export const etcdOptionsSchema = z
   )
   .refine((options) => Object.keys(options).length <= 50, 'must have at most 50 options');
 
-/** etcd settings, named as in etcd. Times are in milliseconds and sizes in bytes. */
+/** etcd settings. Field names follow etcd's option names. Times are in milliseconds and sizes in bytes. */
 export const etcdSettingsSchema = z.strictObject({
   /**
-   * The etcd version that preflight found on every node, such as `3.4.23`. The configuration is rendered for this
-   * version.
+   * The etcd version installed on all nodes, such as `3.4.23`, as detected by the preflight checks. etcd.conf is
+   * generated for this version.
    */
   version: z
     .string()
@@ -72,8 +72,8 @@ export const memberSpecSchema = z.strictObject({
     /** The cluster ID, derived from the token and the peer URLs. */
     clusterId: hexIdSchema,
     /**
-     * The IDs that this cluster had before each restore, newest first. An operation may quarantine only data with one
-     * of these IDs.
+     * The IDs that this cluster had before each restore, newest first. A restore or undo may quarantine a data
+     * directory only if it matches one of these IDs.
      */
     previous: z.array(previousClusterSchema).min(1).max(previousClustersMax).optional(),
   }),
@@ -84,7 +84,10 @@ export const memberSpecSchema = z.strictObject({
     .array(z.strictObject({ name: nameSchema, memberId: hexIdSchema, peerURLs: urls }))
     .min(1)
     .max(9),
-  /** Each agent's address and most recently enrolled certificate. Older certificates are rejected. */
+  /**
+   * Each agent's address and the certificate from its latest enrolment. Certificates from earlier enrolments are
+   * rejected.
+   */
   agents: z
     .array(
       z.strictObject({
@@ -92,7 +95,10 @@ export const memberSpecSchema = z.strictObject({
         address: z.string().min(1).max(255),
         port: portSchema,
         certificateSha256: sha256Schema,
-        /** Hash of the public key, so that renewed certificates are accepted too. Omitted until the first renewal. */
+        /**
+         * SHA-256 of the agent's public key. Pinning the key allows renewed certificates to be accepted. Omitted until
+         * the first renewal.
+         */
         publicKeySha256: sha256Schema.optional(),
         /** The client URLs of this agent's etcd member. */
         clientURLs: urls,
@@ -106,7 +112,7 @@ export const memberSpecSchema = z.strictObject({
   snapshots: snapshotPolicySchema.optional(),
   /** Nodes that an operator deliberately removed. They never rejoin automatically. */
   unwanted: z.array(nameSchema).max(9).default([]),
-  /** If the host was reinstalled and lost its data, the ID of the old member to replace. */
+  /** The ID of the member that this node replaces. Set only if the host was reinstalled and lost its data. */
   replaces: hexIdSchema.optional(),
   /**
    * The restore or undo operation in progress. Until a newer spec clears this field, the agent runs only the steps of

@@ -1,6 +1,6 @@
 /**
- * An agent's timestamped observation of its host, as plain JSON. If something could not be observed, its field gives
- * the reason.
+ * The host state that an agent reports, as timestamped JSON. If a value could not be determined, its field contains the
+ * reason instead.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -8,8 +8,8 @@ import { waitingSchema } from './healing.js';
 import { hexIdSchema, instantSchema, sha256Schema } from './ids.js';
 
 /**
- * The etcd service state. `detail` is display text, except for `inactive`, where it is the value of systemd's `Result`
- * property.
+ * The state of the etcd service. If `kind` is `inactive`, `detail` holds systemd's `Result` property. Otherwise it is
+ * human-readable text.
  */
 export const serviceStateSchema = z.strictObject({
   kind: z.enum([
@@ -30,8 +30,11 @@ export const serviceStateSchema = z.strictObject({
 export type ServiceStateView = z.infer<typeof serviceStateSchema>;
 
 /**
- * Classifies the data directory. It is `ours` if the agent created it, if it was empty when the agent claimed it for a
- * bootstrap, or if its WAL has the spec's cluster ID. Any other non-empty directory is `foreign`.
+ * Classifies the data directory. It is `ours` in any of these cases:
+ * - the agent created it;
+ * - it was empty when the agent claimed it during bootstrap;
+ * - the cluster ID in its WAL matches the spec.
+ * Any other non-empty directory is `foreign`.
  */
 export const dataDirSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('missing') }),
@@ -59,7 +62,7 @@ const etcdViewSchema = z.discriminatedUnion('kind', [
     memberId: hexIdSchema,
     clusterId: hexIdSchema,
     leader: z.union([hexIdSchema, z.literal('none')]),
-    /** A linearizable read through this member succeeded. */
+    /** Whether a linearizable read on this member succeeded. */
     healthy: z.boolean(),
     raftIndex: z.string(),
     raftTerm: z.string(),
@@ -90,9 +93,8 @@ const certificateViewSchema = z.strictObject({
 });
 
 /**
- * The state of the files in /etc/etcd compared with the agent's copies. The agent rewrites `damaged` files
- * automatically. `lost` means that the agent's own key or certificate is missing or mismatched, and only a bootstrap
- * can reissue it.
+ * Whether the files in /etc/etcd match the agent's stored copies. The agent rewrites `damaged` files automatically.
+ * `lost` means that the stored key or certificate is itself missing or mismatched; only a bootstrap can reissue it.
  */
 const filesViewSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('intact') }),
@@ -103,8 +105,8 @@ const filesViewSchema = z.discriminatedUnion('kind', [
 export type FilesView = z.infer<typeof filesViewSchema>;
 
 /**
- * Changes that take effect at the next etcd restart: settings (by variable name), trusted CAs and the binary. Omitted
- * if etcd is not running or its startup configuration was not recorded.
+ * Pending changes to the settings, trusted CAs or binary that require an etcd restart. Settings are listed by
+ * environment variable name. Omitted if etcd is not running or its startup configuration was not recorded.
  */
 const pendingRestartSchema = z.strictObject({
   settings: z.array(z.string().max(100)).max(200),
@@ -141,7 +143,7 @@ export const nodeObservationSchema = z.strictObject({
   ]),
   etcd: etcdViewSchema,
   pendingRestart: pendingRestartSchema.optional(),
-  /** The healing rules that are currently waiting, with their reasons. */
+  /** The self-healing rules that cannot act yet, and what is blocking each one. */
   waiting: z.array(waitingSchema),
 });
 export type NodeObservation = z.infer<typeof nodeObservationSchema>;

@@ -1,6 +1,7 @@
 /**
- * Operations that replace the whole cluster's data: a restore, or undoing a restore. While an operation is in progress,
- * it appears in every member spec, and agents run its steps but take no automatic action.
+ * Schemas for the two operations that replace the whole cluster's data: restore and undo. An operation in progress is
+ * recorded in every member spec. While it is there, agents run only the operation's steps and suspend all automatic
+ * actions.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -8,12 +9,15 @@ import { positionSchema } from './healing.js';
 import { hexIdSchema, sha256Schema } from './ids.js';
 import { dataDirSchema } from './node-observation.js';
 
-/** A previous incarnation of this cluster. An operation may quarantine only data from such a cluster. */
+/**
+ * The IDs that this cluster had before a restore. A restore or undo may quarantine a data directory only if it belongs
+ * to one of these previous clusters.
+ */
 export const previousClusterSchema = z.strictObject({ bootstrapId: z.uuid(), clusterId: hexIdSchema });
 export type PreviousCluster = z.infer<typeof previousClusterSchema>;
 /**
- * Number of previous cluster IDs to remember. If a node misses more restores than this, its data is treated as
- * belonging to another cluster.
+ * Number of previous cluster IDs to keep. Each restore changes the ID, so if a node is offline for more than this many
+ * restores, its data is treated as belonging to another cluster.
  */
 export const previousClustersMax = 8;
 
@@ -57,28 +61,28 @@ export const operationSchema = z.discriminatedUnion('kind', [
 ]);
 export type ClusterOperation = z.infer<typeof operationSchema>;
 
-/** A node's current data directory and any data that an operation quarantined on that node. */
+/** The state of a node's data directory, and of any data that a restore or undo quarantined on that node. */
 export const operationViewSchema = z.strictObject({
   dataDir: dataDirSchema,
-  /** The data that the operation quarantined. The IDs are null if it has no readable WAL. */
+  /** The data directory that the operation quarantined. The IDs are null if the directory has no readable WAL. */
   quarantine: z
     .strictObject({
       path: z.string(),
       clusterId: hexIdSchema.nullable(),
       memberId: hexIdSchema.nullable(),
       /**
-       * The last position in the quarantined WAL. Omitted if it is unreadable or the agent cannot snapshot quarantined
-       * data.
+       * The last raft position in the quarantined WAL. Omitted if the WAL is unreadable or the agent does not support
+       * snapshots of quarantined data.
        */
       log: positionSchema.optional(),
     })
     .nullable(),
   /**
-   * If this node has an unfinished repair, the bootstrap ID of the cluster that the repair belongs to; otherwise null.
-   * The node must not use its pre-repair data to vote in that cluster.
+   * The bootstrap ID of the cluster in which this node has an unfinished repair, or null if there is no such repair.
+   * The node must not vote in that cluster using data from before the repair.
    */
   repairOf: z.uuid().nullable(),
-  /** Whether the data directory is still on the file system that last held the data. */
+  /** Whether the data directory is on the same file system as when it last contained etcd data. */
   fileSystem: z.enum(['same', 'other', 'neverSeen']),
   freeBytes: z.number(),
 });

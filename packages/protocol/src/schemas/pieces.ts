@@ -1,10 +1,10 @@
-/** Chunked file transfer over a link, in either direction. Each chunk is written to disk before the next is sent. */
+/** Schemas for transferring a file to or from an agent in chunks. Each chunk is written to disk before the next is sent. */
 import * as z from 'zod';
 import { sha256Schema } from './ids.js';
 
 /**
- * Chunk size before base64 encoding. A chunk fits easily in a frame, and even a slow disk can sync it within the call
- * timeout.
+ * Chunk size before base64 encoding. It is small enough to fit in one WebSocket message, and for a slow disk to sync a
+ * chunk before the RPC times out.
  */
 export const pieceBytesMax = 1024 * 1024;
 
@@ -21,5 +21,5 @@ export const pieceSchema = z.strictObject({
 });
 export type Piece = z.infer<typeof pieceSchema>;
 
-/** The number of bytes received so far, which is the offset of the next chunk. */
+/** The number of bytes received so far. The next chunk must start at this offset. */
 export const receivedSchema = z.strictObject({ received: z.int().min(0) });

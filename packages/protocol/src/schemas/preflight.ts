@@ -8,7 +8,10 @@ import { pathSchema } from './path.js';
 const endpointSchema = z.strictObject({ host: z.string().min(1).max(255), port: portSchema });
 export type EndpointAddress = z.infer<typeof endpointSchema>;
 
-/** The state of a listen port. `ownEtcd` means that our own etcd is using it, for example when a bootstrap is resumed. */
+/**
+ * The state of a port that etcd needs. `ownEtcd` means that the etcd managed by this agent is already using the port,
+ * for example when a bootstrap is resumed.
+ */
 const portStateSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('listening') }),
   z.strictObject({ kind: z.literal('ownEtcd') }),
@@ -32,18 +35,21 @@ export const preflightFactsSchema = z.strictObject({
   service: z.strictObject({
     manager: z.enum(['systemd', 'process']),
     state: serviceStateSchema,
-    /** How the existing unit configures etcd. This determines whether our drop-in can override it without conflicts. */
+    /**
+     * How the existing systemd unit configures etcd. This determines whether our drop-in can override that
+     * configuration without conflicts.
+     */
     unit: z.strictObject({
       style: z.enum(['none', 'environment', 'flags', 'configFile', 'ours', 'unknown']),
       detail: z.string(),
     }),
   }),
-  /** Environment settings on this host that will have no effect on etcd. Older agents omit this field. */
+  /** Environment variables that are set on this host but will not affect etcd. Older agents omit this field. */
   environment: z
     .strictObject({
       /** Names of the proxy variables that are set. Neither etcd nor the agent uses a proxy. */
       proxies: z.array(z.string()).max(64),
-      /** Settings in operator drop-ins that are overridden by etcd.conf or by the agent's drop-in. */
+      /** Settings that the operator defined in a drop-in, but that etcd.conf or the agent's drop-in overrides. */
       overridden: z.array(z.strictObject({ name: z.string(), file: z.string() })).max(256),
     })
     .optional(),
@@ -73,14 +79,17 @@ export const preflightFactsSchema = z.strictObject({
       name: z.string(),
       uid: z.int(),
       gid: z.int(),
-      /** A directory that this user cannot traverse, on the path to etcd's data, configuration or binary. */
+      /** Set if the etcd user cannot reach etcd's data, configuration or binary. Names the directory that blocks access. */
       closed: z.string().optional(),
     }),
     z.strictObject({ kind: z.literal('missing'), name: z.string() }),
     z.strictObject({ kind: z.literal('notUsed') }),
   ]),
   ports: z.strictObject({ client: portStateSchema, peer: portStateSchema }),
-  /** Whether the agent can take and test-restore scheduled snapshots. Present only if requested. */
+  /**
+   * Whether the agent can take scheduled snapshots and run test restores. Present only if the coordinator requested
+   * this check.
+   */
   snapshots: z
     .discriminatedUnion('kind', [
       z.strictObject({ kind: z.literal('ready'), dir: z.string() }),
@@ -110,9 +119,9 @@ export const probeTargetSchema = z.strictObject({
 export type ProbeTarget = z.infer<typeof probeTargetSchema>;
 
 const probeOutcomeSchema = z.discriminatedUnion('kind', [
-  /** The listener responded with the source address of our connection. */
+  /** The probe reached the temporary listener. `sourceAddress` is our address as seen by that listener. */
   z.strictObject({ kind: z.literal('reached'), sourceAddress: z.string() }),
-  /** The connection was accepted by something other than our listener, such as a running etcd. */
+  /** The connection succeeded, but the server is not our temporary listener. It may be a running etcd. */
   z.strictObject({ kind: z.literal('connected') }),
   z.strictObject({ kind: z.literal('failed'), why: z.string() }),
 ]);

@@ -7,7 +7,10 @@ import * as z from 'zod';
  */
 export const serialSchema = z.string().regex(/^(00|(?!00)([0-9a-f]{2}){1,64})$/);
 
-/** Maximum number of entries in a revocation list. etcd parses the list for every connection, so it is kept under 2 MiB. */
+/**
+ * Maximum number of entries in a CRL. The limit keeps the file under 2 MiB, because etcd parses it on every new
+ * connection.
+ */
 const serialsMax = 20_000;
 const serials = z.array(serialSchema).max(serialsMax);
 

@@ -8,7 +8,7 @@ import { pathSchema } from './path.js';
 const day = 24 * 60 * 60 * 1000;
 
 export const snapshotPolicySchema = z.strictObject({
-  /** Cluster-wide snapshot interval. Only one agent takes each snapshot. */
+  /** Time between snapshots for the cluster as a whole. Only one agent takes a snapshot in each interval. */
   everyMs: z
     .int()
     .min(10_000)
@@ -23,7 +23,7 @@ export const snapshotPolicySchema = z.strictObject({
     .default(30 * day),
   /** The directory to store snapshots in. Defaults to `snapshots` in the agent's state directory. */
   dir: pathSchema.optional(),
-  /** Disk space that must remain free after allowing for the snapshot and its test restore. */
+  /** Minimum disk space to leave free, in addition to the space needed for the snapshot and its test restore. */
   minFreeBytes: z
     .int()
     .min(0)

@@ -1,4 +1,4 @@
-/** The etcd snapshots stored by an agent, and the results of their test restores. */
+/** Schemas for the etcd snapshots stored on an agent, including test restore results. */
 import * as z from 'zod';
 import { instantSchema, sha256Schema, uint64Schema } from './ids.js';
 import { snapshotPolicySchema } from './snapshot-policy.js';
@@ -6,10 +6,10 @@ import { snapshotPolicySchema } from './snapshot-policy.js';
 /** Maximum snapshot size, well above etcd's recommended database limit of 8 GiB. */
 export const snapshotBytesMax = 64 * 1024 ** 3;
 
-/** A snapshot's contents, as read from a throwaway etcd during a test restore. */
+/** A summary of a snapshot's contents, read from a temporary etcd during a test restore. */
 export const snapshotContentSchema = z.strictObject({
   revision: uint64Schema,
-  /** The number of keys at that revision. */
+  /** The number of keys at the snapshot's revision. */
   keys: z.int().min(0),
   /**
    * etcd's hash of all keys and revisions. It can be compared with the hash from any member that has the same minor
@@ -40,14 +40,20 @@ export const storedSnapshotSchema = z.strictObject({
   at: instantSchema,
   /** A `scheduled` snapshot was taken by this agent. A `received` snapshot was uploaded by a coordinator. */
   origin: z.enum(['scheduled', 'received']),
-  /** The status of the embedded checksum. It is `none` for a copy of a member's `db` file, which has no checksum. */
+  /**
+   * The status of the snapshot's embedded checksum. `right` means that it is valid. `none` means that there is no
+   * checksum, because the snapshot is a copy of a member's `db` file.
+   */
   seal: z.enum(['right', 'none']),
-  /** The time and result of the test restore. Null until one has succeeded on this host. */
+  /**
+   * The time and result of the successful test restore. Null if the snapshot has not passed a test restore on this
+   * host.
+   */
   verified: z.strictObject({ at: instantSchema, content: snapshotContentSchema }).nullable(),
 });
 export type StoredSnapshot = z.infer<typeof storedSnapshotSchema>;
 
-/** Hard limit on the snapshots that one agent stores, regardless of policy. */
+/** Maximum number of snapshots stored on an agent, regardless of the retention policy. */
 export const storedSnapshotsMax = 200;
 
 /** The status of an agent's snapshot schedule. Reported as null if the topology has no schedule. */

@@ -1,10 +1,10 @@
 /**
- * Identifiers for the reasons why automatic healing may be waiting. Each consists of a rule name (`startEtcd`), plus a
- * cause if the rule has several (`startEtcd/masked`). The compiler checks that every identifier has an entry in
- * coordinator/src/base/advice/waits.ts.
+ * Identifiers for the conditions that can block self-healing. An identifier is a rule name (`startEtcd`), followed by a
+ * cause if the rule can be blocked in several ways (`startEtcd/masked`). The compiler checks that every identifier has
+ * an entry in coordinator/src/base/advice/waits.ts.
  */
 
-/** The healing rules that can report that they are waiting. These are the names shown by `coordinator events`. */
+/** Names of the self-healing rules that can be blocked, as shown by `coordinator events`. */
 export const waitRules = [
   'fence',
   'operation',
@@ -40,10 +40,7 @@ export const waitRules = [
 ] as const;
 export type WaitRule = (typeof waitRules)[number];
 
-/**
- * Specific reasons why a healing rule may be waiting. A reason is listed only if it needs its own advice for the
- * operator.
- */
+/** Conditions that can block a self-healing rule. A condition is listed only if operators need specific advice for it. */
 export const waitCauses = [
   // Safety checks that can block a repair.
   'mode',
@@ -63,7 +60,7 @@ export const waitCauses = [
   'forecast',
   'oldEntryGone',
   'turn',
-  // Causes that apply to any rule.
+  // Conditions that can block any self-healing rule.
   'coolDown',
   'otherDisk',
   'twoHosts',
@@ -76,7 +73,7 @@ export const waitCauses = [
   'askingOthers',
   'versionSkipped',
   'startsFail',
-  // Causes of etcd crashes other than corrupt data.
+  // Problems that crash etcd even though its data is not corrupt.
   'diskFails',
   'diskFull',
   'diskReadOnly',
