@@ -79,8 +79,7 @@ export function stateFromProperties(
     case 'activating':
       return value('SubState').startsWith('auto-restart')
         ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow: exitsInARow }
-        : // Omit the start time until the new process has a PID. Before that, systemd reports the previous process's
-        // start time.
+        : // Omit the start time if there is no PID yet, because it would belong to the previous process.
           { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}) };
     case 'deactivating':
       return { kind: 'deactivating', ...withPid };
