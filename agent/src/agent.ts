@@ -1,6 +1,6 @@
 /**
- * Starts the agent's two main components: the reconciler, which manages the local etcd, and the listener, which serves
- * coordinators and peers.
+ * Starts the agent's two main components. The reconciler manages the local etcd. The listener serves requests from
+ * coordinators and other agents.
  */
 import { agentMethods, type MemberSpec, serveRpc } from '@etcd-agent/protocol';
 import { CertificateWatch } from './certificates/certificate-watch.js';
@@ -25,9 +25,9 @@ export interface Agent {
   readonly listener: AgentListener;
   /** Returns a one-line, human-readable node status. */
   statusLine(): string;
-  /** Returns the latest heartbeat of each loop. */
+  /** Returns the latest heartbeat from each of the agent's background loops. */
   heartbeats(): readonly LoopHeartbeat[];
-  /** Stops the listener and the loops. etcd keeps running. */
+  /** Stops the agent's listener and background loops. etcd keeps running. */
   close(): Promise<void>;
 }
 
@@ -96,7 +96,8 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
         identity = renewed;
         listener.showIdentity(renewed);
       },
-      // Suspend healing until the coordinator disconnects, which it does when the bootstrap finishes or is interrupted.
+      // Suspend automatic healing until the coordinator disconnects. It disconnects when the bootstrap finishes or is
+      // interrupted.
       onFirstStart: () => caller.channel.onClose(reconciler.healer.rest()),
     };
     const callLog = log.child({

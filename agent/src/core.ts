@@ -1,4 +1,4 @@
-/** Exports the agent without its listener and Linux adapters, for callers that supply their own host adapters. */
+/** Entry point for callers that supply their own host adapters. It omits the network listener and the Linux adapters. */
 
 export { healExecutors } from './heal/execute-heal.js';
 export { type HealParts, healParts } from './heal/healer.js';

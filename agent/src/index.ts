@@ -12,11 +12,11 @@ export type * from './core.js';
 const installedProgram = '/usr/bin/etcd-agent';
 
 /**
- * Returns the command that starts an agent, preferring this checkout over the installed package. Returns undefined if
- * neither exists.
+ * Returns the command that starts an agent. Uses the executable in this source tree if there is one, and the installed
+ * package otherwise. Returns undefined if neither exists.
  */
 export function agentProgram(): readonly [string, ...string[]] | undefined {
-  // This relative path resolves both from this file and from the coordinator bundle.
+  // The same relative path works from this source file and from the coordinator bundle.
   const own = fileURLToPath(new URL('../../agent/bin/etcd-agent.js', import.meta.url));
   if (existsSync(own)) return [process.execPath, own];
   return existsSync(installedProgram) ? [installedProgram] : undefined;

@@ -48,8 +48,8 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
       { path: paths.stateDir },
       'the disk containing the state directory is full or nearly full; free up disk space',
     );
-  // Discard any first-start permit left by a previous agent process. A permit is valid only for the process that wrote
-  // it.
+  // Delete any leftover marker file that allows etcd to start with an empty data directory. The marker is valid only
+  // for the agent process that wrote it.
   await linuxFiles.remove(paths.firstStartPermit);
   const services = await openServices(config, log);
   const places = { config, paths, services, files: linuxFiles };

@@ -1,4 +1,7 @@
-/** Records an event when a node certificate nears expiry, because operators may not check the cluster status regularly. */
+/**
+ * Records an event when a node certificate is about to expire, because operators might not check the cluster status
+ * regularly.
+ */
 import { classifyExpiry, type ExpiryStatus } from '@etcd-agent/pki';
 import type { CertificateUse } from '@etcd-agent/protocol';
 import { certificateUse } from '@etcd-agent/protocol';

@@ -1,6 +1,7 @@
 /**
- * The agent's etcd client certificate. It is issued for etcd's root user so that healing works with authentication
- * enabled. The agent uses the node's server certificate until the coordinator issues a client certificate.
+ * Manages the agent's etcd client certificate. The certificate identifies the agent as etcd's root user, so healing
+ * still works when authentication is enabled. Until the coordinator issues it, the agent uses the node's server
+ * certificate.
  */
 import { join } from 'node:path';
 import { createRequest, keyMatches, verifyChain } from '@etcd-agent/pki';
@@ -16,13 +17,16 @@ export interface ClientCredentials {
 
 const file = 'etcd-client.pem';
 
-/** Creates a CSR for the agent's etcd client certificate. Only the agent uses the key, so it is always P-256. */
+/** Creates a CSR for the agent's etcd client certificate. The key is always P-256, because only the agent uses it. */
 export async function createAgentClientCsr(host: AgentHost): Promise<string> {
   const key = await ensureNodeKey(host, 'etcd-client', { algo: 'ecdsa', size: 256 });
   return createRequest({ key, subject: { CN: 'root', names: [] } });
 }
 
-/** Installs the agent's etcd client certificate. Throws a Fault if it does not match the key or the CA. */
+/**
+ * Installs the agent's etcd client certificate. Throws a Fault if the certificate does not match the private key or the
+ * CA.
+ */
 export async function installAgentClientCertificate(
   host: AgentHost,
   { client, etcdCa }: { readonly client?: string | undefined; readonly etcdCa: string },

@@ -35,20 +35,23 @@ import type { Mutex } from '../host/mutex.js';
 import type { StoredIdentity } from '../host/store.js';
 import { agentCertificateProblem } from './renew-identity.js';
 
-/** A refused enrolment. The full reason is logged, but the caller receives only a generic message. */
+/**
+ * Thrown when the agent refuses an enrolment attempt. The reason is logged, but the client receives only a generic
+ * message.
+ */
 class Refusal extends Error {
   override readonly name = 'Refusal';
 }
 
 export interface EnrolmentEvents {
-  /** Called once the identity is persisted and the listener should start presenting it. */
+  /** Called after the agent's new TLS identity has been saved, so that the listener can start using it. */
   onEnrolled(identity: StoredIdentity): void;
   onRefused(remoteAddress: string, why: string): void;
 }
 
 /**
- * Serves one enrolment attempt on `channel`, then closes the channel regardless of the outcome. `mutex` serializes the
- * steps, because concurrent attempts could each generate a key.
+ * Handles one enrolment attempt on `channel` and always closes the channel afterward. `mutex` prevents concurrent
+ * attempts from generating different keys.
  */
 export function serveEnrolment(
   host: AgentHost,
@@ -86,7 +89,8 @@ export function serveEnrolment(
       attempt('proven', async () => {
         stage = 'over';
         const identity = await installIdentity(host, token!, agentCa, certificate);
-        // Switch identity before responding, because the coordinator reconnects as soon as it gets the response.
+        // Switch to the new certificate before responding, because the coordinator reconnects as soon as it gets the
+        // response.
         events.onEnrolled(identity);
         setTimeout(() => channel.close(closeCodes.normal, 'enrolled'), 20);
         return { certificateSha256: readCertificate(certificate).fingerprint256 };
@@ -102,13 +106,13 @@ export function serveEnrolment(
       return await mutex.run(act);
     } catch (error) {
       stage = 'over';
-      // A host error such as a full disk is not a refusal, so report it to the authenticated coordinator.
+      // The coordinator has authenticated, so it is safe to send it the details of a local error, such as a full disk.
       if (coordinatorProven && !(error instanceof Refusal)) {
         host.log.error({ err: error }, 'enrolment failed');
         setTimeout(() => channel.close(closeCodes.enrolmentRefused, 'enrolment failed'), 20);
         throw asFault(error, host);
       }
-      // Count any other failure as a refusal. The response and the delay are always the same, regardless of the input.
+      // Treat any other failure as a refused enrolment. Every refusal gets the same response after the same delay.
       const why = error instanceof Error ? error.message : String(error);
       if (!(error instanceof Refusal)) host.log.error({ err: error }, 'enrolment failed');
       events.onRefused(channel.remoteAddress, why);
@@ -143,8 +147,8 @@ async function usableToken(
   return token;
 }
 
-// Verifies that the caller is the cluster's coordinator and has the join token. The caller supplies a CA, which must
-// match the hash pinned in the token and must have signed the caller's TLS certificate.
+// Verifies that the client is the cluster's coordinator and has the join token. The client sends a CA certificate. That
+// CA must match the hash pinned in the token and must have signed the client's TLS certificate.
 async function checkCoordinator(
   host: AgentHost,
   channel: LinkChannel,
@@ -177,8 +181,8 @@ async function checkCoordinator(
 }
 
 /**
- * Returns the same key and CSR for every attempt with a given token. Once the coordinator has issued a certificate, it
- * accepts the token only with that key.
+ * Returns the key and CSR for a join token, reusing them on retries. Once the coordinator has issued a certificate for
+ * a token, it rejects any other key.
  */
 async function pendingRequest(host: AgentHost, token: JoinToken): Promise<{ key: string; request: string }> {
   const [pending, identity] = await Promise.all([host.store.pendingEnrolment(), host.store.identity()]);

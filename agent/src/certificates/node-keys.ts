@@ -1,6 +1,6 @@
 /**
- * The node's etcd server and peer keys. They are generated and stored on this host, and the coordinator issues their
- * certificates. Existing keys are reused, so retries are idempotent.
+ * Manages the private keys for etcd's server and peer certificates. The keys are generated and stored on this host, and
+ * the coordinator issues the certificates. Existing keys are reused, so retries are idempotent.
  */
 import { join } from 'node:path';
 import {
@@ -31,10 +31,7 @@ import { completePems, ensureNodeKey, readCertificateFile, readKey } from './sto
 const purposes = ['etcd', 'peer'] as const;
 type Purpose = (typeof purposes)[number];
 
-/**
- * Returns CSRs for the node's keys. Generates a new key if one is missing or has the wrong type. Keys are generated in
- * parallel.
- */
+/** Returns CSRs for the node's keys. Any keys that are missing or of the wrong type are generated first, in parallel. */
 export async function requestCertificates(
   host: AgentHost,
   { key, names }: Params<AgentMethods, 'pki.request'>,
@@ -93,7 +90,7 @@ export async function installedCertificates(host: AgentHost): Promise<IssuedCert
   return { etcdCa, etcd, peerCa, peer, client: await readCertificateFile(host, 'etcd-client.pem') };
 }
 
-/** Checks the certificates, stores the agent's copies, and installs them for etcd. */
+/** Validates the certificates, saves copies in the agent's state directory, and installs the certificates for etcd. */
 export async function installCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
   await checkCertificates(host, issued);
   const { files } = host;
@@ -110,8 +107,8 @@ export async function installCertificates(host: AgentHost, issued: IssuedCertifi
 }
 
 /**
- * Returns the name, fingerprint and expiry of each installed certificate, or an empty list before the first
- * installation. If a CA is still trusted but no longer issues certificates, its name is prefixed with `former`.
+ * Returns the name, fingerprint and expiry date of each installed certificate. The list is empty if none have been
+ * installed yet. A CA that is still trusted but no longer issues certificates has the name prefix `former`.
  */
 export async function certificateViews(host: AgentHost): Promise<NodeObservation['certificates']> {
   const [identity, running, etcd, peer, client, etcdCa, peerCa] = await Promise.all([

@@ -4,7 +4,7 @@ import { Fault, identityOf } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { StoredIdentity } from '../host/store.js';
 
-/** Returns the reason why the agent cannot use this certificate, or undefined if it is valid. */
+/** Returns the reason the agent cannot use this certificate, or undefined if the certificate is valid. */
 export function agentCertificateProblem({
   certificate,
   agentCa: authority,
@@ -22,9 +22,9 @@ export function agentCertificateProblem({
 }
 
 /**
- * Stores the renewed identity. Throws a Fault if the certificate is for a different key or node, is not currently
- * valid, or comes from an untrusted CA. A new CA is trusted if it is a renewal of the current CA or is cross-signed by
- * it.
+ * Stores the agent's renewed certificate. Throws a Fault if the certificate is for a different key or node, is not
+ * currently valid, or was issued by an untrusted CA. To be trusted, a new CA must be a renewal of the current CA or be
+ * cross-signed by it.
  */
 export async function renewIdentity(
   host: AgentHost,

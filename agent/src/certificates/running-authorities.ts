@@ -1,6 +1,6 @@
 /**
- * Tracks the CAs that the running etcd has loaded. etcd reads CAs only at startup, so it rejects all new connections
- * once a loaded CA certificate expires, even if the CA has since been renewed.
+ * Tracks which CA certificates the running etcd has loaded. etcd reads them only at startup. If a loaded certificate
+ * expires, etcd rejects all new connections, even if a renewed one is already on disk.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { optionalText } from '../host/optional-text.js';
 
 const kept = (host: AgentHost) => join(host.paths.certificatesDir, 'running-authorities.json');
 
-/** PEM bundles of the trusted client and peer CAs, with the signing CA first. */
+/** PEM bundles of the CAs trusted for client and peer connections. Each bundle lists the signing CA first. */
 export interface TrustedCaBundles {
   readonly etcd: string;
   readonly peer: string;
@@ -29,7 +29,10 @@ export interface RunningAuthorities extends TrustedCaBundles {
   readonly isFormer: boolean;
 }
 
-/** Returns the CAs that etcd loaded at startup, or undefined if no start was recorded or the agent has no copy of them. */
+/**
+ * Returns the CA certificates that etcd loaded at startup. Returns undefined if the agent has no record of that startup
+ * or no copy of the certificates.
+ */
 export async function runningAuthorities(host: AgentHost): Promise<RunningAuthorities | undefined> {
   const running = await trustOfRunning(host);
   if (running === undefined) return undefined;
@@ -59,7 +62,7 @@ function formerIn(text: string): TrustedCaBundles | undefined {
   }
 }
 
-/** Whether a CA loaded by the running etcd has expired, which makes etcd reject new connections. */
+/** Returns true if a CA certificate loaded by the running etcd has expired. In that case, etcd rejects new connections. */
 export async function hasLoadedCaExpired(host: AgentHost): Promise<boolean> {
   const now = host.clock.now();
   const running = await runningAuthorities(host);

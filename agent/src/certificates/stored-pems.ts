@@ -69,7 +69,10 @@ function keyPath(host: AgentHost, name: KeyName): string {
   return join(host.paths.keysDir, `${name}-key.pem`);
 }
 
-/** Reads a private key. Returns undefined if it is missing or corrupt, so that bootstrap generates a new one. */
+/**
+ * Reads a private key. Returns undefined if the file is missing or corrupt, in which case bootstrap generates a new
+ * key.
+ */
 export async function readKey(host: AgentHost, name: KeyName): Promise<string | undefined> {
   const text = await optionalText(host.files, keyPath(host, name));
   return text !== undefined && isKey(text) ? text : undefined;

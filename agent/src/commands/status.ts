@@ -1,6 +1,7 @@
 /**
- * `etcd-agent status` shows the stored state, whether an agent is running, and who owns the data directory. It is
- * read-only and safe to use while the agent is starting or running. It does not query etcd; `coordinator status` does.
+ * `etcd-agent status` shows the agent's stored state, whether the agent is running, and who owns the data directory.
+ * The command is read-only, so it is safe to use while the agent is starting or running. Unlike `coordinator status`,
+ * it does not query etcd.
  */
 import { hostname } from 'node:os';
 import { linuxFiles, lockHolder } from '@etcd-agent/platform';

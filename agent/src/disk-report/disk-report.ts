@@ -1,6 +1,7 @@
 /**
- * `disk.report` describes this node's data so that a recovery source can be chosen after quorum loss. It is read-only.
- * If etcd responds, it is queried with calls that need no quorum. Otherwise, its files are read from disk.
+ * Handles `disk.report`, a read-only request that describes this node's etcd data. After quorum loss, the reports are
+ * used to choose which node to recover from. If etcd responds, the agent queries it using calls that work without
+ * quorum. Otherwise, the agent reads etcd's files.
  */
 import { basename, dirname, join } from 'node:path';
 import {
@@ -66,8 +67,8 @@ export async function diskReport(node: string, host: AgentHost, healer: Healer):
 }
 
 /**
- * Observes the cluster twice, so that the report includes the last successful linearizable read. It takes two further
- * observations to confirm such a read (see served-reads.ts).
+ * Polls the cluster twice so that the report includes the latest successful linearizable read. A read is recorded only
+ * after two more polls have confirmed it (see served-reads.ts).
  */
 async function observeTwice(healer: Healer): Promise<void> {
   await healer.assess();
@@ -186,7 +187,7 @@ async function reportDatabase(
 }
 
 /**
- * Finds quarantined data next to the data directory. Also searches inside the data directory, which may be a mount
+ * Finds quarantined etcd data. It is normally next to the data directory, but is inside it if the directory is a mount
  * point.
  */
 async function findQuarantines(

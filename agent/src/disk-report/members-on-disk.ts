@@ -1,4 +1,7 @@
-/** Reads the files of a stopped etcd to determine the voters and learners that it will start with. */
+/**
+ * Reads the cluster membership (voters and learners) from disk while etcd is stopped. This is the membership that etcd
+ * will load at its next start.
+ */
 import { join } from 'node:path';
 import {
   type Backend,
@@ -17,7 +20,7 @@ import type { AgentHost } from '../host/agent-host.js';
 
 /** Maximum size of a `.snap` file. These files hold the v2 API keys and rarely exceed a few megabytes. */
 const snapBytesMax = 64 * 1024 * 1024;
-/** Maximum number of WAL segments to read. This amounts to 2 GB, which takes at least 10 s to read. */
+/** Maximum number of WAL segments to read. 32 segments total 2 GB and take at least 10 s to read. */
 const segmentsMax = 32;
 
 /**
@@ -46,8 +49,8 @@ export async function membersOnDisk(
 }
 
 /**
- * Counts v2 API keys in the last raft snapshot and v2 requests logged since then. Returns undefined if the files cannot
- * be read.
+ * Counts the v2 API keys in the latest raft snapshot and the v2 requests written to the WAL since that snapshot.
+ * Returns undefined if the files cannot be read.
  */
 export async function readV2Usage(
   host: Pick<AgentHost, 'files'>,

@@ -1,13 +1,13 @@
 /**
- * Fetches the cluster's alarms when a member's status reports one. On older etcd versions the status omits alarms, so
- * the agent polls for them instead.
+ * Fetches the alarm list when a member's status response includes an alarm. Older etcd versions omit alarms from that
+ * response, so on those versions the agent polls the alarm list.
  */
 import type { Alarm } from '@etcd-agent/etcd';
 import { type Observation, readAlarms } from './observe-cluster.js';
 
 /** Alarm polling interval for etcd 3.3 and earlier. It is long because each poll writes to the raft log. */
 const untoldMs = 60_000;
-/** Polling interval while an alarm is active, so that the agent notices quickly when it clears. */
+/** Polling interval while an alarm is active. Kept short so that the agent quickly detects when the alarm clears. */
 const activeMs = 3_000;
 
 export class AlarmReader {

@@ -1,11 +1,11 @@
 /**
- * Probes the local etcd in the background while it is hung or still joining, so that observations do not have to wait
- * for a full timeout. Wakes the healer as soon as etcd responds.
+ * Runs a background probe while the local etcd is hung or still joining the cluster. This keeps the healing loop from
+ * waiting for a full timeout on every poll. The probe wakes the loop as soon as etcd responds.
  */
 import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 
-/** How long an observation waits if etcd did not respond to the previous request. */
+/** How long to wait for a response if etcd did not respond to the previous request. */
 const momentMs = 100;
 
 export class BackgroundProbe {
@@ -19,14 +19,14 @@ export class BackgroundProbe {
     private readonly onAnswer: () => void,
   ) {}
 
-  /** Records why etcd did not respond during an observation. Pass undefined if it responded. */
+  /** Records why the latest request to etcd failed. Pass undefined if the request succeeded. */
   note(why: string | undefined): void {
     this.why = why;
   }
 
   /**
-   * Returns why etcd is still unresponsive, or undefined if the caller should query it normally. A slow etcd may
-   * respond to the probe after this call returns, in which case the next observation uses the full timeout.
+   * Returns the failure reason if etcd is still unresponsive, or undefined if the caller should query etcd normally. If
+   * etcd responds to the probe after this call returns, the next poll uses the full timeout.
    */
   async silence(admin: EtcdAdmin): Promise<string | undefined> {
     if (this.why === undefined) return undefined;

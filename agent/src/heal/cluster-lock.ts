@@ -1,13 +1,13 @@
 /**
- * An advisory lock in etcd that keeps agents from acting at the same time. After acquiring the lock, an agent must
- * observe the cluster again and base its decision on the new observation.
+ * An advisory lock, stored in etcd, that prevents agents from acting concurrently. After acquiring the lock, an agent
+ * must reread the cluster state before deciding what to do.
  */
 import type { EtcdErrorKind } from '@etcd-agent/etcd';
 import { type EtcdAdmin, EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 
 export interface ClusterLock {
-  /** The etcd key of the lock. It must be under the prefix that the `data` commands ignore. */
+  /** The lock's key in etcd. It must be under the reserved prefix, which the `coordinator data` commands ignore. */
   readonly key: string;
   /** The lease TTL, which limits how long a crashed owner can block other agents. */
   readonly ttlSeconds: number;
@@ -16,7 +16,10 @@ export interface ClusterLock {
 /** The lock that must be held to change the membership or take a member out of service. */
 export const membershipLock: ClusterLock = { key: `${ownKeyPrefix}lock/membership`, ttlSeconds: 10 };
 
-/** Errors that mean etcd has quorum but rejects the lock write. Repairs then proceed without the lock. */
+/**
+ * These errors mean that etcd has quorum but refuses to write the lock key. In that case, repairs proceed without the
+ * lock.
+ */
 const writeRejections: readonly EtcdErrorKind[] = ['alarmed', 'permissionDenied', 'tooLarge'];
 
 /** Maximum number of attempts to release the lock. The retries last long enough to cover a leader election. */
@@ -35,11 +38,11 @@ export function lockFailureReason(locked: Exclude<ClusterLockResult, { kind: 'do
 }
 
 /**
- * Runs `act` under the lock, renewing the lock until `act` finishes. The lock is reentrant for the same owner, so
- * concurrent calls must use different owners.
+ * Runs `act` while holding the lock, and renews the lock until `act` finishes. The lock is reentrant, so concurrent
+ * calls must use different `owner` values.
  *
- * If an alarm makes etcd reject writes, `act` runs without the lock and `isLocked` is false. A membership change is
- * still safe in that case, because `act` revalidates it. Stopping a voter is not safe without the lock.
+ * If etcd rejects writes because of an alarm, `act` runs without the lock and `isLocked` is false. Changing the
+ * membership is still safe, because `act` revalidates the change. Stopping a voter is not safe without the lock.
  * @param voters only the first voter is contacted
  */
 export async function underLock(
@@ -89,7 +92,7 @@ export async function underLock(
     for (;;) {
       await clock.sleep((ttlSeconds * 1000) / 3, done.signal).catch(() => {});
       if (done.signal.aborted) return;
-      // Ignore a failed renewal, because the next attempt comes before the lease expires.
+      // Ignore a failed renewal. It will be retried before the lease expires.
       const again = await first!.lock(key, owner, ttlSeconds).catch(() => undefined);
       if (again?.kind === 'held') release = () => again.release();
     }

@@ -1,6 +1,6 @@
 /**
- * Combines observations and local facts into the observed state, which is the planner's input. I/O belongs in
- * observe-cluster.ts and local-facts.ts, and decisions belong in plan/.
+ * Builds the healing planner's input from what the agent has observed about the cluster and the local host. This module
+ * performs no I/O (see observe-cluster.ts and local-facts.ts) and makes no decisions (see plan/).
  */
 import {
   type Alarm,
@@ -60,8 +60,8 @@ export function deriveLocalNode(
   };
 }
 
-// Returns the list of excluded nodes from the newest spec known to this node or its peers, so that a removal takes
-// effect even if this node was not notified.
+// Returns the excluded nodes according to the newest member spec on this node or any peer. This way, a node removal
+// takes effect even if this node missed the update.
 function lastSaid(spec: MemberSpec, { peers }: Observation) {
   return [
     { generation: spec.generation, unwanted: spec.unwanted as readonly string[], by: 'this node' },
@@ -103,8 +103,8 @@ export function deriveLocalEtcd(
 }
 
 /**
- * Derives the cluster state from member lists obtained by linearizable reads. Returns `unknown` if there are no such
- * lists or if they differ.
+ * Derives the cluster state from the member lists that the endpoints returned. Only linearizable reads count. Returns
+ * `unknown` if no list is available or the lists disagree.
  */
 export function deriveClusterFacts(
   spec: MemberSpec,
@@ -128,7 +128,7 @@ export function deriveClusterFacts(
     return { kind: 'unknown', why: why.slice(0, 600), answering, reading };
   }
   const listed = key(first.list);
-  // Compare by reference first, because in a light observation all endpoints share the same list object.
+  // Compare by reference first as a fast path. In `light` mode, all endpoints share the same member list object.
   if (listing.some(({ list }) => list !== first.list && key(list) !== listed))
     return { kind: 'unknown', why: 'the member list is changing', answering };
   const healthy = listing.flatMap(({ status }) => (status === undefined ? [] : [status.memberId]));
@@ -151,8 +151,8 @@ export function deriveClusterFacts(
   };
 }
 
-// Returns a key for comparing member lists. It omits names and client URLs, because a new member publishes those at
-// startup without changing the membership.
+// Returns a key for comparing member lists. The key omits names and client URLs. A new member publishes those at
+// startup, which is not a membership change.
 function key(list: readonly Member[]): string {
   return list
     .map(({ id, role, peerURLs }) => `${id} ${role} ${peerURLs.join()}`)
@@ -176,8 +176,8 @@ export function derivePeerFacts(
 }
 
 /**
- * Compares the end of the WAL with the highest position that this agent or any reachable peer has recorded for the
- * member.
+ * Checks whether the member has lost WAL entries. Compares the end of its WAL with the highest raft position recorded
+ * for it by this agent or any reachable peer.
  */
 export function deriveDiskCheck(
   { position, damaged, why, isCut }: WalEndPosition & { readonly isCut: boolean },
@@ -198,8 +198,8 @@ export function deriveDiskCheck(
   );
   const behind =
     isCut ||
-    // If the positions cannot be compared, assume that a damaged WAL is behind, because etcd may truncate it and lose
-    // entries.
+    // If the WAL is damaged and either raft position is unknown, assume that entries are missing, because etcd may
+    // truncate a damaged WAL.
     (damaged === true && (highest === undefined || position === undefined)) ||
     (position !== undefined &&
       remembered.some(
@@ -217,7 +217,10 @@ export function deriveDiskCheck(
   };
 }
 
-/** Finds the members whose hash differs from the majority's. The `voters` count includes unreachable voters. */
+/**
+ * Finds members whose keyspace hash differs from that of the majority. `voters` is the total number of voters,
+ * including unreachable ones.
+ */
 export function deriveHashFacts(read: readonly MemberHash[] | Error, voters: number): HashFacts {
   if (read instanceof Error) return { kind: 'unclear', why: read.message };
   const groups = new Map<string, MemberId[]>();

@@ -1,4 +1,4 @@
-/** Keeps one client open per etcd endpoint. Repeated TLS handshakes would otherwise dominate the cost of an observation. */
+/** Keeps one client open per etcd endpoint. Otherwise, TLS handshakes would dominate the cost of polling the cluster. */
 import type { EtcdAdmin } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
 

@@ -1,6 +1,6 @@
 /**
- * Throttles events for wait reasons and failed steps, which recur in every round. An event is recorded on the first
- * occurrence and only occasionally after that.
+ * Throttles repeated events. When healing is blocked or a step keeps failing, every loop iteration produces the same
+ * event. The first occurrence is recorded, but repeats are recorded only occasionally.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { EventLog } from '../host/events.js';
@@ -9,9 +9,9 @@ import type { HealStep } from './plan/step.js';
 
 /** Minimum interval between events for the same failure. */
 const failingMs = 10_000;
-/** If a wait reason has not been seen for this long, its next occurrence is recorded as a new event. */
+/** If a blocking condition recurs after being absent for this long, a new event is recorded. */
 const sayAgainMs = 60_000;
-/** Maximum number of wait reasons to track. */
+/** Maximum number of distinct blocking conditions to track. */
 const reasonsMax = 500;
 
 export class EventThrottle {
@@ -19,7 +19,7 @@ export class EventThrottle {
   private failing:
     | { readonly step: HealStep; readonly message: string; readonly saidMs: number; readonly times: number }
     | undefined;
-  /** When each wait reason was last seen. */
+  /** When each blocking condition was last seen. */
   private readonly reported = new Map<string, number>();
 
   constructor(
@@ -28,8 +28,8 @@ export class EventThrottle {
   ) {}
 
   /**
-   * Records new wait reasons and returns true if there were any. Reasons that differ only in numbers or IDs count as
-   * the same.
+   * Records an event for each new condition that blocks healing, and returns true if there were any. Messages that
+   * differ only in numbers or IDs are treated as duplicates.
    */
   async waiting({ waiting }: Pick<HealPlan, 'waiting'>): Promise<boolean> {
     let isNew = false;
@@ -46,7 +46,7 @@ export class EventThrottle {
     return isNew;
   }
 
-  /** Records a failed step and returns how many times in a row it had failed before. */
+  /** Records a step failure. Returns the number of consecutive failures of that step, not counting this one. */
   async failed(step: HealStep, rule: string, message: string): Promise<number> {
     const known = this.failing;
     const times = isDeepStrictEqual(known?.step, step) ? known!.times + 1 : 0;

@@ -1,6 +1,6 @@
 /**
- * Executes healing steps. The compiler enforces one executor per step kind. Executors make no decisions, and they
- * persist any state needed for crash recovery before they act.
+ * Executes healing steps. The type checker ensures that every kind of step has an executor. Executors make no
+ * decisions. Before acting, they persist any state needed for crash recovery.
  */
 import { join } from 'node:path';
 import type { EtcdAdmin, Member, MemberId } from '@etcd-agent/etcd';
@@ -28,7 +28,7 @@ export interface HealStepContext {
   readonly host: AgentHost;
   readonly heal: HealStore;
   readonly events: EventLog;
-  /** The spec with the current member ID. */
+  /** This node's member spec, updated with the current member ID. */
   readonly spec: MemberSpec;
   readonly observation: Observation;
   readonly observed: ObservedState;
@@ -37,8 +37,8 @@ export interface HealStepContext {
   readonly checkDisk: () => Promise<unknown>;
   readonly onStart: () => void;
   /**
-   * Throws if this step is based on a stale observation. Call it right before any irreversible action, because the
-   * process can be suspended between any two writes.
+   * Throws if the cluster state used to plan this step is stale. Call this immediately before any irreversible action,
+   * because the agent process can be suspended between any two writes.
    */
   readonly stillFresh: () => void;
 }
@@ -50,7 +50,10 @@ type Executors = {
   ) => Promise<void>;
 };
 
-/** Steps that change the membership or take a member out of service. They are revalidated under the lock. */
+/**
+ * Steps that change the membership or take a member out of service. The agent acquires the cluster lock and revalidates
+ * these steps before running them.
+ */
 export const lockedSteps: ReadonlySet<HealStep['kind']> = new Set([
   'stopVoter',
   'removeMember',
@@ -98,8 +101,8 @@ export const healExecutors: Executors = {
   async stopEtcd(act) {
     const { decision, heal } = act;
     const fencedBy = decision.rule === 'fence' ? decision.evidence.generation : undefined;
-    // Persist the newer generation before stopping etcd, because the peer that reported it may be unreachable in the
-    // next round.
+    // When fencing this node, save the newer cluster generation before stopping etcd. The peer that reported that
+    // generation may be unreachable later.
     if (typeof fencedBy === 'number') await heal.change((memory) => ({ ...memory, fencedBy }));
     if (act.observed.journal !== undefined) await journal(act, { stage: 'stopping' });
     act.stillFresh();
@@ -122,7 +125,8 @@ export const healExecutors: Executors = {
   async quarantineData(act) {
     const { host, spec, observed } = act;
     const known = observed.journal!;
-    // Verify the directory before moving it, unless the current repair wrote the data itself.
+    // Before moving the data directory, check that it has not been replaced since the repair began. Skip the check if
+    // the repair itself created the data.
     if (!known.joining && !isMarkedForQuarantine(observed, known))
       throw new Error(
         `refusing to move ${spec.etcd.dataDir} aside: it is not the same directory as when the repair began`,
@@ -134,8 +138,8 @@ export const healExecutors: Executors = {
       act.stillFresh();
     });
     if (to === null) return;
-    // Keep the `joining` flag if a member was added, because etcd must never start from an empty data directory twice
-    // with the same member ID.
+    // If the repair has already added a member, preserve the `joining` flag. It prevents etcd from starting with an
+    // empty data directory a second time under the same member ID.
     await journal(act, { joining: known.newId === undefined ? false : known.joining });
   },
 
@@ -194,7 +198,8 @@ export const healExecutors: Executors = {
     const wal = await readWal(files, join(member, 'wal'));
     if (wal.kind !== 'present' || wal.memberId !== id)
       throw new Error(`refusing to delete ${member}: it does not contain the WAL of the new member ${id}`);
-    // Record the stage first, so that etcd cannot start on partly deleted data after a power failure.
+    // Record the repair stage before deleting anything, so that etcd is not started with partially deleted data after a
+    // power failure.
     await journal(act, { stage: 'stopping' });
     act.stillFresh();
     // Delete the WAL last, because it identifies the member that owns the data.
@@ -300,8 +305,8 @@ export async function executeHeal(executors: Executors, act: HealStepContext): P
 }
 
 /**
- * Sends a request to each voter in turn until one accepts it. Each attempt first checks that the observation is still
- * fresh, in case the agent was suspended.
+ * Sends a request to each voter in turn until one accepts it. Before each attempt, checks that the observed cluster
+ * state is not stale, in case the agent process was suspended.
  */
 function throughVoter<T>(
   act: HealStepContext,
@@ -327,8 +332,8 @@ async function journal({ heal }: HealStepContext, change: Partial<Journal>): Pro
 }
 
 /**
- * Trims the list of quarantine paths to the journal's limit. Keeps the first path, which holds the original data, and
- * the most recent ones.
+ * Trims the list of quarantine paths to fit in the repair journal. Keeps the first path (the original data) and the
+ * most recent paths.
  */
 function listed(quarantines: readonly string[]): string[] {
   return quarantines.length <= 20 ? [...quarantines] : [quarantines[0]!, ...quarantines.slice(-19)];
@@ -357,8 +362,8 @@ function nameOf(spec: MemberSpec, peerURLs: readonly string[]): string | undefin
 }
 
 /**
- * Increments a counter on a best-effort basis. etcd must be able to start even if the state directory's disk is full,
- * since its data may be on another disk.
+ * Increments a counter on a best-effort basis. If the disk that holds the agent's state is full, etcd must still be
+ * able to start, because etcd's data may be on another disk.
  */
 async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
   await heal

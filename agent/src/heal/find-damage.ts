@@ -1,6 +1,6 @@
 /**
- * Scans etcd's files for corruption when etcd keeps exiting with an unrecognized error. Only internal inconsistency
- * counts as corruption. I/O errors, files that cannot be opened and unknown formats do not.
+ * Scans etcd's files for corruption when etcd keeps exiting with an unrecognized error. A file is considered corrupt
+ * only if its contents are inconsistent. I/O errors, open failures and unknown formats are not treated as corruption.
  */
 import { join } from 'node:path';
 import { databaseDamage } from '@etcd-agent/etcd';
@@ -8,7 +8,10 @@ import { FileError } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 import { walTail } from './local-facts.js';
 
-/** Scan timeout, long enough to read 8 GiB from a typical disk. A scan that times out reports no damage. */
+/**
+ * Scan timeout, long enough to read 8 GiB from a typical disk. If the scan times out, the files are not reported as
+ * corrupt.
+ */
 const searchMsMax = 60_000;
 
 /** Returns a description of the damage, or undefined if none was found. */

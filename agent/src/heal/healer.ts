@@ -1,8 +1,8 @@
 /**
- * The healing loop: observe, plan, execute one step, repeat. Before changing the membership, the healer acquires the
- * cluster lock, then observes and plans again. It proceeds only if the new plan has the same step.
+ * The healing loop observes the cluster, makes a plan, executes one step, and repeats. Before a membership change, it
+ * acquires the cluster lock, then observes and plans again. It proceeds only if the new plan calls for the same step.
  *
- * Correctness does not depend on in-memory state (durations, open clients), which is lost when the process exits.
+ * In-memory state (timers, open clients) is lost when the process exits. This does not affect correctness.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EtcdError } from '@etcd-agent/etcd';
@@ -29,11 +29,17 @@ import { LockRefusals, ReportedClaim } from './reported-claim.js';
 import { ServedReads } from './served-reads.js';
 import { peerView } from './views.js';
 
-/** Maximum time to suspend observations while a new member starts. */
+/** Maximum time that cluster polling stays suspended while a new member starts. */
 const restMsMax = 10_000;
-/** Delay before observations resume, so that the command that started the member can print its result and exit. */
+/**
+ * Delay before cluster polling resumes after a new member has started. It gives the coordinator time to print its
+ * result and exit.
+ */
 const restAfterMs = 500;
-/** Polling interval while healthy. It can be long, because data loss and etcd exits wake the loop immediately. */
+/**
+ * Polling interval while the node is healthy. A long interval is safe, because the loop wakes immediately if etcd exits
+ * or its data disappears.
+ */
 const idleMs = 5_000;
 /** Polling interval while steps are running or a suspected problem is being confirmed. */
 const busyMs = 100;
@@ -41,18 +47,24 @@ const busyMs = 100;
 const failedMs = 500;
 /** Maximum backoff for a step that keeps failing. */
 const failedMsMax = 5_000;
-/** Maximum age of an observation that a step may act on. It allows for the 2 s timeout on an unreachable node. */
+/**
+ * Maximum time between observing the cluster and acting on the result. This allows for a 2 s timeout when a node is
+ * unreachable.
+ */
 const actWithinMs = 4_500;
-/** Minimum interval between saves of the raft positions. */
+/** Minimum interval for saving the members' raft positions to disk. */
 const positionsMs = 10_000;
-/** Interval between saves while the raft positions are unchanged. These saves only update the time of the last read. */
+/**
+ * How often to save the members' raft positions even if they have not changed. This keeps the stored timestamp of the
+ * last linearizable read up to date.
+ */
 const savedMsMax = 60_000;
 
-/** Components that tests can replace to verify that an injected bug is detected. */
+/** Replaceable parts of the healing loop. Tests substitute faulty versions to verify that the faults are detected. */
 export interface HealParts {
   readonly plan: (observed: ObservedState) => HealPlan;
   readonly executors: typeof healExecutors;
-  /** Whether to revalidate membership steps against a fresh observation under the lock. */
+  /** If true, each membership change is revalidated against the current cluster state after the lock is acquired. */
   readonly decideAgain: boolean;
 }
 export const healParts: HealParts = {
@@ -124,15 +136,15 @@ export class Healer {
     this.running = this.loop();
   }
 
-  /** Starts the next round immediately. */
+  /** Starts the next iteration of the healing loop immediately. */
   wake(): void {
     this.wakeUp.abort();
   }
 
   /**
-   * Suspends observations until the returned function is called. Used while an operator starts a new member, since
-   * there is nothing to heal yet. The first observation is expensive: it loads the etcd client and connects to every
-   * node. That work would compete for CPU with etcd's first leader election.
+   * Suspends cluster polling until the returned function is called. Used while an operator starts a new member, when
+   * there is nothing to heal yet. The first poll loads the etcd client and connects to every node, which would take CPU
+   * time away from etcd's first leader election.
    */
   rest(): () => void {
     const untilMs = this.nowMs + restMsMax;
@@ -169,7 +181,10 @@ export class Healer {
     this.observer.close();
   }
 
-  /** Observes and plans now. Use it when `lastAssessment`, which can be several seconds old, is not fresh enough. */
+  /**
+   * Observes the cluster and computes a new healing plan. Use this if `lastAssessment` is not fresh enough; that value
+   * can be several seconds old.
+   */
   async assess(how: ObservationMode = { light: false, anew: false }): Promise<Assessment | undefined> {
     const spec = await this.spec();
     const identity = this.identity();
@@ -197,7 +212,7 @@ export class Healer {
       : undefined;
   }
 
-  /** Invalidates the last disk check. Call it after an operator command has started etcd. */
+  /** Invalidates the cached WAL check. Call this after an operator command has started etcd. */
   noteStart(): void {
     this.observer.noteStart();
   }
@@ -208,7 +223,10 @@ export class Healer {
     return spec && this.observer.versionObjection(spec, version);
   }
 
-  /** Announces maintenance during which etcd may be unresponsive. Pass undefined when it is finished. */
+  /**
+   * Notifies the healing loop that etcd may be unresponsive because of maintenance. Pass undefined when the maintenance
+   * is finished.
+   */
   explainSilence(work: { readonly what: string; readonly forMs: number } | undefined): void {
     this.observer.explainSilence(work);
   }
@@ -236,7 +254,7 @@ export class Healer {
     }
   }
 
-  /** Runs one healing round and returns the delay before the next, in milliseconds. */
+  /** Runs one iteration of the healing loop. Returns the delay before the next iteration, in milliseconds. */
   private async round(): Promise<number> {
     const assessment = await this.assess({
       light: this.last !== undefined && isQuiet(this.last),
@@ -247,7 +265,7 @@ export class Healer {
     this.reportedClaim.report(claimOf(peerView(assessment.spec.node, this)), this.nowMs);
     if (assessment.observed.cluster.kind === 'known' && assessment.observed.cluster.alarms.length > 0)
       this.refusals.note(this.nowMs);
-    // If a light observation finds a problem, confirm it with a full observation before acting or reporting.
+    // If the lightweight check found a problem, run a full check to confirm it before taking action or reporting it.
     if (assessment.observation.light && !isQuiet(assessment)) return 0;
     await this.remember(assessment);
     await this.reportWaiting(assessment.plan);
@@ -315,7 +333,10 @@ export class Healer {
     }
   }
 
-  /** Whether the assessment has expired, or a coordinator call has changed the state since it was made. */
+  /**
+   * Returns true if the assessment is stale: either it is too old, or a coordinator request has since changed the
+   * agent's state.
+   */
   private async isOld({ atMs, version, spec }: Assessment): Promise<boolean> {
     const current = await this.spec();
     return (
@@ -326,7 +347,10 @@ export class Healer {
     );
   }
 
-  /** Returns a reason if the assessment is too old to act on, for example because the agent was suspended. */
+  /**
+   * Checks whether the assessment is too old to act on, which can happen if the agent process was suspended. If so,
+   * returns an explanation.
+   */
   whyOld({ atMs }: Pick<Assessment, 'atMs'>): string | undefined {
     const ageMs = Math.round(this.nowMs - atMs);
     return ageMs > actWithinMs
@@ -372,7 +396,10 @@ export class Healer {
     return isNew ? 0 : busyMs;
   }
 
-  /** Persists the facts that later decisions depend on. */
+  /**
+   * Persists state needed for later healing decisions, such as the data directory's file system ID and the members'
+   * raft positions.
+   */
   private async remember({ spec, observed }: Assessment): Promise<void> {
     const { data, me } = observed;
     const { dataDir } = spec.etcd;
@@ -383,7 +410,8 @@ export class Healer {
       const { id } = await this.host.machine.fileSystemOf(dataDir);
       await this.host.heal.change((before) => ({ ...before, fileSystem: { dataDir, id } }));
     }
-    // Discard an expired replacement request. Check the store, because the request may be newer than the observation.
+    // Discard the member replacement request if it has expired. Use the stored request, because a new one may have
+    // arrived since the cluster was observed.
     if (
       memory.order !== undefined &&
       pendingReplaceRequest(memory, this.host.clock.now().getTime()) === undefined
@@ -422,7 +450,7 @@ export class Healer {
   }
 }
 
-/** Converts the fields of a step to event evidence. */
+/** Converts a step's fields to key-value pairs for an event's `evidence` field. */
 function scalarsOf(step: HealStep): Evidence {
   return Object.fromEntries(
     Object.entries(step).map(([key, value]) => [
@@ -432,7 +460,7 @@ function scalarsOf(step: HealStep): Evidence {
   );
 }
 
-/** Whether the node is healthy and idle, so that frequent polling is unnecessary. */
+/** Returns true if the node is healthy and idle, in which case the agent can poll less often. */
 function isQuiet({ observed, plan }: Assessment): boolean {
   const { service, journal, own, durations } = observed;
   return (

@@ -1,9 +1,9 @@
 /**
- * Checks that all members have the same keys. Hashing reads the entire store and blocks writes for about one second per
- * gigabyte, so it runs in the background.
+ * Checks data consistency by comparing the members' keyspace hashes. Hashing reads the entire store and blocks writes
+ * for about one second per gigabyte, so the check runs in the background.
  *
- * While a CORRUPT alarm is active, all voters are compared repeatedly. Otherwise, the local member is compared with
- * just one peer, every hour and after any member starts. If the two hashes differ, all voters are compared twice.
+ * While a CORRUPT alarm is active, all voters are compared repeatedly. Otherwise, the local member is compared with one
+ * peer every hour and whenever a member starts. A mismatch triggers two more comparisons, each covering all voters.
  */
 import type { EtcdAdmin, MemberId } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
@@ -13,18 +13,24 @@ import { type MemberHash, type Observation, readHashes } from './observe-cluster
 import type { HashFacts } from './plan/observed-state.js';
 import { type ComparedMembers, pairToCompare } from './plan/pair-to-compare.js';
 
-/** Timeout for hashing one member. */
+/** Timeout for computing one member's keyspace hash. */
 const hashMsMax = 60_000;
-/** Comparison interval while an alarm is active. It is short so that the alarm can be cleared promptly. */
+/**
+ * Interval between hash comparisons while a CORRUPT alarm is active. Kept short so that the alarm can be cleared
+ * promptly.
+ */
 const alarmedMs = 5_000;
-/** Retry delay when a comparison is inconclusive because a compaction is running or a member is unreachable. */
+/**
+ * Delay before retrying an inconclusive hash comparison. A comparison is inconclusive if a compaction is running or a
+ * member is unreachable.
+ */
 const retryMs = 60_000;
 /** Delay before rechecking a mismatch. Hashes can differ simply because one member has not finished compacting. */
 const againMs = 5_000;
 
 export class KeyComparison {
   private facts: HashFacts = nothingKnown;
-  /** Cache key for `facts`. It changes with the alarms and the local member ID. */
+  /** Cache key for `facts`, derived from the active alarms and the local member ID. */
   private about = '';
   /**
    * When the last comparison finished. Initialized to the agent's start time, so that restarting the agent does not
@@ -84,7 +90,10 @@ export class KeyComparison {
     if (about === this.about) this.facts = facts ?? nothingKnown;
   }
 
-  /** Reads the hashes of the reachable members, using separate connections with a longer timeout. */
+  /**
+   * Fetches the keyspace hash from each reachable member. Uses dedicated connections, because hashing needs a longer
+   * timeout.
+   */
   private async read(
     ids: readonly MemberId[],
     observation: Observation,
@@ -116,7 +125,10 @@ export class KeyComparison {
 
 const nothingKnown: HashFacts = { kind: 'notAsked' };
 
-/** Whether a comparison result still applies, meaning that none of the diverged members has been replaced since. */
+/**
+ * Returns true if the result of a hash comparison is still valid. It becomes invalid once any of the diverged members
+ * is replaced.
+ */
 function isOf(members: readonly { readonly id: MemberId }[], facts: HashFacts): boolean {
   return facts.kind !== 'differ' || facts.others.every((other) => members.some(({ id }) => id === other));
 }

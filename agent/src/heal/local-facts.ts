@@ -1,6 +1,6 @@
 /**
- * Reads the local state that healing needs: the service, data directory, etcd files, certificates and disk. Each item
- * is read independently. If a read fails, its result contains the reason.
+ * Inspects the local etcd service, data directory, configuration files, certificates and disk for the healing loop. The
+ * checks are independent, and a failed check reports the reason in its result.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ import type {
   ServiceFacts,
 } from './plan/observed-state.js';
 
-/** Maximum number of bytes to read from the end of the etcd log. It must be enough to cover several etcd runs. */
+/** Maximum number of bytes to read from the end of the etcd log. Must be large enough to span several etcd restarts. */
 const lastWordsBytesMax = 1024 * 1024;
 const walChunkBytes = 1024 * 1024;
 const databaseChunkBytes = 4 * 1024 * 1024;
@@ -94,7 +94,7 @@ export async function dataFacts(
   }
 }
 
-/** Combines the service state with the durations and counts tracked by the caller. */
+/** Combines the state reported by the service manager with the caller's timers and restart counters. */
 export function serviceFacts(
   state: ServiceState,
   services: Pick<AgentHost['services'], 'kind' | 'describe'>,
@@ -106,7 +106,8 @@ export function serviceFacts(
   const { kind, detail = '' } = viewService(state);
   return {
     kind,
-    // Only systemd can disable a service. In the process manager, "disabled" just means that this agent stopped it.
+    // Only systemd can disable a service. With the `process` service manager, "disabled" just means that this agent
+    // stopped etcd.
     enabled: services.kind === 'systemd' && 'enabled' in state ? (state.enabled ?? 'unknown') : 'yes',
     detail,
     stoppedCleanly: state.kind === 'inactive' && state.stoppedCleanly,
@@ -122,12 +123,15 @@ export function serviceFacts(
 export const noCrashes: CrashFacts = { inARow: 0, notStarted: undefined, againInMs: undefined };
 
 /**
- * systemd's exit code for a binary that cannot be executed, for example if it is missing or built for another
- * architecture.
+ * The exit code that systemd reports if it cannot execute a binary, for example because the binary is missing or was
+ * built for another architecture.
  */
 const cannotExecute = 203;
 
-/** Returns the service manager's details of the last crash, or undefined if etcd has not just crashed. */
+/**
+ * Returns details of etcd's last crash, as reported by the service manager. Returns undefined unless etcd has just
+ * crashed.
+ */
 export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefined {
   if (state.kind !== 'restarting' && state.kind !== 'failed') return undefined;
   const { lastExit, exitsInARow } = state;
@@ -148,9 +152,9 @@ export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefin
 export const noExits: ExitFacts = { corruptInARow: 0, code: '', text: '' };
 
 /**
- * Reads the entire etcd database and returns the read error, if any. Both a failing disk and corrupt pages can crash
- * etcd with a memory fault in the database, and this check tells them apart. It takes seconds per gigabyte, so it runs
- * only once, after such a crash.
+ * Reads the entire etcd database file and returns the I/O error, if any. When etcd crashes with a memory fault while
+ * accessing its database, the cause is either a failing disk or corrupt pages. This check distinguishes between the
+ * two. It takes seconds per gigabyte, so it runs only once, after such a crash.
  */
 export async function findDatabaseReadError(
   files: Pick<Files, 'readRange'>,
@@ -170,20 +174,20 @@ export async function findDatabaseReadError(
 
 export interface LoggedExits extends ExitFacts {
   /**
-   * Number of consecutive recent runs that exited with a corruption error or an unrecognized error. Only a scan of the
-   * data can confirm the cause.
+   * How many times in a row etcd has exited with a corruption error or an unrecognized error. The cause can be
+   * confirmed only by scanning the data files.
    */
   readonly unexplained: number;
   /** A hash of the log tail, used to detect new output. */
   readonly logMark: string;
 }
 
-/** Classifies the most recent exits in the etcd log. Called only while etcd keeps exiting. */
+/** Parses the etcd log to determine the causes of the most recent exits. Called only while etcd is crash-looping. */
 export async function exitFacts(
   host: Pick<AgentHost, 'services' | 'log'>,
   /**
-   * The `tailOfLog` result from the last quarantine or completed repair. Earlier lines refer to the old data and are
-   * ignored.
+   * The log tail (see `tailOfLog`) that was saved when data was last quarantined or a repair last completed. Log lines
+   * up to that point refer to the old data and are ignored.
    */
   former: string,
 ): Promise<LoggedExits> {
@@ -209,8 +213,8 @@ function countWhile<T>(list: readonly T[], blocks: (one: T) => boolean): number 
 }
 
 /**
- * Returns the etcd log from the last timestamped line onward, or '' if there is no such line. etcd logs the same
- * message each time it hits the same corruption, so the timestamp is needed to make the text unique.
+ * Returns the tail of the etcd log, starting at the last line that has a timestamp, or '' if no line has one. The tail
+ * serves as a position marker. The timestamp makes it unique even if etcd logs the same corruption error repeatedly.
  */
 export async function tailOfLog(host: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
   const words = await lastWords(host);
@@ -228,8 +232,8 @@ async function lastWords({ services, log }: Pick<AgentHost, 'services' | 'log'>)
 }
 
 /**
- * Returns the name of the temporary file that etcd uses while defragmenting or receiving a snapshot, or '' if there is
- * none.
+ * Returns the name of etcd's temporary database file, or '' if there is none. etcd creates this file while
+ * defragmenting or receiving a snapshot.
  */
 export async function findTempDatabaseFile(
   { files }: Pick<AgentHost, 'files'>,
@@ -240,8 +244,9 @@ export async function findTempDatabaseFile(
 }
 
 /**
- * Whether a joining member has received a snapshot that already contains the member's name. At startup, etcd waits for
- * the raft entry that publishes its name. If the snapshot already includes that entry, the entry never arrives.
+ * Returns true if a joining member has received a snapshot that already contains its own name. This makes etcd hang at
+ * startup. etcd waits for the raft entry that publishes its name, but never receives that entry because the snapshot
+ * already covers it.
  */
 export async function snapshotContainsOwnName(
   host: Pick<AgentHost, 'files' | 'clock'>,
@@ -275,7 +280,7 @@ export async function walTail({ files }: Pick<AgentHost, 'files'>, dataDir: stri
   return (await readSegments({ files }, directory, segments)).end();
 }
 
-/** Feeds consecutive WAL segments to a new reader and returns it. */
+/** Reads consecutive WAL segments and returns the reader that parsed them. */
 export async function readSegments(
   { files }: Pick<AgentHost, 'files'>,
   directory: string,
@@ -293,7 +298,7 @@ export async function readSegments(
   return reader;
 }
 
-/** Returns the end of the WAL in the form used by the pre-start disk check. */
+/** Returns the last position in the WAL. Used to check for lost entries before etcd is started. */
 export async function readWalEndPosition(
   host: Pick<AgentHost, 'files'>,
   dataDir: string,
@@ -318,7 +323,10 @@ export async function readWalEndPosition(
   }
 }
 
-/** Compares `/etc/etcd` with the agent's copies. `pems` is undefined if any copy is missing. */
+/**
+ * Checks that the files in `/etc/etcd` match the agent's stored copies. `pems` is undefined if any stored certificate
+ * or key is missing.
+ */
 export async function filesFacts(
   host: AgentHost,
   spec: MemberSpec,

@@ -1,4 +1,7 @@
-/** Compares the last WAL position of a stopped etcd with the positions that the agents have recorded for the member. */
+/**
+ * Detects lost WAL entries while etcd is stopped. Compares the end of the WAL with the raft positions that the agents
+ * previously recorded for this member.
+ */
 import type { MemberId } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -10,7 +13,7 @@ import type { Observation } from './observe-cluster.js';
 import type { DiskCheck } from './plan/observed-state.js';
 
 export interface CheckedWalEnd extends WalEndPosition {
-  /** True if etcd has truncated entries that this agent saw earlier. */
+  /** True if etcd has truncated its WAL and dropped entries that this agent had already seen. */
   readonly isCut: boolean;
 }
 
@@ -30,7 +33,7 @@ export class LogCheck {
     return this.last;
   }
 
-  /** Discards the last result, which is stale once etcd writes to the WAL again. */
+  /** Called while etcd is running. Discards the cached WAL check, because new writes make it stale. */
   noteRunning({ memberId }: MemberSpec, nowMs: number): void {
     this.last = this.followedLog.hasForgotten(memberId)
       ? { position: undefined, why: 'etcd truncated its WAL on startup', isCut: true, atMs: nowMs }

@@ -1,6 +1,6 @@
 /**
- * Compares the member rows in the local etcd database with the cluster's member list. The check is infrequent and reads
- * only a few pages.
+ * Detects stale member records in the local etcd database by comparing them with the live member list. The check runs
+ * infrequently and reads only a few database pages.
  */
 import { BoltError, isAtLeast, parseEtcdVersion } from '@etcd-agent/etcd';
 import { FileError } from '@etcd-agent/platform';
@@ -8,11 +8,17 @@ import type { AgentHost } from '../host/agent-host.js';
 import { readDatabase } from '../member/read-database.js';
 import type { ClusterFacts, RowFacts } from './plan/observed-state.js';
 
-/** Interval between checks of the member rows. The rows can change after a membership change or an etcd restart. */
+/**
+ * How often to check the member records in etcd's database. They can change after a membership change or an etcd
+ * restart.
+ */
 const readMs = 60_000;
 /** Time allowed for etcd to commit an update to its database. */
 const writtenMs = 1_000;
-/** Maximum number of row updates before giving up. It exceeds the member count of any cluster. */
+/**
+ * Maximum number of attempts to correct the member records in etcd's database. The limit is higher than any expected
+ * cluster size.
+ */
 const writesMax = 12;
 
 const right: RowFacts = { kind: 'notWrong' };
@@ -24,7 +30,10 @@ export class MemberRows {
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'clock'>) {}
 
-  /** Checks for incorrect member rows. `version` is the local etcd version, or undefined if etcd is not responding. */
+  /**
+   * Checks etcd's database for stale member records. `version` is the local etcd version, or undefined if etcd is not
+   * responding.
+   */
   async facts(
     dataDir: string,
     version: string | undefined,
@@ -45,7 +54,7 @@ export class MemberRows {
     return facts;
   }
 
-  /** Records that etcd was asked to rewrite a member row. */
+  /** Called after the agent asks etcd to rewrite a member record in its database. */
   noteWrite(): void {
     this.writes += 1;
     this.writtenAtMs = this.host.clock.monotonicMs();

@@ -1,13 +1,13 @@
 /**
- * Sends membership changes to each healthy voter in turn until one accepts. A call with an unknown outcome is not
- * retried; the next observation shows whether it took effect.
+ * Sends a membership change to each healthy voter in turn until one accepts it. If the outcome of a request is unknown,
+ * the request is not retried. The next poll of the cluster shows whether it took effect.
  */
 import { type EtcdAdmin, EtcdError, type Member, type MemberId, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { EndpointObservation } from './observe-cluster.js';
 
 /**
- * Returns the healthy voters, excluding the member given in `but`. The leader comes first, because it has the best view
- * of which members are connected.
+ * Returns the healthy voters, excluding the member whose ID is `but`. The leader is listed first, because it has the
+ * most accurate view of which members are connected.
  */
 export function healthyVotersExcept(
   endpoints: readonly EndpointObservation[],
@@ -67,8 +67,8 @@ export async function tryEachVoter<T>(
 }
 
 /**
- * Writes, reads back and deletes a test key through this member. Falls back to a linearizable read if an alarm or a
- * missing permission blocks writes.
+ * Verifies that a member accepts writes by writing a test key, reading it back and deleting it. Falls back to a
+ * linearizable read if writes are blocked by an alarm or by insufficient permissions.
  */
 export async function proveWrite(admin: EtcdAdmin, node: string): Promise<void> {
   const key = `${ownKeyPrefix}repair/${node}`;

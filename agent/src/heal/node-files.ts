@@ -1,4 +1,4 @@
-/** Checks this node's certificates, keys and etcd.conf. The result is cached while the files are intact. */
+/** Checks that this node's certificates, keys and etcd.conf are intact. Only a successful result is cached. */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import { asCompletePems, storedPems } from '../certificates/stored-pems.js';
@@ -7,12 +7,15 @@ import type { Credentials } from './etcd-clients.js';
 import { certificatesExpiry, filesFacts } from './local-facts.js';
 import type { FilesFacts } from './plan/observed-state.js';
 
-/** Interval between file checks. It can be long, because the files rarely change and etcd has already loaded them. */
+/**
+ * How often to check etcd's certificates and configuration file. A long interval is safe, because the files rarely
+ * change and etcd has already loaded them.
+ */
 const readEveryMs = 10_000;
 
 export interface ReadFiles {
   readonly atMs: number;
-  /** Generation and member ID of the spec that the files were compared with. */
+  /** Cache key: the spec generation and member ID at the time the files were checked. */
   readonly of: string;
   readonly credentials: Credentials | undefined;
   readonly files: FilesFacts;

@@ -1,6 +1,7 @@
 /**
- * Tracks state across observations: how long each node has been in its current state, how long each condition has been
- * true, and each member's highest raft position. The history is kept in memory; the healer also persists the positions.
+ * Keeps an in-memory history of cluster observations. It tracks how long each node has been in its current state, how
+ * long each condition has been true, and each member's highest raft position. The healing loop also saves the raft
+ * positions to disk.
  */
 import type { RememberedPosition } from '../host/memory.js';
 import type { EndpointObservation, Observation } from './observe-cluster.js';
@@ -22,8 +23,8 @@ export class ObservationHistory {
   private readonly nodes = new Map<string, NodeHistory>();
   private readonly since = new Map<string, number>();
   /**
-   * Each member's last reported position, and when that observation finished. The position may not be durable yet,
-   * because etcd applies and persists entries concurrently.
+   * The raft position that each member last reported, and the time it was observed. The position may not be durable
+   * yet, because etcd applies and persists entries concurrently.
    */
   private readonly lastReported = new Map<
     string,
@@ -35,7 +36,7 @@ export class ObservationHistory {
     this.settled = new Map(known.map((position) => [position.memberId, position]));
   }
 
-  /** Adds an observation that ran from `fromMs` to `nowMs`. */
+  /** Records a cluster observation that started at `fromMs` and finished at `nowMs`. */
   add({ endpoints, peers }: Observation, nowMs: number, fromMs: number): void {
     for (const endpoint of endpoints) {
       this.note(endpoint.node, 'etcd', etcdState(endpoint), nowMs);
@@ -47,14 +48,14 @@ export class ObservationHistory {
   /** When the conditions were last evaluated. */
   private lookedMs = Number.NEGATIVE_INFINITY;
 
-  /** Whether so much time has passed since the last evaluation that the conditions may have changed unnoticed. */
+  /** Returns true if the conditions have not been evaluated recently, so a change may have been missed. */
   hasGap(nowMs: number): boolean {
     return nowMs - this.lookedMs > gapMsMax;
   }
 
   /**
-   * Returns how long each condition in `names` has been true, and resets the timers of all other conditions. A new
-   * condition is timed from now, unless `fromMs` gives an earlier start time for it.
+   * Returns how long each condition in `names` has been true, and resets the timers for all other conditions. If a
+   * condition has just become true, its timer starts now, unless `fromMs` specifies an earlier time.
    */
   durations(
     names: readonly string[],
@@ -65,7 +66,7 @@ export class ObservationHistory {
     if (hasGap) this.since.clear();
     this.lookedMs = nowMs;
     for (const known of [...this.since.keys()]) if (!names.includes(known)) this.since.delete(known);
-    // Ignore `fromMs` after a gap, because the delay was caused by the stalled agent and not by etcd.
+    // If the agent itself was stalled, ignore the start times in `fromMs`, so that the delay is not blamed on etcd.
     const sinceMs = (name: string) => (hasGap ? nowMs : (fromMs[name] ?? nowMs));
     for (const name of names) if (!this.since.has(name)) this.since.set(name, sinceMs(name));
     // Report at least 1 ms, because a duration of 0 would mean that the condition is false.
@@ -104,7 +105,7 @@ export class ObservationHistory {
     const { memberId, raftTerm: term, raftAppliedIndex, raftIndex } = status;
     const index = raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex;
     const before = this.lastReported.get(memberId);
-    // Skip an observation that overlaps the previous one, because the order of their requests is unknown.
+    // Skip this observation if it overlaps the previous one, because there is no way to tell which result is newer.
     if (before !== undefined && fromMs < before.untilMs) return;
     this.lastReported.set(memberId, { position: { memberId, term, index }, untilMs });
     // A linearizable read passes through the member's raft loop, so any position reported before the read is now

@@ -1,6 +1,6 @@
 /**
- * Queries every etcd endpoint and every peer agent. Queries run concurrently in a full observation and sequentially in
- * a light one. Failures are returned with their reasons. The caller interprets the results.
+ * Queries every etcd endpoint and every peer agent, and returns the raw results, including the reason for each failure.
+ * Queries run concurrently unless the `light` option is set.
  */
 import {
   type Alarm,
@@ -21,13 +21,13 @@ export interface EndpointObservation {
   readonly node: string;
   readonly admin: EtcdAdmin | undefined;
   readonly status: MemberStatus | undefined;
-  /** The linearizable member list, or undefined if the read failed on this endpoint. */
+  /** The member list from a linearizable read, or undefined if the read failed on this endpoint. */
   readonly list: readonly Member[] | undefined;
-  /** This member's local copy of the list. Fetched only during a join. */
+  /** This member's local view of the member list. Fetched only while a new member is joining. */
   readonly local: readonly Member[] | undefined;
   /** Whether this node's etcd user has read permission, or undefined if unknown. */
   readonly permitted: boolean | undefined;
-  /** The errors that explain any missing fields. */
+  /** Error messages that explain why other fields are undefined. */
   readonly why: string;
 }
 
@@ -49,15 +49,15 @@ export interface ObservationOptions {
   readonly clients: EtcdClients;
   /** Probes the local etcd in the background while it is unresponsive. */
   readonly question: BackgroundProbe;
-  /** Also fetch each member's local member list. */
+  /** If true, also fetch each member's local view of the member list. */
   readonly locally: boolean;
   readonly ownEndpoint: string;
   /** Whether the local etcd is running. If not, no connection is attempted. */
   readonly ownRuns: boolean;
   /**
-   * Fetch the member list only from the local etcd, and check the other members with just a linearizable read. This
-   * halves the cost. The result can confirm that the cluster is healthy, but any action requires a full observation.
-   * Requests run sequentially, because a CPU burst would delay etcd writes on the same cores.
+   * If true, only the local etcd is asked for the member list. The other members are checked with just a linearizable
+   * read, which halves the cost. This is enough to confirm that the cluster is healthy, but not to justify any action.
+   * Requests run sequentially to avoid a CPU spike that would delay etcd's writes.
    */
   readonly light: boolean;
 }
@@ -109,7 +109,10 @@ async function inTurnOrAtOnce<T, R>(
 
 type Endpoint = EndpointObservation & { readonly reads?: boolean };
 
-/** Tries each of a node's URLs in turn, because after an address change etcd keeps its old address until it restarts. */
+/**
+ * Tries each of the node's URLs in turn. After an address change, etcd keeps listening on the old address until it is
+ * restarted.
+ */
 async function observeAnyOf(
   node: string,
   [first, ...others]: readonly string[],
@@ -181,7 +184,10 @@ function shortened(message: string): string {
   return message.replace(/ Resolution note:.*$/, '').replace(/,?LB pick: \S+?s(?=,|$)/, '');
 }
 
-/** Whether this node's etcd user has read permission. Returns undefined if no member gives a definite answer. */
+/**
+ * Checks whether the agent's etcd user has read permission. Returns undefined if the check is inconclusive on every
+ * member.
+ */
 export async function readPermission(
   endpoints: readonly EndpointObservation[],
 ): Promise<boolean | undefined> {
@@ -200,8 +206,8 @@ export async function readPermission(
 }
 
 /**
- * Lists the alarms through the first member that responds. Call it sparingly, because the request goes through the raft
- * log.
+ * Fetches the alarm list from the first member that responds. Use sparingly, because each request is written to the
+ * raft log.
  */
 export async function readAlarms(endpoints: readonly EndpointObservation[]): Promise<readonly Alarm[]> {
   for (const { admin, list } of endpoints) {
@@ -220,7 +226,7 @@ export interface MemberHash {
   readonly hash: string;
 }
 
-/** Hashes each member's keys at a common revision. Returns an Error if comparable hashes are unavailable. */
+/** Fetches each member's keyspace hash at the same revision. Returns an Error if it cannot obtain comparable hashes. */
 export async function readHashes(
   endpoints: readonly EndpointObservation[],
 ): Promise<readonly MemberHash[] | Error> {

@@ -1,6 +1,6 @@
 /**
- * Builds the observed state from cluster observations, local facts and the history needed to measure durations. The
- * history is kept in memory, and no decision depends on it surviving a restart.
+ * Collects the state of the cluster and the local host for the healing planner. Also keeps an in-memory history to
+ * measure how long each condition has lasted. It is safe to lose this history when the agent restarts.
  */
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -41,20 +41,20 @@ export interface ObservationMode {
   /** See `ObservationOptions.light`. */
   readonly light: boolean;
   /**
-   * Whether to bypass cached results such as alarms. Cached hashes are still used, because the data cannot change
-   * during a CORRUPT alarm.
+   * If true, bypass cached results such as the alarm list. Cached keyspace hashes are still used, because the data
+   * cannot change while a CORRUPT alarm is active.
    */
   readonly anew: boolean;
 }
 
-/** Steps that can repeat without advancing a repair. */
+/** Steps that do not count as repair progress, because they can run repeatedly. */
 const repeatedSteps: readonly HealStep['kind'][] = ['checkDisk', 'startEtcd', 'promote', 'stopEtcd'];
 
 /** Local state, read before the cluster is queried. */
 type Stored = Awaited<ReturnType<Observer['readStored']>>;
 
 export class Observer {
-  /** A copy of `host` with cached file reads. Used for files that are read in every observation but rarely change. */
+  /** A wrapper around `host` that caches file reads. Used for files that are read on every poll but rarely change. */
   private readonly watched: AgentHost;
   private readonly clients: EtcdClients;
   private wasUnwanted = false;
@@ -69,7 +69,7 @@ export class Observer {
   private readonly progress: RepairProgress;
   private readonly version: ServedVersion;
   private startedMs: number;
-  /** Maintenance that an operator command has announced for the local etcd, with its deadline. */
+  /** Description and deadline of any operator-initiated maintenance on the local etcd. */
   private work: { readonly what: string; readonly untilMs: number } | undefined;
 
   constructor(
@@ -114,9 +114,9 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
-    // Reconnect if this node was removed from the cluster, because open connections survive certificate revocation.
-    // Otherwise, if the node is re-added, the agent could use an old connection to add its member before etcd is able
-    // to start.
+    // If this node was removed from the cluster, close its etcd connections, which keep working even after its
+    // certificate is revoked. Otherwise, when the node is added back, the agent could add the member over an old
+    // connection before the local etcd is able to start.
     if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;
     const observation = await this.askCluster(spec, identity, stored, mode);
@@ -145,7 +145,7 @@ export class Observer {
       this.files.read(spec, this.nowMs),
       services.observe(),
     ]);
-    // Ignore a journal left over from an earlier bootstrap.
+    // Ignore the repair journal if it predates the cluster's most recent bootstrap.
     const isOurs = journal?.bootstrapId === spec.cluster.bootstrapId;
     return { memory, journal: isOurs ? journal : undefined, record, credentials, state };
   }
@@ -170,10 +170,11 @@ export class Observer {
       light,
     });
     const nowMs = this.nowMs;
-    // If the agent was stalled, restart the observation period that must elapse before a repair can begin.
+    // The agent must monitor the cluster for a minimum time before starting a repair. Reset that timer if the agent was
+    // stalled.
     if (this.observationHistory.hasGap(nowMs)) {
       this.startedMs = nowMs;
-      // Also restart the progress timer, so that the gap is not mistaken for a stalled repair.
+      // Also reset the repair's progress timer, so that a stalled agent is not mistaken for a stalled repair.
       this.progress.restart(nowMs);
     }
     this.observationHistory.add(observation, nowMs, begun.fromMs);
@@ -181,7 +182,7 @@ export class Observer {
     return observation;
   }
 
-  /** Builds the observed state, except for the fields that are derived from the state as a whole. */
+  /** Combines local and cluster data into an `ObservedState`. The caller adds derived fields such as `durations`. */
   private async join(
     spec: MemberSpec,
     { memory, journal, record, state }: Stored,
@@ -259,15 +260,18 @@ export class Observer {
     };
   }
 
-  /** Looks for a reason why etcd is unresponsive: announced maintenance, or a temporary database file. */
+  /**
+   * Checks whether etcd is unresponsive because it is busy. Looks for operator-initiated maintenance or a temporary
+   * database file.
+   */
   private async explainData(
     spec: MemberSpec,
     own: OwnEtcd,
     isJoining: boolean,
   ): Promise<Pick<DataFacts, 'busy' | 'nameCame'>> {
     if (own.kind !== 'silent') return { busy: '', nameCame: false };
-    // Prefer announced maintenance to the file check, because the last phase of a defragmentation has no temporary
-    // file.
+    // Check for operator-initiated maintenance first. Looking for etcd's temporary file is less reliable, because the
+    // file no longer exists in the last phase of defragmentation.
     const announced = this.work !== undefined && this.nowMs < this.work.untilMs ? this.work.what : undefined;
     return {
       busy: announced ?? (await findTempDatabaseFile(this.host, spec.etcd.dataDir)),
@@ -286,8 +290,9 @@ export class Observer {
   }
 
   /**
-   * Compares the WAL of a stopped etcd with the positions that the agents have recorded. It does not query etcd,
-   * because other members may also be starting, and a member without a leader would add a 2 s delay.
+   * Checks for lost WAL entries while etcd is stopped, using the raft positions that the agents have recorded. The
+   * other etcd members are not queried. They may also be starting, and querying a member that has no leader would take
+   * 2 s.
    */
   async compareDisk(spec: MemberSpec, identity: StoredIdentity): Promise<DiskCheck> {
     const [, peers] = await Promise.all([
@@ -297,14 +302,17 @@ export class Observer {
     return this.log.facts(spec.memberId, { peers }, this.nowMs);
   }
 
-  /** Returns the reason why `version` (by default, the installed version) must not start on this data, if any. */
+  /**
+   * Returns the reason it is unsafe to start etcd `version` with the local data, or undefined if it is safe. `version`
+   * defaults to the installed version.
+   */
   versionObjection(spec: MemberSpec, version?: string): Promise<string | undefined> {
     return this.version.objection(spec, version);
   }
 
   noteStart(): void {
     this.service.noteStart();
-    // etcd is about to write to the WAL, which invalidates the disk check.
+    // Discard the cached WAL check, because etcd is about to write to the WAL.
     this.log.forget();
   }
 
@@ -331,7 +339,7 @@ function pidOf(state: ServiceState): number | undefined {
 export function addressIsHere({ etcd }: Pick<MemberSpec, 'etcd'>, addresses: readonly string[]): boolean {
   return etcd.initialAdvertisePeerURLs.some((url) => {
     const address = addressIn(url);
-    // Accept host names, which cannot be checked here, and loopback addresses, which every host has.
+    // Assume that a hostname is local, because it cannot be checked here. Loopback addresses are always local.
     if (!/^[0-9a-f.:]+$/i.test(address) || address.startsWith('127.') || address === '::1') return true;
     return addresses.includes(address);
   });

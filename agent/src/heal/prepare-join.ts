@@ -11,9 +11,9 @@ import type { Observation } from './observe-cluster.js';
 import { binaryToJoinWith } from './plan/join-version.js';
 
 /**
- * Cancels an active downgrade or switches the etcd binary, if that is needed for the member to join. Call it after
- * adding the member. The new member's version is still unknown at that point, which keeps etcd from raising the cluster
- * version.
+ * Cancels a downgrade in progress or switches the etcd binary if the member could not otherwise join. Call this after
+ * adding the member. etcd cannot raise the cluster version at that point, because the new member has not reported its
+ * version yet.
  */
 export async function prepareJoin(
   host: AgentHost,
@@ -53,8 +53,8 @@ export async function prepareJoin(
 }
 
 /**
- * Cancels etcd's downgrade mode and returns whether it was enabled. In that mode, a join fails with "incompatible with
- * current running cluster", whether the member runs the current version or the target version.
+ * Cancels any etcd downgrade in progress, and returns true if there was one. During a downgrade, new members fail to
+ * join with "incompatible with current running cluster". This affects both the current version and the target version.
  */
 async function cancelDowngrade(host: AgentHost, endpoint: string): Promise<boolean> {
   const credentials = await clientCredentials(host);

@@ -1,8 +1,7 @@
 /**
- * Prunes quarantined data directories by age and size. The newest directory is always kept. If the repair that created
- * it took several attempts, the directory from the first attempt is kept too, because the later ones hold only data
- * from incomplete joins. A directory is deleted only if it appears in this agent's repair history and the replacement
- * member was confirmed to be a voter.
+ * Prunes quarantined data directories by age and size. The newest directory is always kept. If the latest repair took
+ * several attempts, the directory from its first attempt is also kept, because it holds the original data. A directory
+ * is deleted only if this agent's repair history lists it and confirms that the replacement member became a voter.
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';

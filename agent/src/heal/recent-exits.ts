@@ -1,6 +1,6 @@
 /**
- * Tracks the causes of recent etcd exits. It reads the log while etcd keeps exiting, and scans the data files if the
- * log is inconclusive. The files can be gigabytes in size, so scans run in the background.
+ * Determines why etcd keeps exiting. Reads the etcd log first, then scans the data files if the log is inconclusive.
+ * Scans run in the background, because the files can be gigabytes in size.
  */
 import type { AgentHost } from '../host/agent-host.js';
 import { findDamage } from './find-damage.js';
@@ -11,16 +11,16 @@ import { corruptExitsMin } from './plan/rejoin-evidence.js';
 /** Interval between reads of the etcd log. Reads are rate-limited because, on systemd hosts, each one spawns a process. */
 const exitsMs = 1_000;
 /**
- * Log polling interval right after a failure. It is shorter because the agent needs the cause before it starts etcd
- * again.
+ * How often to read the etcd log right after etcd fails. The interval is short because the agent must determine the
+ * cause before restarting etcd.
  */
 const lastExitMs = 200;
-/** How long to keep polling after a failure. After that, the log is assumed to be complete. */
+/** How long to keep polling the etcd log after etcd fails. No further output is expected after this time. */
 const lastWordsMs = 5_000;
-/** If a scan finds nothing and etcd keeps exiting, scan again after this long. */
+/** Delay before rescanning the data files if the last scan found no problem but etcd keeps exiting. */
 const searchAgainMs = 10 * 60_000;
 
-/** A background scan. */
+/** A background scan of etcd's data files. */
 interface Reading {
   readonly atMs: number;
   /** The scan result, or undefined while the scan is running. */
@@ -34,7 +34,7 @@ export class RecentExits {
   private exitId = '';
   private explainedId = '';
   private startedMs = Number.NEGATIVE_INFINITY;
-  /** The tail of the etcd log at the last quarantine or completed repair. */
+  /** The tail of the etcd log, saved when data was last quarantined or a repair last completed. */
   private formerTail = '';
   /** The background scans for read errors (`disk`) and for corruption (`damage`). */
   private disk: Reading | undefined;
@@ -45,7 +45,7 @@ export class RecentExits {
   /** Reads the etcd log and starts data scans as needed. `exitId` must be unique for each etcd exit. */
   async observe(dataDir: string, { kind, forMs }: ServiceFacts, exitId: string): Promise<void> {
     const ageMs = this.nowMs - this.atMs;
-    // Poll only briefly after a failure, because the log does not grow while etcd stays down.
+    // Stop polling the log shortly after etcd fails, because nothing more is logged while etcd is down.
     const endedMs = Math.max(this.nowMs - forMs, this.startedMs);
     const isNew = kind === 'failed' && this.atMs < endedMs + lastWordsMs;
     const isNextExit = (kind === 'restarting' || kind === 'failed') && exitId !== this.exitId;
@@ -60,10 +60,12 @@ export class RecentExits {
 
   facts(): ExitFacts {
     const { unexplained, logMark: _, ...logged } = this.said;
-    // Ignore the cause of an earlier exit unless it was corruption, which persists across restarts.
+    // If the logged cause belongs to an earlier exit, ignore it. The exception is corruption, which persists across
+    // restarts.
     const ends = this.explainedId === this.exitId || logged.corruptInARow > 0 ? logged : noExits;
     const failing = ends.code === 'boltFault' ? this.disk?.result?.found : undefined;
-    // Report a failing disk as an I/O error instead of corruption, so that the member does not rejoin on that disk.
+    // Report a failing disk as an I/O error rather than as corruption. Otherwise, the agent would rebuild the member on
+    // the same bad disk.
     if (failing !== undefined) return { corruptInARow: 0, code: 'ioError', text: failing };
     if (ends.code === 'boltFault' && this.disk?.result === undefined)
       return { ...ends, corruptInARow: Math.min(ends.corruptInARow, corruptExitsMin - 1) };
@@ -77,14 +79,17 @@ export class RecentExits {
     this.startedMs = this.nowMs;
   }
 
-  /** Clears the exit history. Call once etcd is serving from this data. */
+  /** Clears the history of etcd exits. Call this once etcd is serving requests again. */
   forget(): void {
     this.said = nothingSaid;
     this.disk = undefined;
     this.damage = undefined;
   }
 
-  /** Clears the exit history and ignores all existing log lines, because both refer to the old data. */
+  /**
+   * Called when etcd's data is replaced. Clears the exit history and ignores all existing log lines, because both refer
+   * to the old data.
+   */
   async forgetData(): Promise<void> {
     this.formerTail = (await tailOfLog(this.host)) || this.formerTail;
     this.atMs = this.nowMs;
@@ -96,7 +101,8 @@ export class RecentExits {
     this.exitId = exitId;
     this.atMs = this.nowMs;
     const logged = await exitFacts(this.host, this.formerTail);
-    // Discard the result if the log does not show this exit yet, or if it already shows the next start.
+    // Discard the parsed exit reason if the log does not include the latest exit yet, or if it shows that etcd has
+    // already restarted.
     const isBehind = isFirstRead && logged.logMark === this.said.logMark;
     const isAhead = exitId === this.explainedId && logged.text === '' && this.said.corruptInARow === 0;
     if (isBehind || isAhead || exitId !== this.exitId) return;

@@ -13,7 +13,7 @@ export class RepairProgress {
     nowMs: number,
   ): Promise<number> {
     if (journal === undefined) return 0;
-    // While etcd receives a snapshot, the only sign of progress is the size of the data directory.
+    // While etcd is receiving a snapshot, the only sign of progress is that the data directory grows.
     const bytes = journal.joining ? await this.host.files.usedBytes(dataDir).catch(() => 0) : 0;
     const applied = own.kind === 'answers' ? own.appliedIndex : '';
     const mark = `${journal.stage} ${journal.newId ?? ''} ${applied} ${bytes}`;
@@ -21,7 +21,7 @@ export class RepairProgress {
     return nowMs - this.last.atMs;
   }
 
-  /** Resets the timer after a completed step or a gap in observations. */
+  /** Resets the stall timer. Called when a repair step completes or after monitoring was interrupted. */
   restart(nowMs: number): void {
     this.last = { mark: '', atMs: nowMs };
   }

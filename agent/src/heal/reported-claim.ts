@@ -1,6 +1,6 @@
 /**
- * Tracks how long this agent's claim to stop its member has been visible to peers (see plan/precedence.ts). Like the
- * peer view, it is kept only in memory.
+ * Tracks how long ago this agent announced to its peers that it intends to stop its member (see plan/precedence.ts).
+ * Like the announcement itself, this state is kept only in memory.
  */
 import { type Claim, claimMsMin, type OwnClaim } from './plan/precedence.js';
 
@@ -9,10 +9,10 @@ export class ReportedClaim {
   private claimedMs = 0;
   private silentMs = 0;
 
-  /** Records the claim that was just published to peers. */
+  /** Called after this agent has announced to its peers whether it intends to stop its member. */
   report(claim: Claim, nowMs: number): void {
     if (this.claim === 'none') this.claimedMs = nowMs;
-    // Restart the timer when the claim is raised to `ofSilent`, because a higher precedence counts as a new claim.
+    // Restart the timer when the claim's priority rises to `ofSilent`, because that counts as a new claim.
     if (this.claim !== 'ofSilent') this.silentMs = nowMs;
     this.claim = claim;
   }
@@ -24,8 +24,8 @@ export class ReportedClaim {
 }
 
 /**
- * Tracks when the lock was unavailable. Alarms can be raised and cleared during repairs, so one agent may hold the lock
- * while another is still acting without it.
+ * Tracks periods when the cluster lock was unavailable because etcd rejected writes. An alarm can clear during a
+ * repair, so one agent may acquire the lock while another is still working without it.
  */
 export class LockRefusals {
   private firstMs = Number.NEGATIVE_INFINITY;
@@ -37,7 +37,10 @@ export class LockRefusals {
     this.lastMs = nowMs;
   }
 
-  /** Returns how long the lock has been unavailable, or undefined if no write was rejected recently. */
+  /**
+   * Returns how long etcd has been rejecting writes to the cluster lock, or undefined if it has not rejected any
+   * recently.
+   */
   forMs(nowMs: number): number | undefined {
     return this.lastMs + claimMsMin < nowMs ? undefined : nowMs - this.firstMs;
   }

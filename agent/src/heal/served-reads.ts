@@ -1,16 +1,16 @@
 /**
- * Tracks when this node's data was last known to include every acknowledged write. A linearizable read waits until the
- * member has applied all writes acknowledged before the read began. It is therefore enough to record the start time of
- * the last successful read and an index that the member reached afterward.
+ * Tracks the last time this member was known to have every acknowledged write. A linearizable read waits until the
+ * member has applied all writes that were acknowledged before the read began. It is therefore enough to record when the
+ * last successful read began, along with a raft index that the member reached afterward.
  *
- * The index comes from the observation after the read. A restarted etcd may report a lower index, so the index is
- * accepted only after one more observation confirms that etcd has not restarted.
+ * The index is taken from the first status poll after the read. etcd may report a lower index after a restart, so the
+ * index is accepted only once a second poll confirms that etcd has not restarted.
  */
 import type { EndpointObservation } from './observe-cluster.js';
 
 export interface Served {
   readonly memberId: string;
-  /** When the read began, by this node's clock. */
+  /** Start time of the linearizable read, according to this node's clock. */
   readonly at: string;
   /** Every write acknowledged before `at` is at or below this index. */
   readonly index: string;
@@ -36,8 +36,8 @@ export class ServedReads {
   constructor(private known: Served | undefined) {}
 
   /**
-   * Records an observation of the local etcd. `pid` is its PID when the observation began, or undefined if it was not
-   * running.
+   * Records the result of polling the local etcd. `pid` is etcd's PID at the start of the poll, or undefined if etcd
+   * was not running.
    */
   add(
     own: EndpointObservation | undefined,
@@ -45,7 +45,7 @@ export class ServedReads {
     { at, fromMs, untilMs }: ObservationTimes,
   ): void {
     if (pid === undefined || this.placed?.pid !== pid) this.placed = undefined;
-    // Observations can overlap, so only use one that started after the previous one finished.
+    // Polls can overlap, so use this result only if its poll started after the previous poll finished.
     if (this.placed !== undefined && fromMs >= this.placed.untilMs) {
       this.known = { memberId: this.placed.memberId, at: this.placed.at, index: this.placed.index };
       this.placed = undefined;

@@ -1,4 +1,4 @@
-/** Tracks the local etcd process across observations: its time in the current state, failed starts and crashes. */
+/** Tracks the local etcd service's failed starts and crashes, and how long it has been in its current state. */
 import type { MemberId } from '@etcd-agent/etcd';
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -7,7 +7,7 @@ import { crashFacts, noCrashes, serviceFacts } from './local-facts.js';
 import type { CrashFacts, ExitFacts, OwnEtcd, ServiceFacts } from './plan/observed-state.js';
 import { RecentExits } from './recent-exits.js';
 
-/** A start counts as successful once etcd has run this long and responds. */
+/** A start counts as successful once etcd has been up for this long and is responding. */
 const lastingMs = 60_000;
 
 export class ServiceHistory {
@@ -66,7 +66,10 @@ export class ServiceHistory {
     return { exits: this.recentExits.facts(), crashes: this.crashes };
   }
 
-  /** Records a start attempt. The backoff counts the attempt as a failure until etcd has stayed up long enough. */
+  /**
+   * Records an attempt to start etcd. For backoff purposes, the attempt counts as a failure until etcd has stayed up
+   * for `lastingMs`.
+   */
   noteStart(): void {
     this.failedStarts += 1;
     this.recentExits.noteStart();

@@ -1,4 +1,7 @@
-/** Builds the healer's status views: a cheap in-memory view for peers, and a detailed view for operators. */
+/**
+ * Builds two healing status reports: a summary for other agents, served cheaply from memory, and a detailed report for
+ * operators.
+ */
 import { type HealStatus, type PeerView, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Assessment } from './assessment.js';
@@ -36,7 +39,7 @@ export function peerView(node: string, healer: Healer): PeerView {
   }
   const { spec, observed, plan } = seen;
   const etcd = ownState(seen);
-  // For an unhealthy etcd, report how long it has been unhealthy instead of its uptime, which may be much longer.
+  // If etcd is unhealthy, report how long it has been in that state. Its uptime may be much longer.
   const sight = healer.observationHistory.of(node, healer.nowMs);
   const etcdForMs = etcd === 'unhealthy' && sight.etcd === etcd ? sight.etcdForMs : observed.service.upMs;
   return {
@@ -97,12 +100,12 @@ export async function healStatus(node: string, host: AgentHost, healer: Healer):
       decision === undefined ? null : { rule: decision.rule, step: decision.step.kind, why: decision.why },
     waiting: [...(seen?.plan.waiting ?? [])].slice(0, 40),
     counters: memory.counters,
-    // Before the first observation, take the generation from the stored spec.
+    // If the agent has not polled the cluster yet, report the generation of the stored member spec.
     view: seen === undefined && spec !== undefined ? { ...view, generation: spec.generation } : view,
   };
 }
 
-/** Describes each part of the observed state for an operator. */
+/** Formats each part of the observed state as human-readable text. */
 function sentences(observed: ObservedState): HealStatus['seen'] {
   const { service, data, own, cluster, files, me, exits } = observed;
   const lines: [string, string][] = [

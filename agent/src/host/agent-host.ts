@@ -35,11 +35,11 @@ export interface Machine {
 
 export type SpecAgent = MemberSpec['agents'][number];
 
-/** Queries the other agents in the cluster, using the same link protocol as the coordinator. */
+/** Client for querying the other agents in the cluster. It uses the same protocol as the coordinator. */
 export interface PeerLinks {
   /** Fetches the peer's view of the cluster. Rejects if the peer does not respond within `deadlineMs`. */
   view(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<PeerView>;
-  /** Closes all links. */
+  /** Closes all connections to other agents. */
   close(): void;
 }
 
@@ -56,11 +56,14 @@ export interface AgentHost {
   readonly chance: RandomSource;
   readonly machine: Machine;
   readonly peers: PeerLinks;
-  /** Returns the etcd version that the next start will use, such as `3.5.30`, or undefined if unknown. */
+  /**
+   * Returns the version of the installed etcd binary (for example, `3.5.30`), or undefined if it is unknown. This is
+   * the version that etcd will run the next time it starts.
+   */
   readonly installedEtcd: () => Promise<string | undefined>;
   /** Creates a client for a single etcd endpoint; see EtcdAdmin. */
   readonly connectEtcd: (connection: EtcdConnection) => Promise<EtcdAdmin>;
-  /** Cancels etcd's downgrade mode through this endpoint, and returns whether it was enabled. */
+  /** Cancels any etcd downgrade in progress, using the given endpoint. Returns true if there was one. */
   readonly cancelDowngrade: (connection: EtcdConnection) => Promise<boolean>;
 }
 

@@ -5,14 +5,14 @@
 import type { Clock, FileStatus, Files } from '@etcd-agent/platform';
 
 /**
- * Minimum age of a file before it is cached. Some file systems have one-second timestamps, so a newer file could change
- * again without its timestamp changing.
+ * Files modified more recently than this are not cached. Some file systems have one-second timestamp resolution, so a
+ * second write could leave the timestamp unchanged.
  */
 const timestampPrecisionMs = 2_000;
 
 /**
- * Wraps `files` with a read cache. The cache stays small because the loops read only a few paths, and range reads
- * bypass it.
+ * Wraps `files` with a read cache. The cache stays small, because the agent polls only a few paths and range reads are
+ * not cached.
  */
 export function withReadCache(files: Files, clock: Pick<Clock, 'now'>): Files {
   const known = new Map<string, { readonly state: string; readonly value: unknown }>();

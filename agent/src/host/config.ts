@@ -1,6 +1,6 @@
 /**
- * The agent's configuration. Flags override environment variables, which override the YAML file. etcd settings come
- * from the member spec instead.
+ * The agent's configuration. Flags override environment variables, which override the YAML file. etcd's own settings
+ * are not configured here. They come from the member spec sent by the coordinator.
  */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -23,16 +23,13 @@ const listenAddress = z
 
 export const configSchema = z.strictObject({
   /**
-   * Listen address for coordinators and peers. `[::]` binds to all IPv4 and IPv6 addresses, and falls back to IPv4 if
-   * IPv6 is disabled.
+   * Address on which the agent accepts connections from coordinators and other agents. `[::]` binds to all IPv4 and
+   * IPv6 addresses, or to IPv4 only if IPv6 is disabled.
    */
   listen: listenAddress.default(`[::]:${agentPortDefault}`),
   /** Directory for the agent's identity, keys and member spec. It is created with mode 0700. */
   stateDir: pathSchema.default('/var/lib/etcd-agent'),
-  /**
-   * Directory for state that must not survive a reboot, such as the first-start permit and the disk verification
-   * record.
-   */
+  /** Directory for runtime state that must not survive a reboot, such as the marker files that allow etcd to start. */
   runDir: pathSchema.default('/run/etcd-agent'),
   serviceManager: z.enum(['auto', 'systemd', 'process']).default('auto'),
   /**
@@ -76,7 +73,7 @@ export class ConfigError extends Error {
 }
 
 export interface ConfigSources {
-  /** Path given on the command line. If undefined, the default file is used if it exists. */
+  /** Path to the configuration file, as given on the command line. If undefined, the default file is used when present. */
   readonly file: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly flags: Partial<Record<ConfigKey, string>>;
@@ -126,7 +123,7 @@ export function pathsOf(config: AgentConfig) {
     reserve: state('reserve'),
     joinToken: state('join-token'),
     identity: state('identity.json'),
-    /** A key and CSR that are bound to a token and awaiting a certificate. */
+    /** The private key and CSR for an enrolment in progress. They are tied to one join token. */
     pendingEnrolment: state('pending-enrolment.json'),
     spec: state('member-spec.json'),
     dataDirRecord: state('data-dir.json'),
@@ -136,7 +133,10 @@ export function pathsOf(config: AgentConfig) {
     repair: state('repair.json'),
     /** The etcd version that last ran on this node. */
     servedVersion: state('served-version'),
-    /** The last working configuration. It is kept while a new configuration is being tested, and after a rollback. */
+    /**
+     * The last known good etcd configuration. The file is kept while a new configuration is being tested, and remains
+     * after a rollback.
+     */
     trial: state('trial.json'),
     /** Records a package installation in progress. */
     packageInstall: state('package-install.json'),
@@ -152,7 +152,10 @@ export function pathsOf(config: AgentConfig) {
     etcdLog: state('etcd.log'),
     firstStartPermit: join(config.runDir, 'may-start-empty'),
     diskVerified: join(config.runDir, 'cleared'),
-    /** The last observed WAL position, kept in case the disk verification record is removed. */
+    /**
+     * The last WAL position that the agent saw. It has its own file so that it survives deletion of the `diskVerified`
+     * marker.
+     */
     observedLog: join(config.runDir, 'seen-log'),
     /** The settings, CAs and binary that the running etcd was started with. */
     startedWith: join(config.runDir, 'started-with'),

@@ -1,6 +1,7 @@
 /**
- * Logs the agent's decisions, actions and refusals as JSON lines in two size-limited files. Sequence numbers keep
- * increasing across restarts, so that readers can identify new events.
+ * The event log records what the agent decided, did or refused to do. Events are written as JSON lines to a file that
+ * is rotated by size, and one old file is kept. Sequence numbers keep increasing across restarts, so clients can tell
+ * which events are new.
  */
 import type { Clock, Files, Logger } from '@etcd-agent/platform';
 import { type AgentEvent, agentEventSchema, type Evidence } from '@etcd-agent/protocol';

@@ -1,12 +1,12 @@
 /**
- * Resumable file uploads. Chunks are appended to a file in a dedicated directory. The file is named after the SHA-256
- * of the complete upload. At most one chunk is lost if the connection drops or the agent crashes.
+ * Resumable file uploads. Chunks are appended to a file in a dedicated directory. The file name is the SHA-256 checksum
+ * of the complete file. At most one chunk is lost if the connection drops or the agent crashes.
  */
 import { join } from 'node:path';
 import { appendAt, type Files } from '@etcd-agent/platform';
 import { Fault, type Piece, sizeText } from '@etcd-agent/protocol';
 
-/** Space that must remain free for other users of the disk after the file is received and unpacked. */
+/** Minimum free disk space to leave after an uploaded file has been received and unpacked. */
 const spareBytes = 64 * 1024 ** 2;
 
 export interface AnnouncedFile {
@@ -14,7 +14,7 @@ export interface AnnouncedFile {
   readonly bytes: number;
 }
 
-/** The action that follows the upload, and the additional space that it needs on the same disk. */
+/** Describes what will be done with the uploaded file and how much extra disk space that requires. */
 export interface UploadPurpose {
   readonly verb: string;
   readonly bytes: number;
@@ -25,8 +25,8 @@ export function partialPath(incoming: string, sha256: string): string {
 }
 
 /**
- * Prepares the upload and returns the number of bytes already received. Removes everything else from the directory.
- * Throws a Fault if there is not enough disk space.
+ * Starts or resumes an upload, and returns the number of bytes already received. Deletes all other files in the upload
+ * directory. Throws a Fault if there is not enough disk space.
  */
 export async function beginUpload(
   files: Files,
@@ -37,7 +37,7 @@ export async function beginUpload(
   const part = partialPath(incoming, sha256);
   await files.makeDirectory(incoming, { mode: 0o700 });
   for (const name of await files.list(incoming)) {
-    // Remove leftovers from an abandoned upload or from interrupted processing.
+    // Delete files left behind by an earlier upload that was abandoned or only partially processed.
     const path = join(incoming, name);
     if (path !== part) await files.removeTree(path);
   }

@@ -1,6 +1,6 @@
 /**
- * Reports host and etcd errors to the caller. Examples are a full disk, a missing permission and a service manager
- * failure. These errors contain no secrets, so they are safe to send. All other errors are only logged.
+ * Passes host and etcd errors (disk full, permission denied, service manager failure and so on) to the RPC client.
+ * These errors contain no secrets, so they are safe to send. All other errors are only logged locally.
  */
 import { EtcdConfError, EtcdError } from '@etcd-agent/etcd';
 import { PkiError } from '@etcd-agent/pki';
@@ -9,7 +9,7 @@ import { Fault, type Handlers, type MethodTable } from '@etcd-agent/protocol';
 import type { AgentHost } from './agent-host.js';
 import { StateError } from './store.js';
 
-/** Wraps the handlers to rethrow an error as a Fault if it is safe to disclose. */
+/** Wraps RPC handlers so that errors that are safe to disclose are sent to the client as Faults. */
 export function convertHostErrors<T extends MethodTable, Context extends { readonly host: Services }>(
   handlers: Handlers<T, Context>,
 ): Handlers<T, Context> {

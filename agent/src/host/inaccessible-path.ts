@@ -7,8 +7,8 @@ export interface InaccessiblePath {
 }
 
 /**
- * Explains why the sandbox blocks `path`, or returns undefined if it does not. `setting` is the topology key that
- * specifies the path.
+ * If the agent's systemd sandbox blocks access to `path`, returns an explanation. Otherwise, returns undefined.
+ * `setting` is the key in the topology file that configures the path.
  */
 export async function explainInaccessible(
   path: string,
@@ -17,7 +17,8 @@ export async function explainInaccessible(
   const closed = await sandboxRestrictionOn(path);
   if (closed === undefined) return undefined;
   const directory = '/etc/systemd/system/etcd-agent.service.d';
-  // Use a separate drop-in for each systemd setting, because another path may need a different setting disabled.
+  // Use a separate drop-in file for each systemd setting, so that the fix for one path does not overwrite the fix for
+  // another.
   const file = `${directory}/${closed.setting}.conf`;
   return {
     why: `the agent cannot use ${path} because ${closed.setting}= in etcd-agent.service restricts access to ${closed.mountPoint}`,

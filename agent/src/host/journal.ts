@@ -1,7 +1,7 @@
 /**
- * The repair journal, which lets a restarted agent resume a repair. It records facts that cannot be recovered from the
- * cluster or the disk: the member being replaced, the directory to quarantine and the new member ID. Progress is mostly
- * derived from observed state.
+ * The repair journal lets the agent resume a repair after a restart. It records what cannot be reconstructed from the
+ * cluster or the disk: the member being replaced, the directory to quarantine and the new member ID. The repair's
+ * progress is mostly inferred from the current state of the cluster and the host.
  */
 import * as z from 'zod';
 
@@ -14,7 +14,7 @@ export const journalSchema = z.strictObject({
   rule: z.string(),
   why: z.string(),
   startedAt: z.iso.datetime(),
-  /** The most recently started stage, for display. */
+  /** The latest stage that the repair has entered. Shown in status output. */
   stage: z.enum([
     'begun',
     'movingLeader',
@@ -32,7 +32,7 @@ export const journalSchema = z.strictObject({
   oldId: id,
   /** The directory to quarantine, identified by device and inode. Null if there was no directory. */
   condemned: z.strictObject({ path: z.string(), dev: z.number(), ino: z.number() }).nullable(),
-  /** Quarantine paths, newest last. */
+  /** Paths of the data directories that this repair has quarantined, oldest first. */
   quarantines: z.array(z.string()).max(50),
   /** The member ID returned by `member add`. */
   newId: id.optional(),

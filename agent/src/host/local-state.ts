@@ -1,4 +1,7 @@
-/** Accesses the state of an agent in another process, for tools that run several agents on one machine. */
+/**
+ * Provides access to an agent's state from outside the agent process. Used by tools that run several agents on one
+ * machine.
+ */
 import {
   linuxFiles,
   openProcessServices,

@@ -1,6 +1,9 @@
-/** Memoizes pure functions of file contents. The agent reads some files every second, but they rarely change. */
+/** Caches values computed from file contents. The agent reads some files every second, but they rarely change. */
 
-/** Cache entries per function. Enough for the current and previous contents of every polled file. */
+/**
+ * Maximum number of cache entries per memoized function. This is enough for the current and previous contents of every
+ * polled file.
+ */
 const textsMax = 32;
 
 /** Caches the results of `compute` for recent inputs. Callers must not mutate the results. */

@@ -1,7 +1,7 @@
 /**
- * Healing state that survives agent restarts: the member ID assigned by the last repair, the data directory's file
- * system, pauses, replacement requests, repair history and counters. The journal of an active repair is stored in a
- * separate file.
+ * Healing state that survives agent restarts. It includes the member ID assigned by the last repair, the data
+ * directory's file system ID, any pause or member replacement request, the repair history and counters. The journal of
+ * a repair in progress is stored in a separate file.
  */
 import type { Files } from '@etcd-agent/platform';
 import { hexIdSchema, pauseSchema, positionSchema, uint64Schema } from '@etcd-agent/protocol';
@@ -23,7 +23,7 @@ const memorySchema = z.strictObject({
   member: z.strictObject({ bootstrapId: z.uuid(), memberId: hexIdSchema }).optional(),
   fileSystem: z.strictObject({ dataDir: z.string(), id: z.string() }).optional(),
   pause: pauseSchema.optional(),
-  /** The generation of the other cluster that caused this etcd to be fenced. */
+  /** Set if this node is fenced because its cluster has been replaced. The value is the new cluster's spec generation. */
   fencedBy: z.int().optional(),
   /** An operator's request to replace this node's member. */
   order: z.strictObject({ by: z.string(), at: z.iso.datetime() }).optional(),
@@ -49,18 +49,19 @@ const positionsSchema = z.strictObject({
   served: z.strictObject({ memberId: hexIdSchema, at: z.iso.datetime(), index: uint64Schema }).optional(),
 });
 export type RememberedPosition = z.infer<typeof positionsSchema>['members'][number];
-/** Member observations that must survive an agent restart. */
+/** The members' raft positions and the last successful linearizable read. Both must survive an agent restart. */
 export type StoredObservations = Pick<z.infer<typeof positionsSchema>, 'members' | 'served'>;
 
 /**
- * A replacement request expires if the repair cannot start within this time. The operator would not expect the member
- * to be replaced long after the request.
+ * A member replacement request expires if the repair cannot start within this time. Acting on an old request would
+ * surprise the operator.
  */
 const orderMsMax = 10 * 60_000;
 
 /**
- * Returns the replacement request unless it has expired. Uses wall-clock time, because monotonic time does not survive
- * a restart. A request dated far in the future also counts as expired, because its age is unknown.
+ * Returns the pending member replacement request, unless it has expired. Expiry uses wall-clock time, because the
+ * monotonic clock is not comparable across restarts. A request with a timestamp far in the future is also treated as
+ * expired, because its age is unknown.
  */
 export function pendingReplaceRequest(
   { order }: Pick<HealMemory, 'order'>,
@@ -113,8 +114,8 @@ export class HealStore {
   }
 
   /**
-   * Saves the repair journal. If the disk is full, releases the reserved space and retries so that the repair can
-   * continue.
+   * Saves the repair journal. If the disk is full, deletes the agent's placeholder file to free space and retries, so
+   * that the repair can continue.
    */
   async keepJournal(journal: Journal): Promise<void> {
     await retryWithoutReserve(

@@ -1,4 +1,4 @@
-/** Serializes changes to host state, so that loop steps and RPC calls never interleave. */
+/** Serializes changes to the host, so that the agent's background loops and RPC handlers never modify it concurrently. */
 export class Mutex {
   private last: Promise<unknown> = Promise.resolve();
 

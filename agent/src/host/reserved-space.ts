@@ -1,21 +1,24 @@
 /**
- * A file that reserves space in the state directory. If the disk fills up, the agent deletes the file to make room for
- * its lock file after a reboot, or for its journal during a repair. The reserve can be used only once. The agent
- * recreates it at startup if there is enough space.
+ * Reserves disk space with a placeholder file in the state directory. If the disk fills up, the agent deletes the
+ * placeholder so that it can still write its lock file after a reboot, or its journal during a repair. The placeholder
+ * is not recreated until the agent next starts with enough free space.
  */
 import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';
 import { FileError, type Files } from '@etcd-agent/platform';
 
 /**
- * Size of the reserve file. It is about ten times the space needed to write the lock, the supervisor state and a
- * journal.
+ * Amount of disk space to reserve. This is about ten times the space needed for the lock file, the process supervisor's
+ * state and the repair journal.
  */
 const reserveBytes = 256 * 1024;
-/** If free space is below this threshold, the reserve is released before a write. */
+/** If free disk space is below this threshold, the agent releases its reserved space before attempting a write. */
 const freeBytesMin = 4 * reserveBytes;
 
-/** Runs `write`, releasing the reserve if the disk is full. `spent` is true if the reserve was released. */
+/**
+ * Runs `write`, and releases the agent's reserved disk space if the disk is full. In the result, `spent` is true if the
+ * space was released.
+ */
 export async function withReserve<T>(
   files: Files,
   path: string,
@@ -32,7 +35,7 @@ export async function withReserve<T>(
   return { value: await retryWithoutReserve(write, spend), spent };
 }
 
-/** Runs `write`. If the disk is full, calls `spend` to release the reserve and retries once. */
+/** Runs `write`. If the disk is full, calls `spend` to release the reserved disk space, then retries once. */
 export async function retryWithoutReserve<T>(
   write: () => Promise<T>,
   spend: () => Promise<void>,
@@ -46,11 +49,11 @@ export async function retryWithoutReserve<T>(
   }
 }
 
-/** Creates the reserve file if it is missing. Returns false if the disk is full. */
+/** Reserves disk space by creating a placeholder file, unless one already exists. Returns false if the disk is full. */
 export async function ensureReserve(files: Files, path: string): Promise<boolean> {
   if (await files.exists(path)) return true;
   try {
-    // Write random bytes, because a compressing file system would allocate no space for zeros.
+    // Write random bytes, because zeros would take up no space on a compressed file system.
     await files.writeAtomic(path, randomBytes(reserveBytes), { mode: 0o600 });
     return true;
   } catch (error) {

@@ -1,20 +1,26 @@
 /**
- * Before restricting the state directory's permissions, the agent checks that the directory is new, empty or already
- * its own. Passing `--state-dir /tmp` by mistake must not lock other users out of /tmp. See store.ts for the
+ * Checks that the state directory is new, is empty or already belongs to the agent before its permissions are
+ * restricted. Otherwise, passing `--state-dir /tmp` by mistake would lock other users out of /tmp. See store.ts for the
  * directory's contents.
  */
 import type { Files } from '@etcd-agent/platform';
 
 /**
- * File names that identify an etcd-agent state directory. The last two patterns match temporary files left by a killed
- * agent.
+ * File names that identify an etcd-agent state directory. The last two patterns match temporary files that are left
+ * behind if the agent is killed.
  */
 const ownName =
   /^(join-token|identity\.json|pending-enrolment\.json|member-spec\.json|data-dir\.json|process\.json|healing\.json|agent\.lock\.\d+|\.agent\.lock\.[0-9a-f]+\.lock-tmp|\..+\.etcd-agent-tmp)$/;
-/** Entries left by an interrupted initialization or present on a new file system. */
+/**
+ * Directory entries that are allowed in an otherwise empty state directory. They come from an interrupted
+ * initialization or a newly created file system.
+ */
 const beginningName = /^(keys|certificates|lost\+found)$/;
 
-/** Throws an Error with a `next` hint if `path` contains only unrelated files. */
+/**
+ * Throws if the directory contains files but none of them belong to the agent. The error's `next` property suggests a
+ * fix.
+ */
 export async function refuseForeignStateDir(files: Files, path: string): Promise<void> {
   const status = await files.stat(path);
   if (status.kind !== 'directory') return;

@@ -1,6 +1,6 @@
 /**
- * Typed access to the agent's persistent state: its identity, spec and data directory record. Writes are atomic and
- * durable, and reads are validated.
+ * Typed access to the agent's persistent state: its TLS identity, the member spec and the status of etcd's data
+ * directory. Writes are atomic and durable, and reads are validated.
  */
 import type { Files } from '@etcd-agent/platform';
 import {
@@ -41,10 +41,11 @@ const dataDirRecordSchema = z.strictObject({
   ino: z.number(),
   bootstrapId: z.uuid(),
   /**
-   * - `claimed`: the directory was empty when the agent claimed it.
-   * - `begun`: a WAL was observed, so the member exists and must never start with an empty directory again.
-   * - `retired`: the directory has been or is about to be moved aside. etcd must not start with an empty directory
-   *   again under this bootstrap ID.
+   * Lifecycle stage of etcd's data directory:
+   * - `claimed`: the agent found the directory empty and reserved it for this member.
+   * - `begun`: the agent has seen a WAL in it. The member must never again start with an empty directory.
+   * - `retired`: the directory has been, or is about to be, moved aside. etcd must not start with an empty directory
+   *   again under the same bootstrap ID.
    */
   stage: z.enum(['claimed', 'begun', 'retired']),
 });
@@ -54,11 +55,11 @@ const trialSchema = z.strictObject({
   bootstrapId: z.uuid(),
   /** The last known good settings. */
   good: etcdSettingsSchema,
-  /** The last known good binary, if the change replaces it. */
+  /** The last known good etcd binary. Set only if the configuration change switches binaries. */
   program: z.strictObject({ choice: z.string(), version: z.string() }).optional(),
   /**
-   * Progress of the change. The stage is `pending` until etcd serves requests with the new configuration. The other
-   * values track a rollback.
+   * Status of the configuration change. It is `pending` until etcd serves requests with the new configuration. The
+   * other values are stages of a rollback.
    */
   stage: z.enum(['pending', 'reverting', 'reverted', 'rolledBack']),
   why: z.string().optional(),
@@ -81,8 +82,8 @@ const secretFile = { mode: 0o600 } as const;
 
 export class Store {
   /**
-   * Caches the state that the loops read every second. This is safe because the state directory lock guarantees a
-   * single writer.
+   * Caches state that the agent reads every second. The cache cannot go stale, because the lock on the state directory
+   * makes this process the only writer.
    */
   private readonly cache: {
     spec?: { readonly value: MemberSpec | undefined };
@@ -95,7 +96,10 @@ export class Store {
     private readonly paths: AgentPaths,
   ) {}
 
-  /** Creates the state directory with mode 0700. Throws if it is used for something else; see refuseForeignStateDir. */
+  /**
+   * Creates the state directory with mode 0700. Throws if the directory is already used for another purpose (see
+   * `refuseForeignStateDir`).
+   */
   async prepare(): Promise<void> {
     await refuseForeignStateDir(this.files, this.paths.stateDir);
     await this.files.makeDirectory(this.paths.stateDir, { mode: 0o700 });
@@ -153,8 +157,8 @@ export class Store {
   }
 
   /**
-   * Returns the configuration change being tested or rolled back, if any. Ignores one left over from an earlier
-   * bootstrap.
+   * Returns the configuration change that is being tested or rolled back, if any. A change that predates the most
+   * recent bootstrap is ignored.
    */
   async trial(): Promise<Trial | undefined> {
     this.cache.trial ??= { value: await this.readJson(this.paths.trial, trialSchema) };

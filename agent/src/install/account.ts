@@ -1,4 +1,4 @@
-/** Creates the etcd account on hosts where no package has created it. */
+/** Creates the `etcd` system account if it was not already created by a package. */
 import type { TransientUnits } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';
@@ -8,8 +8,8 @@ const rest = ['--shell', '/usr/sbin/nologin', '--comment', 'etcd key-value store
 const accountMsMax = 60_000;
 
 /**
- * Creates the `etcd` user and group if they are missing, and throws a Fault on failure. A custom account is the
- * operator's responsibility and is checked during preflight.
+ * Creates the `etcd` user and group if they are missing, and throws a Fault on failure. If a different account is
+ * configured, the operator must create it. The preflight checks verify that it exists.
  */
 export async function ensureAccount(host: AgentHost, transient: TransientUnits): Promise<void> {
   const account = await etcdAccount(host);

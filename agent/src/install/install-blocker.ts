@@ -5,8 +5,8 @@ import { classifyDataDir } from '../member/data-dir.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 
 /**
- * Returns the reason why installation is blocked, or undefined if it is allowed. Installation is blocked if etcd is
- * running or member data exists, because changing the binary then requires a snapshot and a rolling upgrade.
+ * Returns the reason etcd cannot be installed, or undefined if it can. Installation is refused if etcd is running or
+ * the node has etcd data. In those cases, changing the binary requires a snapshot and a rolling upgrade.
  */
 export async function installBlocker(host: AgentHost): Promise<string | undefined> {
   const { services, store, files, heal } = host;

@@ -1,7 +1,7 @@
 /**
- * Installs etcd from an uploaded file. The files are staged in `incoming/`, renamed atomically, and activated by
- * switching a symlink. After a power failure, either the old or the new etcd is active, and the next run completes the
- * installation.
+ * Installs etcd from a file uploaded by the coordinator. The binaries are staged in `incoming/`, moved into place
+ * atomically, and activated by switching a symlink. A power failure leaves either the old or the new version active,
+ * and a retry completes the installation.
  *
  *     etcds/3.5.30/{etcd,etcdctl,etcdutl,source.json}     0755, immutable once created
  *     etcds/current -> 3.5.30                             used in the unit's command line
@@ -34,8 +34,8 @@ export interface FileInstall {
   readonly etcds: string;
   readonly sha256: string;
   /**
-   * Runs `change`, which switches the symlink, while holding the mutex. Throws if installation is no longer allowed. If
-   * this callback is undefined, the new version is not activated.
+   * Callback that acquires the mutex and runs `change` to switch the symlink to the new version. It throws if
+   * installation is no longer allowed. If no callback is given, the new version is installed but not activated.
    */
   readonly whenFree: ((change: () => Promise<void>) => Promise<void>) | undefined;
 }
@@ -52,7 +52,10 @@ export async function findInstalled(
   return (await listInstalled(files, etcds)).find((each) => each.sha256 === sha256);
 }
 
-/** Lists all complete file-based installations with their directory names. */
+/**
+ * Lists the etcd versions that were installed from uploaded files, along with their directory names. Skips incomplete
+ * installations.
+ */
 export async function listInstalled(
   files: Files,
   etcds: string,
@@ -76,7 +79,7 @@ export function installedFile(files: Files, etcds: string): Promise<InstalledFil
 
 async function sourceOf(files: Files, directory: string): Promise<InstalledFile | undefined> {
   const text = await optionalText(files, join(directory, sourceName)).catch(() => undefined);
-  // Treat an installation without its binary as missing, so that it is installed again.
+  // If the etcd binary is missing, treat this version as not installed so that it gets reinstalled.
   if (text === undefined || !(await files.exists(join(directory, 'etcd')))) return undefined;
   try {
     return installedFileSchema.safeParse(JSON.parse(text)).data;
@@ -106,7 +109,8 @@ export async function installFile(install: FileInstall): Promise<InstalledFile> 
     return source;
   } catch (error) {
     if (error instanceof Fault && error.kind !== 'failed') throw error;
-    // Delete the unpacked files to free disk space. Keep the upload for a retry unless it is invalid.
+    // Delete the unpacked files to free disk space. Unless the uploaded file is invalid, keep it so that a retry can
+    // reuse it.
     await files.removeTree(unpacked).catch(() => {});
     if (error instanceof Fault) await files.remove(part).catch(() => {});
     throw error;
@@ -164,7 +168,7 @@ const wrongFile =
 
 /**
  * Moves the staged directory into place and names it after the etcd version. If that version was already installed from
- * a different file, the start of the checksum is appended to the name.
+ * a different file, a short checksum is appended to the name.
  */
 async function publish(
   { files, etcds }: FileInstall,

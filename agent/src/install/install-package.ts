@@ -1,10 +1,10 @@
 /**
  * Installs etcd by running the distribution's package manager in a transient systemd unit.
  *
- * Debian's package starts etcd immediately, with the same ports and unit name that the agent uses. On other
- * distributions, systemd presets may start etcd at the next boot. The agent therefore masks the service during
- * installation, then disables and unmasks it. Before masking the service, the agent saves a record so that it can clean
- * up after a power failure.
+ * The Debian package starts etcd immediately, using the same ports and unit name as the agent-managed etcd. On other
+ * distributions, systemd presets may start etcd at the next boot. To prevent this, the agent masks the service during
+ * installation, then disables and unmasks it. It writes a state file first, so that it can clean up after a power
+ * failure.
  */
 import {
   runProgram,
@@ -27,7 +27,7 @@ import {
   packageSteps,
 } from './plan/package-commands.js';
 
-/** Path of an administrator's unit file. Masking creates a symlink at the same path. */
+/** Path of a locally defined etcd unit file. `systemctl mask` creates its symlink at the same path. */
 const ownUnitFile = '/etc/systemd/system/etcd.service';
 const queryMsMax = 10_000;
 
@@ -36,8 +36,8 @@ const recordSchema = z.strictObject({
   /** Whether the agent masked etcd.service and must therefore unmask it. */
   masked: z.boolean(),
   /**
-   * Whether the agent has already disabled the service. The agent disables it only once, because it may be re-enabled
-   * on purpose later.
+   * True if the agent has already disabled etcd.service. It does so only once, because the service may be deliberately
+   * re-enabled later.
    */
   disabled: z.boolean(),
 });
@@ -59,7 +59,8 @@ export class PackageInstaller {
       programs: packagePrograms.filter((_path, index) => there[index]),
       systemd: services.kind === 'systemd',
     });
-    // The existing unit file prevents masking, so the package would start that unit immediately or at the next boot.
+    // The service cannot be masked while this unit file exists. Installing the package would then start etcd, either
+    // immediately or at the next boot.
     if (choice.kind === 'available' && (await this.ownUnit()) === 'foreign') {
       const why = `${ownUnitFile} already exists and prevents masking the unit, so installing the package would start etcd before it is configured`;
       return { kind: 'unavailable', why };
@@ -104,7 +105,7 @@ export class PackageInstaller {
     const record = await this.readRecord();
     if (record === undefined) return;
     if (record.disabled) return this.unmaskService();
-    // Wait for any running steps to finish, but do not start new ones.
+    // Wait for any running package manager commands to finish, but do not start new ones.
     for (const { name } of packageSteps(record.manager, true)) await this.transient.waitForEnd(name);
     if (record.manager === 'apt') await this.transient.run(this.unit(aptConfigureEtcd));
     await this.unmaskWhereComplete(record.manager);
@@ -135,13 +136,14 @@ export class PackageInstaller {
     const unit = await this.services.readUnit();
     // If an operator has already masked the service, leave that mask in place.
     if (unit.kind === 'masked') return false;
-    // The agent's own unit needs no mask. Its drop-in already prevents etcd from starting with an empty data directory.
+    // If the agent created etcd.service, masking is unnecessary. The agent's drop-in already prevents etcd from
+    // starting with an empty data directory.
     return (await this.ownUnit()) === 'none';
   }
 
   /**
-   * Determines whether the agent wrote the unit file. Reads the file directly, because systemd may be unable to load
-   * it. A masked unit appears as an empty file.
+   * Determines whether the etcd unit file was written by the agent. Reads the file directly, because systemd may be
+   * unable to load it. A masked unit reads as an empty file.
    */
   private async ownUnit(): Promise<'none' | 'ours' | 'foreign'> {
     if (this.host.services.kind !== 'systemd') return 'none';
@@ -164,7 +166,8 @@ export class PackageInstaller {
         'run the same command again to complete the installation',
       );
     const { cause, next } = explainPackageFailure(end.tail);
-    // Remove the mask if the failure left no partial installation, for example if the package was not found.
+    // Unmask etcd.service unless the package is partially installed. Some failures, such as "package not found", leave
+    // nothing behind.
     await this.unmaskWhereComplete(manager).catch((error: unknown) =>
       log.error({ err: error }, 'cannot clean up the failed installation'),
     );
@@ -184,9 +187,9 @@ export class PackageInstaller {
   }
 
   /**
-   * Disables the service and then unmasks it. In this order, a reboot between the two steps cannot start etcd. If the
-   * host has joined a cluster in the meantime, the service stays enabled. The agent's drop-in then prevents etcd from
-   * starting with an empty data directory.
+   * Disables etcd.service and then unmasks it. This order ensures that etcd does not start if the host reboots between
+   * the two steps. If the host has joined a cluster since the installation began, the service is left enabled. In that
+   * case, the agent's drop-in prevents etcd from starting with an empty data directory.
    */
   private async unmaskService(): Promise<void> {
     const record = await this.readRecord();

@@ -13,7 +13,7 @@ import { findInstalled, installedFile, installFile } from './install-file.js';
 import { PackageInstaller } from './install-package.js';
 import { beginEtcdUpload, incomingDirectory } from './upload-etcd.js';
 
-/** `forLater` stages a version without activating it. See the RPC method table. */
+/** If `forLater` is true, the new etcd version is installed but not activated. */
 interface ForLater {
   readonly forLater?: true | undefined;
 }
@@ -86,7 +86,7 @@ export class Installer {
     }));
   }
 
-  /** Unpacks the file alongside the active version. Safe to call while etcd is running. */
+  /** Installs etcd from an uploaded file without changing the active version. Safe to call while etcd is running. */
   async fileForLater(sha256: string): Promise<InstallResult> {
     const { etcds } = this;
     const { files, log } = this.host;
@@ -113,7 +113,8 @@ export class Installer {
           await this.refuseWhereBlocked();
           await change();
         });
-      // Create the account first, because the symlink marks the installation as complete.
+      // Create the etcd account first, because the installation counts as complete as soon as the `current` symlink is
+      // switched.
       await ensureAccount(host, this.transient);
       const { version } = await installFile({ files: host.files, log: host.log, etcds, sha256, whenFree });
       host.log.info({ version, sha256, path }, 'etcd installed from a file');

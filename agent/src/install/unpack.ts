@@ -1,7 +1,7 @@
 /**
- * Extracts the etcd binaries from an upload, which is either a release archive or a standalone binary. Skips other
- * archive entries and aborts if an entry looks suspicious. The SHA-256 checksum has already been verified, but the
- * operator may have approved the wrong file.
+ * Extracts the etcd binaries from an uploaded file, which is either a release archive or a standalone binary. Other
+ * archive entries are skipped, and a suspicious entry aborts the extraction. The file is not trusted even though its
+ * SHA-256 checksum has been verified, because the operator may have supplied the wrong file.
  */
 import { constants, createReadStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -34,8 +34,8 @@ export class UnpackError extends Error {
 }
 
 /**
- * Writes the binaries to the empty directory `into` with mode 0755, syncs them, and returns their names. Throws
- * UnpackError if the file is invalid.
+ * Extracts the etcd binaries and returns their names. `into` is the destination directory and must be empty. The
+ * binaries get mode 0755 and are synced to disk. Throws UnpackError if `file` is invalid.
  */
 export async function unpackEtcd(
   file: string,
@@ -92,7 +92,7 @@ async function unpackArchive(file: string, into: string, limits: UnpackLimits): 
   return found;
 }
 
-/** Returns the binary name for an entry, or undefined if the entry should be skipped. */
+/** Returns the name of the executable in a tar entry, or undefined if the entry should be skipped. */
 function programName(header: Headers, { programBytesMax }: UnpackLimits): string | undefined {
   const parts = header.name.split('/').filter((part) => part !== '' && part !== '.');
   if (header.name.startsWith('/') || parts.includes('..') || header.name.includes('\0'))

@@ -1,4 +1,7 @@
-/** Receives an etcd upload in a staging directory next to the installed versions. */
+/**
+ * Receives an etcd archive or binary from the coordinator and stores it in a staging directory next to the installed
+ * versions.
+ */
 import { dirname, join } from 'node:path';
 import type { Files } from '@etcd-agent/platform';
 import { type AnnouncedFile, beginUpload } from '../host/file-upload.js';
@@ -14,7 +17,10 @@ export function incomingDirectory(etcds: string): string {
   return join(etcds, 'incoming');
 }
 
-/** Calls `beginUpload`, allowing extra space for unpacking. */
+/**
+ * Starts or resumes the upload of an etcd archive or binary. The disk space check includes the space needed to unpack
+ * it.
+ */
 export async function beginEtcdUpload(files: Files, etcds: string, file: AnnouncedFile): Promise<number> {
   await makeReadable(files, etcds);
   const purpose = { verb: 'unpack', bytes: unpackedFactor * file.bytes };
@@ -22,9 +28,9 @@ export async function beginEtcdUpload(files: Files, etcds: string, file: Announc
 }
 
 /**
- * Makes the etcd binary accessible to the etcd user, even if the parent directory was created with a restrictive umask.
- * The agent's state directory is never opened up: if the binary is stored there, etcd runs as the same user as the
- * agent.
+ * Makes the etcd binary accessible to the etcd user, even if its parent directory was created with a restrictive umask.
+ * The agent's state directory keeps its permissions. The binary is stored there only if etcd and the agent run as the
+ * same user.
  */
 async function makeReadable(files: Files, etcds: string): Promise<void> {
   if (etcds === sharedDirectory) await files.makeDirectory(dirname(etcds), { mode: 0o755 });

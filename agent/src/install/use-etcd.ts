@@ -8,7 +8,10 @@ import { currentEtcd, etcdVersionsDirectory, packagedEtcd, versionAt } from '../
 import { etcdUnit } from '../member/etcd-unit.js';
 import { findInstalled } from './install-file.js';
 
-/** The SHA-256 of an installed file, or `package` for the distribution's etcd. */
+/**
+ * Identifies an etcd binary. The value is either the SHA-256 checksum of the file it was installed from, or `package`
+ * for the distribution's package.
+ */
 export type EtcdChoice = string;
 
 /** Returns the binary's path and version. Throws a Fault if it is not installed. */
@@ -30,9 +33,9 @@ export async function resolveEtcdChoice(
 }
 
 /**
- * Switches to the etcd binary `program` and updates etcd.conf and the systemd unit to match. If `program` is undefined,
- * both files are regenerated for the active binary, which the package manager may have just replaced. After a power
- * failure, the agent rewrites etcd.conf to match whichever binary is active.
+ * Activates the etcd binary given by `program`, and updates etcd.conf and the systemd unit to match. If `program` is
+ * undefined, only the two files are regenerated. This is needed after the package manager replaces the binary. If a
+ * power failure interrupts the switch, the agent later rewrites etcd.conf to match the active binary.
  */
 export async function useEtcd(
   host: AgentHost,

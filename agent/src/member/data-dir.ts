@@ -1,6 +1,6 @@
 /**
- * Functions to classify, claim and quarantine the data directory. They never delete data, and they never write to a
- * data directory that etcd-agent did not create.
+ * Functions that inspect, take ownership of and quarantine etcd's data directory. They never delete data, and they
+ * never write to a data directory that etcd-agent did not create.
  */
 import { basename, dirname, join } from 'node:path';
 import { isWalSegment, readWalMetadata, walHeadBytes } from '@etcd-agent/etcd';
@@ -10,13 +10,19 @@ import type { AgentHost } from '../host/agent-host.js';
 import { memoizeByText } from '../host/memoize-by-text.js';
 import type { DataDirRecord } from '../host/store.js';
 
-/** Evidence of ownership: the agent's record, and the cluster ID derived from our random cluster token. */
+/**
+ * Used to decide whether a data directory belongs to this agent. `record` identifies the directory that the agent set
+ * up. The spec provides the cluster ID, which is derived from a random cluster token.
+ */
 export interface Ownership {
   readonly record: DataDirRecord | undefined;
   readonly spec: MemberSpec | undefined;
 }
 
-/** Classifies the data directory. Unexpected contents are reported in the result rather than thrown. */
+/**
+ * Determines what the data directory contains and whether it belongs to this agent. Unexpected contents are reported in
+ * the result and do not cause an exception.
+ */
 export async function classifyDataDir(
   files: Files,
   { dataDir }: { readonly dataDir: string },
@@ -31,8 +37,8 @@ export async function classifyDataDir(
   const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unseen);
   if (wal.kind === 'unknown') return wal;
   if (wal.kind === 'present') return judgeWal(wal, spec);
-  // A directory that matches the record is ours, unless it is both retired and empty. For example, a mount point is
-  // left in that state after its contents are moved aside.
+  // If this is the directory that the agent set up, treat it as ours unless it is marked `retired` and is empty. That
+  // happens, for example, when the contents of a mount point have been moved aside.
   if (recorded && (record.stage !== 'retired' || content.length > 0)) {
     return { kind: 'ours', bootstrapId: record.bootstrapId, wal };
   }
@@ -63,14 +69,17 @@ function judgeWal(wal: Extract<WalView, { kind: 'present' }>, spec: MemberSpec |
   };
 }
 
-/** Whether a directory entry counts as data. `lost+found` and the agent's quarantine and restore directories do not. */
+/**
+ * Returns true if a directory entry counts as data. Ignores `lost+found` and the agent's own quarantine and restore
+ * directories.
+ */
 export function isContent(name: string): boolean {
   return name !== 'lost+found' && !/^\.(quarantine|restore)-/.test(name);
 }
 
 /**
- * Claims an empty data directory before etcd writes to it, so that files left by a power failure are recognized as
- * ours. Rejects a directory that is neither empty nor already ours.
+ * Records that the agent owns the data directory. This is done before etcd writes to it, so that the agent still
+ * recognizes the directory after a power failure. Throws unless the directory is empty or already belongs to the agent.
  */
 export async function claimDataDir(
   host: AgentHost,
@@ -94,7 +103,7 @@ export async function claimDataDir(
   await recordDataDir(host, spec, view.kind === 'ours' && view.wal.kind === 'present' ? 'begun' : 'claimed');
 }
 
-/** Records the directory's current device and inode. */
+/** Saves the data directory's device and inode numbers so that the agent can recognize it later. */
 export async function recordDataDir(
   { files, store }: Pick<AgentHost, 'files' | 'store'>,
   spec: MemberSpec,
@@ -125,7 +134,10 @@ export function quarantineDataDir(
   return moveAside(files, dataDir, mark, beforeMove);
 }
 
-/** Returns the two possible quarantine paths for the suffix `mark`. */
+/**
+ * Returns the two possible locations for quarantined data: next to the data directory and inside it. `mark` is the
+ * suffix of the directory name.
+ */
 export function quarantinePaths(dataDir: string, mark: string): { sibling: string; inside: string } {
   return {
     sibling: join(dirname(dataDir), `${basename(dataDir)}.quarantine-${mark}`),
@@ -133,7 +145,10 @@ export function quarantinePaths(dataDir: string, mark: string): { sibling: strin
   };
 }
 
-/** Like `quarantineDataDir`, but with a caller-supplied suffix. Call it again to complete an interrupted move. */
+/**
+ * Moves the data directory to a quarantine path whose suffix is chosen by the caller (see `quarantineDataDir`). If the
+ * move is interrupted, call this function again to complete it.
+ */
 export async function moveAside(
   files: Files,
   dataDir: string,

@@ -1,8 +1,8 @@
 /**
- * Applies local overrides to the member spec from the coordinator:
- * - Member ID: the spec contains the ID assigned at bootstrap, but a repair assigns a new one. The current ID is read
- *   from the journal during a rejoin, and from the healing state afterward.
- * - etcd settings: after a rollback, the last known good settings replace those in the spec.
+ * Applies two local overrides to the member spec that the coordinator sent:
+ * - Member ID. The spec has the ID assigned at bootstrap, but each repair assigns a new one. The new ID is read from
+ *   the repair journal during the repair, and from the stored healing state afterward.
+ * - etcd settings. If a configuration change was rolled back, the last known good settings are used.
  */
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -39,7 +39,10 @@ function withRollback(spec: MemberSpec, trial: Trial | undefined): MemberSpec {
   return reverted;
 }
 
-/** Caches rolled-back specs so that repeated calls return the same object, which callers use as a cache key. */
+/**
+ * Caches the result of applying the last known good settings to a spec. Repeated calls must return the same object,
+ * because callers use it as a cache key.
+ */
 const rolledBack = new WeakMap<MemberSpec, { readonly good: Trial['good']; readonly spec: MemberSpec }>();
 
 function withMember(
@@ -60,5 +63,5 @@ function withMember(
   return changed;
 }
 
-/** Caches the latest member ID override per spec, so that repeated calls return the same object. */
+/** Caches the result of overriding a spec's member ID, so that repeated calls return the same object. */
 const withIds = new WeakMap<MemberSpec, MemberSpec>();

@@ -32,8 +32,8 @@ export interface NodePems {
 }
 
 /**
- * Backs up existing PEM files before the agent first overwrites them, because they may be the only copy of a key.
- * Idempotent.
+ * Backs up pre-existing PEM files before the agent overwrites them for the first time, because they may contain the
+ * only copy of a private key. Safe to call more than once.
  */
 export async function backUpForeignPems(host: AgentHost): Promise<void> {
   const { paths } = host;
@@ -82,8 +82,8 @@ export async function installPems(host: AgentHost, pems: NodePems): Promise<void
 }
 
 /**
- * Writes `etcd.conf` for the spec and returns whether it changed. A file that the agent did not write is backed up as
- * `etcd.conf.before-etcd-agent`.
+ * Generates `etcd.conf` from the member spec, and returns true if the file changed. If the existing file was not
+ * written by the agent, it is first backed up as `etcd.conf.before-etcd-agent`.
  */
 export async function installConf(
   host: AgentHost,
@@ -115,7 +115,7 @@ export async function flipConfToExisting(host: AgentHost): Promise<void> {
 
 const clusterStateOf = memoizeByText((text) => parseEnvFile(text).values.get(stateKey));
 
-/** Summarizes `etcd.conf` for the node observation. */
+/** Summarizes `etcd.conf` for the node's status report. */
 export async function viewConf(host: AgentHost): Promise<NodeObservation['conf']> {
   try {
     const text = await optionalText(host.files, host.paths.etcdConf);
@@ -129,7 +129,10 @@ export async function viewConf(host: AgentHost): Promise<NodeObservation['conf']
   }
 }
 
-/** Settings that etcd ignores once it has data. Differences in these do not count as damage. */
+/**
+ * Settings that etcd ignores once its data directory is initialized. They are excluded when checking etcd.conf for
+ * drift.
+ */
 export const firstStartKeys = ['ETCD_INITIAL_CLUSTER', stateKey, 'ETCD_INITIAL_CLUSTER_TOKEN'];
 
 /** Returns the paths of etcd files that are missing or do not match `spec` and `pems`. */
@@ -166,7 +169,7 @@ interface Wanted {
   readonly settings: string;
 }
 
-/** Inputs to etcd.conf other than the spec. */
+/** Values that are needed to generate etcd.conf but are not part of the member spec. */
 interface StartFacts {
   readonly version: EtcdVersion;
   readonly hasLists: boolean;
@@ -196,8 +199,8 @@ async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string
 }
 
 /**
- * Returns the etcd version that etcd.conf should target. The installed version takes precedence over the version in the
- * spec. Hosts are upgraded one at a time, and the spec only reflects the cluster version at the time it was created.
+ * Returns the etcd version to generate etcd.conf for. The installed version takes precedence over the one in the member
+ * spec. The spec has only the cluster version from when the spec was generated, and hosts are upgraded one at a time.
  */
 async function versionToStart(host: AgentHost, spec: MemberSpec): Promise<EtcdVersion> {
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');

@@ -1,6 +1,6 @@
 /**
- * Resolves the etcd binary. In order of precedence: the path in agent.yaml, an uploaded binary, the distribution's
- * package.
+ * Determines which etcd binary to run. A path set in agent.yaml takes precedence, followed by a binary uploaded by the
+ * coordinator, and then the distribution's package.
  */
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import type { AgentHost } from '../host/agent-host.js';
 
 /** Both Debian and Red Hat packages install etcd here. */
 export const packagedEtcd = '/usr/bin/etcd';
-/** Directory for binaries installed from files. It is readable by the etcd account. */
+/** Installation directory for etcd binaries uploaded by the coordinator. It is readable by the etcd user. */
 export const sharedDirectory = '/usr/local/lib/etcd-agent/etcd';
 /** Timeout for `etcd --version`, long enough for a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
@@ -19,8 +19,8 @@ const versionMsMax = 10_000;
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services'>;
 
 /**
- * Returns the directory for file-based installations. It has a subdirectory per version and a `current` symlink to the
- * active one.
+ * Returns the installation directory for etcd binaries uploaded by the coordinator. It contains one subdirectory per
+ * version and a `current` symlink to the active version.
  */
 export function etcdVersionsDirectory({ config, paths, services }: Where): string {
   // If etcd runs as the agent's user, use the state directory, since an unprivileged agent may be unable to write
@@ -34,13 +34,13 @@ export function currentEtcd(host: Where): string {
 }
 
 /**
- * Returns the path of the binary to run. For file-based installations, the path uses the `current` symlink so that the
- * systemd unit stays the same across upgrades.
+ * Returns the path of the etcd binary to run. For a binary uploaded by the coordinator, the path goes through the
+ * `current` symlink, so the systemd unit stays the same across upgrades.
  */
 export async function etcdProgram(host: Where & Pick<AgentHost, 'files'>): Promise<string> {
   const { etcdBinary } = host.config;
   if (etcdBinary !== 'auto') return etcdBinary;
-  // After a file-based installation, never fall back to the distribution's etcd, which may be older.
+  // Once an uploaded etcd binary has been activated, never fall back to the distribution's package, which may be older.
   const current = currentEtcd(host);
   return (await host.files.exists(current)) ? join(current, 'etcd') : packagedEtcd;
 }
@@ -50,7 +50,7 @@ export async function etcdFacts(host: Where & Pick<AgentHost, 'files'>): Promise
   return inspectEtcdBinary(await etcdProgram(host));
 }
 
-/** Cached version of the most recently inspected binary. */
+/** Caches the version number of the most recently inspected etcd binary. */
 let known: { readonly file: string; readonly version: string } | undefined;
 
 /**
@@ -65,7 +65,10 @@ export async function versionAt(path: string): Promise<string | undefined> {
   return facts.kind === 'found' ? facts.version : undefined;
 }
 
-/** Returns a key that changes when the binary is replaced. It uses ctime, because builds and copies can preserve mtime. */
+/**
+ * Returns a cache key that changes when the binary is replaced. The key uses ctime, because a rebuilt or copied binary
+ * can have the same mtime.
+ */
 async function identityOf(path: string): Promise<string | undefined> {
   const found = await stat(path).catch(() => undefined);
   return found && [path, found.dev, found.ino, found.size, found.ctimeMs].join(' ');

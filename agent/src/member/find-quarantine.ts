@@ -1,10 +1,13 @@
-/** Locates the data that an operation has quarantined. */
+/** Locates etcd data that was quarantined by a cluster operation such as a restore. */
 import { join } from 'node:path';
 import type { MemberSpec, OperationView } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { quarantinePaths, readWal } from './data-dir.js';
 
-/** Returns the path and IDs of the data that an operation quarantined on this node, or null if there is none. */
+/**
+ * Finds the etcd data that a given operation quarantined on this node. Returns its path, cluster ID and member ID, or
+ * null if there is no such data.
+ */
 export async function findQuarantine(
   { files }: Pick<AgentHost, 'files'>,
   { etcd: { dataDir } }: Pick<MemberSpec, 'etcd'>,

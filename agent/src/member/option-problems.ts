@@ -1,6 +1,6 @@
 /**
- * Validates options before a restart by passing them to `etcd --version`. This does not catch values that etcd checks
- * only at startup, such as the log level.
+ * Validates etcd flags before a restart by running `etcd --version` with them. Some values, such as the log level, are
+ * validated only when etcd actually starts, so errors in those are not caught.
  */
 import { flagOf, optionsFor, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describeResult, runProgram } from '@etcd-agent/platform';

@@ -1,6 +1,6 @@
 /**
- * Finds the client endpoint that the local etcd was started with. A newer spec may have a different address, which
- * applies only after a restart.
+ * Finds the client endpoint of the running local etcd. The member spec may have a newer address, which does not take
+ * effect until etcd restarts.
  */
 import { parseEnvFile } from '@etcd-agent/etcd';
 import { readStartedWith } from '@etcd-agent/platform';
@@ -12,7 +12,10 @@ const endpointIn = memoizeByText(
   (settings) => parseEnvFile(settings).values.get('ETCD_ADVERTISE_CLIENT_URLS')?.split(',')[0],
 );
 
-/** Returns the client URL that the local etcd was started with, or the URL in the spec if no start was recorded. */
+/**
+ * Returns the client URL that the local etcd was started with. Falls back to the URL in the member spec if etcd's
+ * startup settings were not recorded.
+ */
 export async function ownEndpoint(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,
   { etcd }: Pick<MemberSpec, 'etcd'>,

@@ -1,4 +1,7 @@
-/** Detects changes to settings, CAs or the binary that will take effect when etcd restarts. */
+/**
+ * Detects whether etcd's settings, CA certificates or binary have changed since it started. Such changes take effect at
+ * the next restart.
+ */
 import { parseEnvFile } from '@etcd-agent/etcd';
 import { readStartedWith, wouldStartWith } from '@etcd-agent/platform';
 import type { MemberSpec, NodeObservation } from '@etcd-agent/protocol';

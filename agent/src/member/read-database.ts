@@ -1,4 +1,7 @@
-/** Reads etcd's backend database, even while etcd is running. A read that overlaps a commit is retried. */
+/**
+ * Reads etcd's backend database file. This works while etcd is running: if etcd commits during the read, the read is
+ * retried.
+ */
 import { join } from 'node:path';
 import { type Backend, BoltError, readBackend } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
@@ -15,8 +18,8 @@ export function databaseOf(dataDir: string): string {
 }
 
 /**
- * Reads the etcd database. Throws {@link BoltError} if the database is corrupt or if every attempt overlaps a commit.
- * Throws FileError if the file cannot be read.
+ * Reads the etcd database. Throws {@link BoltError} if the database is corrupt or if etcd modifies it during every read
+ * attempt. Throws FileError if the file cannot be read.
  */
 export async function readDatabase(
   { files, clock }: Pick<AgentHost, 'files' | 'clock'>,

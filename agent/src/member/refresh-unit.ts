@@ -1,14 +1,14 @@
 /**
- * Rewrites the etcd unit at agent startup. The existing unit may have been written by a different agent version. Its
- * drop-in may also lack the agent's start conditions, which are removed when the agent package is uninstalled.
+ * Regenerates etcd's systemd unit when the agent starts, because a different agent version may have written it. This
+ * also restores the start conditions in the drop-in, in case the agent package was uninstalled and reinstalled.
  */
 import { recordStart } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdUnit } from './etcd-unit.js';
 
 /**
- * Rewrites the etcd unit if this host has a spec. Failures are only logged, because healing installs the unit again
- * before starting etcd.
+ * Regenerates etcd's systemd unit if this host is configured as a member. A failure is logged but not fatal, because
+ * the agent writes the unit again before it starts etcd.
  */
 export async function refreshUnit(host: AgentHost): Promise<void> {
   const { services, store, files, paths, log } = host;
@@ -18,8 +18,8 @@ export async function refreshUnit(host: AgentHost): Promise<void> {
     const unit = await etcdUnit(host, spec);
     const { changed } = await services.install(unit);
     if (changed) log.info('updated the etcd unit without restarting etcd');
-    // Create the start record if etcd was started by an older agent that did not write one. Those agents restarted etcd
-    // on every settings change, so the current settings are in effect.
+    // Older agents did not record which settings etcd was started with, so record them now if needed. Those agents
+    // restarted etcd after every change, so the running etcd is using the current settings.
     const state = await services.observe();
     if (state.kind === 'active' && state.startedAt !== undefined && !(await files.exists(paths.startedWith)))
       await recordStart(files, unit, state.startedAt);

@@ -1,7 +1,7 @@
 /**
- * Manages the two certificate revocation lists that etcd reads for every connection. The agent keeps copies, because
- * etcd rejects all clients if a list is missing or damaged. Entries are never removed, so a coordinator with outdated
- * state cannot undo a revocation.
+ * Manages the client and peer certificate revocation lists (CRLs), which etcd reads for every connection. The agent
+ * keeps backup copies, because etcd rejects all clients if a CRL is missing or corrupt. Entries are never removed, so a
+ * coordinator with outdated state cannot undo a revocation.
  */
 import { join } from 'node:path';
 import { createAuthority, createRevocationList, isRevocationListOf, revokedSerials } from '@etcd-agent/pki';
@@ -11,7 +11,10 @@ import { etcdFilePermissions } from './etcd-access.js';
 
 const bytesMax = 4 * 1024 * 1024;
 
-/** Returns the paths for each list: the installed file, the agent's copy, the CA and the node's certificate chain. */
+/**
+ * Returns the file paths for each CRL: the file that etcd reads, the agent's backup copy, the CA certificate and the
+ * node's certificate chain.
+ */
 function listsOf({ paths }: Pick<AgentHost, 'paths'>) {
   const copy = (name: string) => join(paths.certificatesDir, name);
   return {
@@ -30,7 +33,7 @@ function listsOf({ paths }: Pick<AgentHost, 'paths'>) {
   };
 }
 
-/** Returns the revoked serial numbers in the client and peer lists, or null if either list is unreadable. */
+/** Returns the serial numbers in the client and peer CRLs, or null if either CRL is unreadable. */
 export async function readRevocations(host: AgentHost): Promise<Revocations | null> {
   const lists = listsOf(host);
   const [etcd, peer] = await Promise.all([
@@ -41,8 +44,8 @@ export async function readRevocations(host: AgentHost): Promise<Revocations | nu
 }
 
 /**
- * Adds serial numbers to the revocation lists. The lists are signed with a throwaway key instead of the CA key, because
- * etcd checks neither their signatures nor their dates.
+ * Adds serial numbers to the CRLs. The CRLs are signed with a throwaway key rather than the CA key. This works because
+ * etcd does not check CRL signatures or dates.
  */
 export async function extendRevocationLists(host: AgentHost, added: Revocations): Promise<void> {
   const now = host.clock.now();
@@ -67,16 +70,16 @@ export async function extendRevocationLists(host: AgentHost, added: Revocations)
 }
 
 /**
- * Extracts the serial numbers from the base64-encoded lists that older coordinators send. Throws a Fault unless the
- * lists are signed by the node's CAs.
+ * Extracts the serial numbers from the base64-encoded CRLs that older coordinators send. Throws a Fault unless each CRL
+ * is signed by one of the node's CAs.
  */
 export async function readSignedLists(
   host: AgentHost,
   given: Readonly<Record<keyof Revocations, string>>,
 ): Promise<Revocations> {
   const lists = listsOf(host);
-  // Accept a signature from either CA. If the key of one CA is managed externally, the other CA signs both lists. Also
-  // read the node's certificate chains, because they contain any intermediate CAs.
+  // Accept a signature from either the client CA or the peer CA. If one CA's key is managed externally, the other CA
+  // signs both CRLs. Also read the node's certificate chains to pick up any intermediate CAs.
   const authorities = await Promise.all(
     Object.values(lists).flatMap(({ authority, signed }) => [
       host.files.readText(authority),
@@ -103,13 +106,13 @@ export async function installRevocationFiles(host: AgentHost): Promise<void> {
   );
 }
 
-/** Whether both revocation lists exist. etcd is configured to use them only if they do. */
+/** Returns true if the client and peer CRLs both exist. Otherwise, etcd is configured without CRLs. */
 export async function hasRevocationLists(host: AgentHost): Promise<boolean> {
   const copies = await Promise.all(Object.values(listsOf(host)).map(({ copy }) => host.files.exists(copy)));
   return copies.every(Boolean);
 }
 
-/** Returns the paths of installed lists that differ from the agent's copies. */
+/** Returns the paths of any CRL files in etcd's configuration directory that differ from the agent's backup copies. */
 export async function damagedRevocationLists(host: AgentHost): Promise<string[]> {
   const damaged = await Promise.all(
     Object.values(listsOf(host)).map(async ({ path, copy }) => {

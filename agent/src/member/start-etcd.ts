@@ -1,6 +1,6 @@
 /**
- * Starts etcd and enforces the main safety rule: etcd may start with an empty data directory only once, during the
- * bootstrap named in the spec. That start requires a first-start permit for this member.
+ * Starts etcd and enforces the main safety rule: a member may start with an empty data directory only once per cluster
+ * bootstrap. The agent authorizes that start by writing a marker file, the first-start permit.
  */
 import { observeUntil } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
@@ -10,22 +10,22 @@ import { effectiveSpec } from './effective-spec.js';
 import { installConf } from './etcd-files.js';
 import { killMs } from './stop-deadlines.js';
 
-/** Time allowed for the service manager to act on an accepted start request. */
+/** How long to wait for the service manager to launch etcd after it has accepted the start request. */
 const startMsMax = 5_000;
 
 /**
- * Starts etcd with the applied spec, and returns once the service manager accepts the request. Does nothing if etcd is
- * already running. Refuses without changing anything if:
- * - there is no spec for this bootstrap
- * - the data directory is not ours
- * - the data directory has no WAL, but previously had one or was retired by a reset
+ * Starts etcd using the stored member spec, and returns once the service manager accepts the request. Does nothing if
+ * etcd is already running. Fails without making changes if:
+ * - no member spec is stored for the given bootstrap ID
+ * - the data directory does not belong to this agent
+ * - the WAL is missing because it was lost or a reset moved the data aside
  */
 export async function startEtcd(
   host: AgentHost,
   bootstrapId: string,
   /**
-   * Returns a reason why etcd must not start with the existing WAL, if there is one. For example, the WAL may be behind
-   * the Raft position that other agents recorded for this member.
+   * Callback that can veto starting etcd with the existing WAL by returning a reason. For example, the WAL may be
+   * behind the raft position that other agents recorded for this member.
    */
   objection: () => Promise<string | undefined> = async () => undefined,
 ): Promise<{ started: boolean }> {
@@ -82,8 +82,8 @@ export async function startEtcd(
 }
 
 /**
- * Records which file system holds the data directory. If the data is deleted right after etcd starts, the agent can
- * then distinguish that from an unmounted volume.
+ * Records which file system holds the data directory. This lets the agent tell deleted data from an unmounted volume,
+ * even if the data disappears right after etcd starts.
  */
 async function rememberFileSystem({ machine, heal }: AgentHost, dataDir: string): Promise<void> {
   const { id } = await machine.fileSystemOf(dataDir);
@@ -92,7 +92,10 @@ async function rememberFileSystem({ machine, heal }: AgentHost, dataDir: string)
   await heal.change((memory) => ({ ...memory, fileSystem: { dataDir, id } }));
 }
 
-/** Records that the disk was verified during this boot, which allows the service manager to start etcd. */
+/**
+ * Writes the `diskVerified` marker file, which allows the service manager to start etcd. The marker is not valid after
+ * a reboot.
+ */
 export async function markDiskVerified(host: AgentHost): Promise<void> {
   await writeForThisBoot(host, host.paths.diskVerified, await host.machine.bootId());
 }
@@ -108,8 +111,8 @@ async function writeForThisBoot(
   await files.writeAtomic(path, `${line}\n`, { mode: 0o644, volatile: true });
 }
 
-// Waits for systemd to run the queued start job. Until then the unit appears inactive, which would cause the
-// first-start permit to be revoked too early.
+// Waits for systemd to run the queued start job. Until then, the unit appears inactive, so the agent would prematurely
+// revoke etcd's permission to start with an empty data directory.
 export async function waitForStartJob({ services, clock }: AgentHost): Promise<void> {
   const atRest = ['inactive', 'conditionFailed', 'failed'];
   await observeUntil(
@@ -120,9 +123,9 @@ export async function waitForStartJob({ services, clock }: AgentHost): Promise<v
 }
 
 /**
- * Stops etcd and moves aside the data directory that belongs to `bootstrapId`. Refuses to touch any other data. The
- * directory is marked as retired before the move. This prevents the same bootstrap from starting etcd with an empty
- * data directory on this host again.
+ * Stops etcd and moves its data directory aside. Fails if the data does not belong to the cluster identified by
+ * `bootstrapId`. The directory is marked `retired` before the move, so that etcd cannot start here again with an empty
+ * data directory under the same bootstrap ID.
  */
 export async function quarantine(host: AgentHost, bootstrapId: string): Promise<{ movedTo: string | null }> {
   const { store, files, services, paths } = host;

@@ -1,6 +1,7 @@
 /**
- * Tracks the end of etcd's WAL in the disk verification record. After a crash, etcd restarts immediately if the WAL has
- * not been replaced or truncated. Otherwise, the restart waits for the agent to verify the disk.
+ * Records the current end of etcd's WAL in the `diskVerified` marker file. If etcd crashes, this position shows whether
+ * the WAL has been replaced or truncated. If the WAL is intact, etcd restarts immediately. Otherwise, etcd stays down
+ * until the agent has verified its data.
  */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -19,7 +20,7 @@ import {
 import type { AgentHost } from '../host/agent-host.js';
 import { fileChangeTag } from '../host/cached-files.js';
 
-/** The etcd process that is currently serving, and the member that owns its WAL. */
+/** Identifies the etcd process that is serving requests, along with its data directory and member ID. */
 interface Serving {
   readonly pid: number;
   readonly dataDir: string;
@@ -27,24 +28,24 @@ interface Serving {
 }
 
 export class WalTracker {
-  /** The last observed end of the WAL. It is retained even if the disk verification record is removed. */
+  /** The last known end of the WAL. This value is kept even if the `diskVerified` marker file is deleted. */
   private mark: WalMark | undefined;
   /**
-   * Incremental WAL checksum for the etcd process with PID `by`. `isWhole` is true if the WAL was intact when first
-   * read.
+   * Running checksum of the WAL. `by` is the PID of the etcd process that is writing the WAL. `isWhole` is true if the
+   * WAL was intact when first read.
    */
   private read: { readonly by: number; readonly sum: WalChecksum; readonly isWhole: boolean } | undefined;
-  /** ID of the member whose WAL etcd truncated at startup. */
+  /** Set to the member ID if etcd truncated its WAL at startup. */
   private cutAtStart: string | undefined;
 
-  /** Result of `stateOf` when the disk verification record was last updated. */
+  /** File fingerprint (see `stateOf`) from the last update. Used to skip the next update if nothing has changed. */
   private followed: string | undefined;
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'paths' | 'machine' | 'clock'>) {}
 
   /**
-   * Loads the WAL position that a previous agent process recorded since the last boot. Call this before removing the
-   * disk verification record.
+   * Loads the WAL position saved by a previous agent process, unless the host has rebooted since. Call this before
+   * deleting the `diskVerified` marker file, which holds that position.
    */
   async takeOver(): Promise<void> {
     const { files, paths, machine } = this.host;
@@ -56,8 +57,8 @@ export class WalTracker {
   }
 
   /**
-   * Saves the last observed WAL position to a separate file, so that a restarted agent can still detect a truncated WAL
-   * after the disk verification record has been removed.
+   * Saves the last known WAL position to its own file. This lets the agent detect a truncated WAL even if the
+   * `diskVerified` marker file is deleted and the agent restarts.
    */
   private async keep(): Promise<void> {
     const { files, paths, machine } = this.host;
@@ -71,8 +72,8 @@ export class WalTracker {
   }
 
   /**
-   * Writes the current end of the WAL to the disk verification record, unless that record has been removed. File errors
-   * are ignored, because the previously recorded position remains valid.
+   * Records the current end of the WAL in the `diskVerified` marker file, if that file exists. I/O errors are ignored,
+   * because the previously recorded position remains valid.
    */
   async follow(serving: Serving): Promise<void> {
     try {
@@ -86,8 +87,8 @@ export class WalTracker {
   }
 
   /**
-   * Returns a fingerprint for detecting changes to the disk verification record, the data directory and the WAL.
-   * Returns undefined if any of them was modified recently.
+   * Returns a fingerprint of the `diskVerified` marker file, the data directory and the WAL, for change detection.
+   * Returns undefined if any of them was modified too recently for its timestamp to be reliable.
    */
   private async stateOf({ pid, dataDir, memberId }: Serving): Promise<string | undefined> {
     const { files, paths, clock } = this.host;
@@ -105,9 +106,9 @@ export class WalTracker {
     const cleared = await readDiskVerified(files, paths.diskVerified);
     if (cleared === undefined) return;
     if (cleared.mark !== undefined && !(await dataDirMatchesMark(files, { dataDir }, cleared.mark))) {
-      // The WAL no longer matches the recorded position. If etcd has restarted in the meantime, etcd itself truncated
-      // the WAL: versions up to 3.6 mistake some kinds of corruption for the end of the log. If etcd has not restarted,
-      // the WAL was replaced underneath it, and the disk must be verified before the next start.
+      // The WAL no longer contains the recorded position. If etcd has restarted since the position was recorded, etcd
+      // truncated the WAL itself. (Versions up to 3.6 mistake some kinds of corruption for the end of the log.)
+      // Otherwise, the WAL was replaced while etcd was running, and it must be verified before the next start.
       const isNewRun = cleared.mark.pid !== undefined && cleared.mark.pid !== pid;
       if (isNewRun && cleared.mark.member === memberId) this.cutAtStart = memberId;
       return;
@@ -118,13 +119,13 @@ export class WalTracker {
         cleared.mark === undefined || (await walChecksumMatches(files, { dataDir }, cleared.mark, sum));
       this.read = { by: pid, sum, isWhole };
     }
-    // A damaged WAL must not become the baseline for the next start.
+    // Do not record a new position for a damaged WAL, or it would pass verification at the next start.
     if (!this.read.isWhole) return;
     const end = await readWalMark(files, { dataDir }, memberId, cleared.mark, this.read.sum);
     if (end === undefined) return;
     const mark = { ...end, pid };
-    // A record without a WAL position means that the agent or an operator has accepted the data, so forget any earlier
-    // truncation.
+    // If the marker file has no WAL position, the agent or an operator has just approved the current data. Any earlier
+    // truncation no longer matters.
     if (cleared.mark === undefined) {
       this.cutAtStart = undefined;
       await files.remove(paths.observedLog);
@@ -165,8 +166,8 @@ export class WalTracker {
   }
 
   /**
-   * Whether this member's WAL has lost previously observed entries. Damage counts as loss, because etcd cannot read
-   * past it.
+   * Returns true if this member's WAL has lost entries that the agent saw earlier. Also returns true if the WAL is
+   * corrupt, because etcd cannot read past a corrupt record.
    */
   async isCut(dataDir: string, memberId: MemberId, isDamaged: boolean): Promise<boolean> {
     if (this.mark?.member !== memberId) return false;

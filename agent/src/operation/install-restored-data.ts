@@ -1,6 +1,6 @@
 /**
- * Replaces the quarantined data with data restored from the operation's snapshot. The restored data is staged in a
- * hidden subdirectory of the data directory, and renamed into place once its WAL is verified.
+ * Restores a snapshot into the data directory after the old data has been quarantined. The restored data is staged in a
+ * hidden subdirectory, and renamed into place once its WAL has been verified.
  */
 import { join } from 'node:path';
 import { clusterIdOf, type MemberId } from '@etcd-agent/etcd';
@@ -30,8 +30,8 @@ export async function installRestoredData(
     return { placed: false };
   }
   if (before.kind !== 'none') throw notEmpty(spec);
-  // Run outside the mutex, because restoring a few gigabytes takes about a minute. The operation already blocks other
-  // changes on this node.
+  // Do not hold the mutex here, because restoring a few gigabytes takes about a minute. This is safe because the node
+  // rejects other changes while a restore is in progress.
   await restoreDataDir(host, snapshots, spec, made);
   await mutex.run(async () => {
     await requireOperationSpec(host, operation, 'restore');

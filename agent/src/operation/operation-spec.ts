@@ -1,16 +1,16 @@
-/** Checks the member spec for a cluster-wide operation in progress. */
+/** Helpers that check whether a cluster-wide operation, such as a restore, is in progress. The member spec records this. */
 import { type ClusterOperation, Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from '../member/effective-spec.js';
 
 type Where = Pick<AgentHost, 'store' | 'heal'>;
 
-/** A spec with an active operation of kind `K`. */
+/** The member spec of a node on which a cluster-wide operation of kind `K` is in progress. */
 export type OperationSpec<K extends ClusterOperation['kind']> = MemberSpec & {
   readonly hold: Extract<ClusterOperation, { kind: K }>;
 };
 
-/** Returns the spec if `operation` is its active operation. Otherwise, throws a Fault. */
+/** Returns the member spec. Throws a Fault unless the given operation is in progress on this node. */
 export async function requireOperationSpec<K extends ClusterOperation['kind']>(
   host: Where,
   operation: string,
@@ -27,7 +27,10 @@ export async function requireOperationSpec<K extends ClusterOperation['kind']>(
   );
 }
 
-/** Throws a Fault if an operation is in progress. Call this before any other change to the member. */
+/**
+ * Throws a Fault if a cluster-wide operation, such as a restore, is in progress. Call this before making any change
+ * that is not part of such an operation.
+ */
 export async function refuseDuringOperation(host: Where): Promise<void> {
   const hold = (await effectiveSpec(host))?.hold;
   if (hold === undefined) return;

@@ -13,8 +13,9 @@ import { type OperationSpec, requireOperationSpec } from './operation-spec.js';
 import { classifyData, quarantineForOperation, stopEtcd } from './quarantine.js';
 
 /**
- * Moves the original data back from quarantine. If the node has no quarantined data (for example, it was added after
- * the restore), this function only stops etcd. The node then rejoins through a normal repair once the undo completes.
+ * Undoes a restore by moving the original data back from quarantine. If there is no such data (for example, because the
+ * node was added after the restore), this function only stops etcd. In that case, the node rejoins the cluster
+ * automatically once the undo is complete.
  */
 export async function putBackQuarantine(host: AgentHost, operation: string): Promise<{ putBack: boolean }> {
   const spec = await requireOperationSpec(host, operation, 'undo');
@@ -51,7 +52,8 @@ async function recordPutBack(host: AgentHost, spec: OperationSpec<'undo'>): Prom
       `${spec.etcd.dataDir} does not contain the expected WAL for cluster ${clusterId}`,
     );
   await host.heal.change((memory) => ({ ...memory, member: { bootstrapId, memberId: wal.memberId } }));
-  // Discard any repair that the operation interrupted. It starts over if it is still needed.
+  // Discard the journal of any repair that the restore interrupted. If the repair is still needed, the agent starts a
+  // new one.
   if ((await host.heal.journal())?.bootstrapId === bootstrapId) await host.heal.closeJournal();
   await recordDataDir(host, { ...spec, memberId: wal.memberId }, 'begun');
   await installConf(host, spec, 'existing');

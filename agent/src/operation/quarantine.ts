@@ -1,6 +1,6 @@
 /**
- * Moves a node's data aside during an operation. The destination path is derived from the operation ID, so a retry can
- * find the data without any saved state.
+ * Moves this node's etcd data aside during a cluster-wide operation, such as a restore. The destination path is derived
+ * from the operation ID, so a retry can find the data without any saved state.
  */
 import { type ClusterOperation, Fault, type MemberSpec, type OperationView } from '@etcd-agent/protocol';
 import { walTail } from '../heal/local-facts.js';
@@ -30,9 +30,11 @@ export async function quarantineForOperation(
       `inspect the directory, move it aside (mv ${spec.etcd.dataDir} ${spec.etcd.dataDir}.old), and run the same command again`,
     );
   await stopEtcd(host);
-  // Drop any pending replacement request, because it referred to the member being quarantined.
+  // Drop any pending request to replace this member. The request is obsolete, because the member's data is being
+  // quarantined.
   await host.heal.change(({ order: _, ...memory }) => memory);
-  // Check again, because a joining member may have written its first files in the meantime.
+  // Inspect the data directory again, because a joining member may have written its first files since the previous
+  // check.
   const left = await classifyData(host, spec);
   if (left !== 'own' && left.kind === 'former') {
     await recordDataDir(host, spec, 'retired');
@@ -41,7 +43,7 @@ export async function quarantineForOperation(
   return { movedTo: (await findQuarantine(host, spec, operation))?.path ?? null };
 }
 
-/** Kills etcd immediately and removes the files that would allow it to restart. */
+/** Kills etcd immediately, and deletes its start marker files so that the service manager cannot restart it. */
 export async function stopEtcd({ services, files, paths }: AgentHost): Promise<void> {
   await files.remove(paths.diskVerified);
   await services.stop(killMs);
@@ -50,10 +52,10 @@ export async function stopEtcd({ services, files, paths }: AgentHost): Promise<v
 }
 
 type Content =
-  /** Data that matches the spec's cluster and member, installed by this operation. */
+  /** `own` means that this operation installed the data, and its cluster ID and member ID match the member spec. */
   'own' | { readonly kind: 'none' | 'former' } | { readonly kind: 'foreign'; readonly why: string };
 
-/** Determines which cluster the data directory belongs to. Throws a Fault if it cannot be inspected. */
+/** Determines which cluster the data directory belongs to. Throws a Fault if the directory cannot be read. */
 export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<Content> {
   const { files, store } = host;
   const { dataDir } = spec.etcd;
@@ -65,11 +67,11 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
       return { kind: 'none' };
     case 'ours':
       if (view.wal.kind === 'present') return 'own';
-      // This is the directory that the agent recorded, so any remaining files are ours.
+      // The agent set up this directory, so any files left in it belong to the previous cluster.
       return (await files.list(dataDir)).some(isContent) ? { kind: 'former' } : { kind: 'none' };
     case 'foreign': {
-      // During an undo, a matching cluster ID means that the original data is already in place. If the member ID does
-      // not match, the healing rules handle the mismatch later.
+      // When a restore is being undone, a matching cluster ID means that the original data is already back in place. If
+      // the member ID differs, automatic healing resolves that later.
       if (spec.hold?.kind === 'undo' && view.clusterId === spec.cluster.clusterId) return 'own';
       const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === view.clusterId) === true;
       return isFormer ? { kind: 'former' } : { kind: 'foreign', why: view.why };
@@ -80,8 +82,8 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
 }
 
 /**
- * Throws if the data directory is on a different file system than before. The data volume may be unmounted, and
- * remounting it would hide any files written in the meantime.
+ * Throws if the data directory is on a different file system than before, which suggests that the data volume is not
+ * mounted. Any files written now would be hidden when the volume is mounted again.
  */
 async function refuseOtherDisk(host: AgentHost, spec: MemberSpec): Promise<void> {
   if ((await fileSystemOf(host, spec)) !== 'other') return;
@@ -101,7 +103,7 @@ async function fileSystemOf(
   return (await machine.fileSystemOf(dataDir)).id === known.id ? 'same' : 'other';
 }
 
-/** Reports an operation's on-disk state on this node. Read-only. */
+/** Reports how far a cluster-wide operation has progressed on this node, based on the files on disk. Makes no changes. */
 export async function observeOperation(host: AgentHost, operation: string): Promise<OperationView> {
   const spec = await effectiveSpec(host);
   if (spec === undefined)

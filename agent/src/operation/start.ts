@@ -1,4 +1,7 @@
-/** Starts etcd during an operation, but only on the data that the operation installed. */
+/**
+ * Starts etcd as part of a cluster-wide operation, such as a restore. The data directory must contain the data that the
+ * operation put there.
+ */
 import { Fault } from '@etcd-agent/protocol';
 import { completePems } from '../certificates/stored-pems.js';
 import type { AgentHost } from '../host/agent-host.js';

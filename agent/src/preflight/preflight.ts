@@ -26,10 +26,13 @@ import { snapshotFacts } from '../snapshots/requirements.js';
 import { diskFacts } from './disk-facts.js';
 import { environmentFacts } from './environment-facts.js';
 
-/** Abandoned listeners are closed after this time. Probing takes only seconds. */
+/**
+ * Temporary preflight listeners are closed after this time if the coordinator has not closed them. The connectivity
+ * test itself takes only seconds.
+ */
 const listenersMsMax = 60_000;
 
-/** A temporary listener's response, sent as one line of JSON. */
+/** The response that a temporary preflight listener sends to a connectivity probe, as one line of JSON. */
 export interface ProbeGreeting {
   readonly nonce: string;
   readonly sourceAddress: string;
@@ -103,7 +106,7 @@ export class Preflight {
     await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
   }
 
-  /** Responds to probes at this endpoint until `end` is called. */
+  /** Opens a temporary listener that answers connectivity probes at the given address until `end` is called. */
   async listen(at: EndpointAddress, nonce: string, etcdRuns: boolean): Promise<PortState> {
     const server = createServer((socket) => {
       const greeting: ProbeGreeting = { nonce, sourceAddress: withoutIpv4Prefix(socket.remoteAddress ?? '') };
@@ -117,7 +120,8 @@ export class Preflight {
       server.listen({ host: at.host, port: at.port, exclusive: true }, () => resolve({ kind: 'listening' }));
     });
     if (outcome.kind !== 'listening') return outcome;
-    // The coordinator may have disconnected while the listener was opening. Release the port for etcd.
+    // If the coordinator disconnected while the listener was starting, close the listener so that etcd can use the
+    // port.
     if (this.over) {
       server.close();
       return { kind: 'failed', why: 'the coordinator disconnected' };
@@ -141,8 +145,8 @@ function portState(error: NodeJS.ErrnoException, etcdRuns: boolean): PortState {
   }
 }
 
-// Describes the existing etcd unit. Only a masked or unreadable unit blocks a bootstrap. Any flags in the unit are
-// reported, because our drop-in overrides them and the operator may rely on them.
+// Inspects the existing etcd systemd unit. The unit blocks a bootstrap only if it is masked or unreadable. Any etcd
+// flags that it sets are reported, because the operator may rely on them and the agent's drop-in will override them.
 async function unitFacts(
   { files }: AgentHost,
   unit: UnitReading | undefined,

@@ -70,7 +70,10 @@ async function probeAgent(identity: StoredIdentity, target: ProbeTarget): Promis
   }
 }
 
-/** Opens a plain TCP connection. A temporary listener responds with a greeting, whereas a running etcd sends nothing. */
+/**
+ * Probes a port over plain TCP. If an agent's preflight listener is on the port, it sends a greeting. If etcd is on the
+ * port, it sends nothing.
+ */
 function probePort(nonce: string, target: ProbeTarget): Promise<Outcome> {
   return new Promise((resolve) => {
     const { host, port } = target.endpoint;
@@ -86,7 +89,8 @@ function probePort(nonce: string, target: ProbeTarget): Promise<Outcome> {
     );
     socket.on('connect', () => {
       connected = true;
-      // A running etcd waits for a TLS ClientHello. The connection already proves reachability, so use a short timeout.
+      // The port is reachable, so wait only briefly for a greeting. If etcd is on this port, it sends nothing until it
+      // receives a TLS ClientHello.
       socket.setTimeout(500);
     });
     socket.on('data', (chunk) => {

@@ -1,6 +1,6 @@
 /**
- * Collects this host's state as plain JSON for the planner and the coordinator. If part of the state cannot be read,
- * the result contains the reason in place of that part.
+ * Collects this host's state as plain JSON for the planner and the coordinator. If a value cannot be read, its field
+ * contains the reason for the failure instead.
  */
 import { EtcdError } from '@etcd-agent/etcd';
 import { hostFacts } from '@etcd-agent/platform';
@@ -27,7 +27,7 @@ export interface AgentSelf {
   readonly startedAt: Date;
 }
 
-/** The input to each reconciler iteration. It comes from local files and the service manager, without calling etcd. */
+/** The input to each reconciler iteration. It is read from local files and the service manager; etcd is not queried. */
 export type LocalView = Pick<NodeObservation, 'service' | 'dataDir' | 'conf'> & {
   readonly spec: MemberSpec | undefined;
   readonly firstStartPermit: boolean;

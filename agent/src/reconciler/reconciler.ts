@@ -1,6 +1,6 @@
 /**
- * Runs the agent's two background loops: one reconciles local files and the other heals the member. Both run
- * independently of the listener. Stopping the agent never stops etcd.
+ * Runs the agent's two background loops. One maintains this node's files, and the other heals the local etcd member.
+ * Neither depends on the agent's network listener. Stopping the agent never stops etcd.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { Healer, type HealParts, healParts } from '../heal/healer.js';
@@ -16,29 +16,32 @@ import { TrialWatch } from '../rollback/trial-watch.js';
 import type { LoopHeartbeat } from '../watchdog/stalled-loops.js';
 import { type LocalView, observeLocal } from './observe.js';
 
-/** Polling interval for local files while idle. */
+/** How often the agent checks its local files when it is otherwise idle. */
 const idleMs = 1_000;
 /** Polling interval from the time etcd is started until its WAL appears. */
 const busyMs = 100;
-/** Maximum duration of fast polling after a start. A failed first start may be retried within the same window. */
+/**
+ * Maximum time to poll at the faster rate after etcd is started. This is also the time limit for retrying a new
+ * member's first start.
+ */
 const busyForMs = 60_000;
 
 export interface Reconciler {
   readonly mutex: Mutex;
   readonly healer: Healer;
   readonly trial: TrialWatch;
-  /** Reports what each rule in the local file loop is waiting for. */
+  /** Returns the conditions that the agent is waiting for before it can update this node's files. */
   waiting(): readonly Waiting[];
   /** Temporarily speeds up polling. Call this after an operator starts etcd. */
   onStart(): void;
-  /** When each loop last started an iteration. */
+  /** Returns the time at which each background loop last started an iteration. */
   heartbeats(): readonly LoopHeartbeat[];
   close(): Promise<void>;
 }
 
 export type Identity = () => StoredIdentity | undefined;
 
-/** Starts the local file loop and the healing loop. */
+/** Starts two background loops: one that maintains this node's files and one that heals the local etcd member. */
 export async function startReconciler(
   host: AgentHost,
   identity: Identity,
@@ -104,16 +107,16 @@ export async function startReconciler(
   }
 
   /**
-   * Removes the disk verification record if etcd is stopped, because a stopped member's disk could be replaced or
-   * restored from a backup. The unit then refuses to start until the agent has verified the disk again. This applies
-   * even if healing is paused.
+   * Deletes the `diskVerified` marker file if etcd is stopped, because the disk could be swapped or restored from a
+   * backup while etcd is down. Without the marker, etcd cannot start until the agent has verified its data again. This
+   * applies even if healing is paused.
    */
   async function withdrawDiskVerified(seen: string): Promise<void> {
     const isStopped = (service: string) => service === 'inactive' || service === 'failed';
     if (!isStopped(seen) || clock.monotonicMs() < busyUntilMs) return;
     if (!(await host.files.exists(host.paths.diskVerified))) return;
-    // Check again in case etcd has just started. A running etcd must keep its verification record so that systemd can
-    // restart it immediately after a crash.
+    // Check the service again in case etcd has just started. The marker file must stay in place while etcd is running,
+    // so that systemd can restart etcd immediately after a crash.
     if (isStopped((await services.observe()).kind)) await host.files.remove(host.paths.diskVerified);
   }
 
@@ -128,7 +131,7 @@ export async function startReconciler(
     waiting = [...decided.waiting, ...(await trial.waiting())];
     await withdrawDiskVerified(view.service.kind);
     const { service, dataDir, spec } = view;
-    // Track the WAL only once etcd is serving, which shows that the WAL is intact.
+    // Do not record the WAL position until etcd is serving requests. A successful start shows that the WAL is intact.
     if (service.pid !== undefined && service.pid === healer.servingPid && spec !== undefined)
       if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present')
         await followedLog.follow({
@@ -137,10 +140,11 @@ export async function startReconciler(
           memberId: dataDir.wal.memberId as MemberId,
         });
     if (local.dataDir.hasWal && decided.steps.length === 0) busyUntilMs = 0;
-    // Wake the healer if the WAL has disappeared, because this loop polls more often and notices first.
+    // Wake the healing loop if the WAL has disappeared. That loop polls less often, so it would otherwise be slow to
+    // react.
     if (dataWasThere && !local.dataDir.hasWal) healer.wake();
     dataWasThere = local.dataDir.hasWal;
-    // Wake the healer if etcd has exited, because systemd does not notify the agent.
+    // Wake the healing loop if etcd has exited. The agent gets no notification from systemd when that happens.
     const etcdRuns = view.service.kind === 'active' || view.service.kind === 'activating';
     if (etcdRan && !etcdRuns) healer.wake();
     etcdRan = etcdRuns;
@@ -149,8 +153,8 @@ export async function startReconciler(
 }
 
 /**
- * Forces a new disk check if etcd is down when the agent starts. Either the host has rebooted or etcd exited while the
- * agent was not running. In both cases, the disk may have been rolled back.
+ * If etcd is down when the agent starts, requires its data to be verified again. Either the host has rebooted or etcd
+ * exited while the agent was not running. In both cases, the disk may have been rolled back to an earlier state.
  */
 async function noteUncheckedDisk({ services, files, paths }: AgentHost): Promise<void> {
   const { kind } = await services.observe();

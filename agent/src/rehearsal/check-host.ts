@@ -1,6 +1,6 @@
 /**
- * Checks the real listen addresses and database, which a throwaway etcd cannot test. The member does not have to be
- * running.
+ * Checks the member's real listen addresses and database, because a test on a throwaway etcd instance covers neither.
+ * The member does not have to be running.
  */
 import { allocatedBytes, parseEnvFile } from '@etcd-agent/etcd';
 import { acceptsConnections, probeListen, readStartedWith } from '@etcd-agent/platform';
@@ -12,8 +12,8 @@ import { endpointOf, isUnixSocket, isWildcard, metricsOption, overlap, splitURLs
 
 const connectMsMax = 1_000;
 /**
- * Number of checks before a port is reported as taken by another program. A single check could be fooled by a
- * crash-looping etcd, which holds its ports briefly.
+ * Number of times a port must be found in use before a conflict is reported. One check is not enough, because a
+ * crash-looping etcd briefly holds its own ports.
  */
 const confirmations = 3;
 const confirmAgainMs = 50;
@@ -57,7 +57,7 @@ const reasons = {
   notLocal: 'the address is not on this host',
 };
 
-/** Returns the endpoints that the member has bound or may bind at any moment. */
+/** Returns the addresses that the local etcd is listening on or could start listening on at any moment. */
 async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
   const { files, paths } = host;
   const running = (await isRunning(host)) ? await readStartedWith(files, paths.startedWith) : undefined;
@@ -68,8 +68,8 @@ async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
 }
 
 /**
- * Checks whether another program is using one of this member's ports. The check connects to the port, because binding
- * it would crash etcd if it were starting at that moment.
+ * Checks whether another program is using one of this member's ports. The check connects to the port instead of binding
+ * it. Binding would make etcd fail if etcd happened to start at the same time.
  */
 async function ownPortState(host: AgentHost, endpoint: EndpointAddress): Promise<PortState> {
   if ((await probeListen(endpoint.host, 0)).kind === 'notLocal') return { kind: 'notLocal' };

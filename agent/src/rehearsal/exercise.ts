@@ -1,4 +1,4 @@
-/** Tests a throwaway etcd with the requests that clients and agents depend on. */
+/** Smoke-tests a throwaway etcd instance by sending the kinds of requests that clients and agents depend on. */
 import { type EtcdAdmin, EtcdError, type EtcdVersion, featuresOf, typicalValueBytes } from '@etcd-agent/etcd';
 import { acceptsConnections } from '@etcd-agent/platform';
 import { timeText } from '@etcd-agent/protocol';
@@ -6,7 +6,10 @@ import { membershipLock } from '../heal/cluster-lock.js';
 import type { AgentHost } from '../host/agent-host.js';
 import type { ThrowawayEtcd } from './throwaway-etcd.js';
 
-/** Overall timeout. The test normally takes about 0.2 s. Even on an overloaded host, it times out only if etcd hangs. */
+/**
+ * Timeout for the whole smoke test, which normally takes about 0.2 s. The limit is generous enough that only a hung
+ * etcd exceeds it, even on an overloaded host.
+ */
 const serveMsMax = 60_000;
 const callMsMax = 15_000;
 const pollMs = 15;
@@ -61,8 +64,8 @@ export async function exercise(
 export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnType<Requests> {
   const addLearner = async () => {
     if (!featuresOf(version).learners || (await admin.memberList({ linearizable: false })).length > 1) return;
-    // etcd will connect to the learner's peer URL. Use the throwaway etcd's own address so that no other server is
-    // contacted.
+    // etcd will try to connect to the new learner's peer URL. Point that URL at the test instance itself so that no
+    // other server is contacted.
     await admin.memberAdd([admin.endpoint], 'learner');
   };
   const expectNoAlarm = async () => {
@@ -81,8 +84,8 @@ export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnTyp
 }
 
 /**
- * Retries a request until it succeeds or etcd repeatedly rejects it, and returns the rejection reason, if any. Timeouts
- * are retried until `sleep` throws.
+ * Retries a request until it succeeds or etcd has rejected it `rejectionsMax` times. Returns etcd's error message, or
+ * undefined on success. Timeouts do not count as rejections and are retried until `sleep` throws.
  */
 async function retry(
   send: () => Promise<unknown>,

@@ -1,6 +1,7 @@
 /**
- * Tests a node's new certificates against both OpenSSL and etcd's Go verifier, which build chains differently. The
- * agent presents every chain itself, so the node's keys never reach the throwaway etcd.
+ * Tests a node's new certificates with both OpenSSL and a throwaway etcd instance, because OpenSSL and Go build
+ * certificate chains differently. The agent presents the certificates in every TLS handshake, so the test instance
+ * never needs the node's private keys.
  */
 import { isIPv6 } from 'node:net';
 import { EtcdError, parseEtcdVersion } from '@etcd-agent/etcd';
@@ -69,8 +70,8 @@ export async function rehearseChains(
 }
 
 /**
- * Checks that etcd accepts each certificate chain. Client chains are tested by connecting to etcd. Server chains are
- * tested by adding a member whose peer URL points to a temporary listener in the agent.
+ * Checks that etcd accepts each certificate chain. To test a client certificate, the agent connects to etcd. To test a
+ * server certificate, it makes etcd connect back by adding a member whose peer URL points to a temporary listener.
  */
 async function presentToEtcd(
   host: AgentHost,
@@ -138,9 +139,9 @@ async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertifica
 }
 
 /**
- * Returns the CA bundles to test against. These are the requested bundles and, if `running` is set, the bundle that the
- * running etcd has loaded. The loaded bundle is omitted if it has an expired CA or contains one of the requested
- * bundles.
+ * Returns the CA bundles to verify the new certificates against. The bundles in `trusts` are always included. If
+ * `running` is true, the bundle loaded by the running etcd is added, unless it has an expired CA or is a superset of a
+ * bundle in `trusts`.
  */
 async function trustsOf(
   host: AgentHost,
@@ -164,7 +165,10 @@ function accept({ name, cert, authority }: Chain, role: TlsRole, trust: TrustedC
   return `accept the ${name} certificate (issuer ${issuer}, trusted root ${root}) from a TLS ${role}`;
 }
 
-/** Extracts the verification error from etcd's log, because the TLS peer receives only "bad certificate". */
+/**
+ * Extracts the certificate verification error from etcd's log. The TLS alert that etcd sends says only "bad
+ * certificate".
+ */
 function verifierMessage(log: string): string | undefined {
   return /x509: (?:[^"\\\n]|\\.)*/.exec(log)?.[0].replaceAll('\\', '');
 }

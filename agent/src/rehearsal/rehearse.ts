@@ -1,4 +1,4 @@
-/** Tests a binary and settings on a throwaway etcd. This works even if the real member is down. */
+/** Tests an etcd binary and its settings by starting a throwaway instance. This works even if the real member is down. */
 import { EtcdConfError, effectiveQuota, isOptionEnabled, parseEtcdVersion } from '@etcd-agent/etcd';
 import { lockableBytes } from '@etcd-agent/platform';
 import { type RehearsalResult, type RehearsedSettings, sizeText } from '@etcd-agent/protocol';
@@ -41,8 +41,8 @@ export async function rehearse(
 }
 
 /**
- * If mlock is enabled, checks that the locked memory limit exceeds the database quota. With a lower limit, the
- * throwaway etcd would run normally because its database is empty. However, every member would crash once the real
+ * If mlock is enabled, checks that the locked memory limit exceeds the database quota. Running a test instance would
+ * not reveal a limit that is too low, because its database is empty. In production, every member would crash once its
  * database outgrew the limit.
  */
 async function memoryLockProblem(

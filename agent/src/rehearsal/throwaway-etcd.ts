@@ -1,4 +1,4 @@
-/** Creates, runs and cleans up a throwaway etcd. */
+/** Manages a throwaway etcd instance, which is used to test a change before it is applied to the real member. */
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type EtcdVersion, exitMessage, parseEnvFile } from '@etcd-agent/etcd';
@@ -20,8 +20,8 @@ import { throwawayConf } from './plan/throwaway-settings.js';
 const prefix = 'etcd-rehearsal-';
 const logBytesMax = 256 * 1024;
 /**
- * Free disk space needed for a rehearsal. It covers two preallocated 64 MB WAL segments, plus headroom for a real
- * member on the same disk.
+ * Free disk space needed to run a throwaway etcd instance. This covers two preallocated 64 MB WAL segments, plus
+ * headroom in case the real member shares the disk.
  */
 const freeBytesMin = 256 * 1024 ** 2;
 
@@ -32,7 +32,7 @@ interface Candidate {
   readonly binary: string;
   readonly version: EtcdVersion;
   readonly settings: RehearsedSettings;
-  /** CAs for etcd to trust in addition to the temporary CA generated for the test. */
+  /** Additional CA certificates that etcd should trust. The temporary CA generated for the test is always trusted. */
   readonly trusted?: string;
 }
 
@@ -44,7 +44,10 @@ export interface ThrowawayEtcd extends Omit<Throwaway, 'stop'> {
   log(): Promise<string>;
 }
 
-/** Runs `check` against a throwaway etcd and returns its result. Throws EtcdConfError for invalid settings. */
+/**
+ * Starts a throwaway etcd instance and runs `check` against it. Returns the problem that `check` found, if any. Throws
+ * EtcdConfError if the settings are invalid.
+ */
 export async function findProblem(
   host: AgentHost,
   candidate: Candidate,
@@ -130,8 +133,8 @@ async function withThrowawayEtcd<T>(
 }
 
 /**
- * Removes rehearsal units and files left by a previous agent process. Must finish before the first rehearsal starts.
- * Never rejects.
+ * Removes any systemd units and files that a previous agent process left behind while running a throwaway etcd
+ * instance. Must finish before a new instance is started. Never rejects.
  */
 export async function removeInterruptedRehearsals({ files, paths, services, log }: AgentHost): Promise<void> {
   try {

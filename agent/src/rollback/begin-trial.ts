@@ -12,7 +12,10 @@ import { etcdVersionsDirectory } from '../member/etcd-program.js';
 
 type Settings = MemberSpec['etcd'];
 
-/** Saves the current etcd settings for rollback if `next` changes them. Call it before `next` replaces the stored spec. */
+/**
+ * If the new member spec (`next`) changes the etcd settings, saves the current settings for rollback. Call this before
+ * storing the new spec.
+ */
 export async function beginSettingsTrial(
   { store }: AgentHost,
   known: MemberSpec,
@@ -21,7 +24,7 @@ export async function beginSettingsTrial(
   const { bootstrapId } = next.cluster;
   if (known.cluster.bootstrapId !== bootstrapId) return carryTrial(store, next);
   if (sameSettings(known.etcd, next.etcd)) return;
-  // A node that has never run a member has no configuration to roll back to.
+  // If etcd has never run on this node, there is no configuration to roll back to.
   if ((await store.dataDirRecord())?.bootstrapId !== bootstrapId) return;
   const trial = await store.trial();
   if (trial !== undefined && (trial.stage === 'pending' || sameSettings(trial.good, next.etcd))) return;
@@ -29,8 +32,9 @@ export async function beginSettingsTrial(
 }
 
 /**
- * Preserves the last working settings across a restore. A restore starts all members at once, and they may need to fall
- * back to those settings. The URLs come from the new spec, because they must match the restored member list.
+ * Preserves the last known good settings across a restore. A restore starts all members at once, and the members may
+ * need to roll back to those settings. The URLs are taken from the new member spec, because they must match the
+ * restored member list.
  */
 async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: MemberSpec): Promise<void> {
   const trial = await store.trial();
@@ -45,8 +49,8 @@ async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: Me
 }
 
 /**
- * Before an operator-requested restart, records which settings and binary to roll back to. If a configuration was
- * rolled back earlier, the restart tries it again.
+ * Saves the settings and binary to roll back to if an operator-requested restart fails. If an earlier change was rolled
+ * back, this restart retries that change.
  */
 export async function beginRestartTrial(
   host: AgentHost,
@@ -65,7 +69,10 @@ export async function beginRestartTrial(
   });
 }
 
-/** Compares etcd settings, ignoring `version`, which only records the cluster's etcd version. */
+/**
+ * Compares two sets of etcd settings. The `version` field is ignored, because it records the cluster's etcd version and
+ * is not a setting.
+ */
 export function sameSettings(a: Settings, b: Settings): boolean {
   return isDeepStrictEqual({ ...a, version: '' }, { ...b, version: '' });
 }

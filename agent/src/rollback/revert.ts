@@ -1,4 +1,7 @@
-/** The two steps of a rollback. Each records its completion and is safe to repeat after a power failure. */
+/**
+ * Rolls back a failed configuration change in two steps: first on the local member, then in the cluster. Each step
+ * records its completion and is safe to repeat after a power failure.
+ */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import type { Assessment } from '../heal/assessment.js';
 import { initialCluster } from '../heal/execute-heal.js';
@@ -23,7 +26,8 @@ export async function revertMember(
   const { journal, cluster } = healer.lastAssessment()?.observed ?? {};
   const reverted = () => host.store.saveTrial({ ...trial, stage: 'reverted' });
   if (journal !== undefined) {
-    // During a repair, only rewrite etcd.conf, using the current member list. The repair starts etcd itself.
+    // If a repair is in progress, just regenerate etcd.conf from the current member list. Leave it to the repair to
+    // start etcd.
     if (cluster?.kind !== 'known') return;
     await installConf(host, { ...spec, initialCluster: initialCluster(spec, cluster.members) }, 'existing');
     return reverted();
@@ -31,7 +35,8 @@ export async function revertMember(
   if (cluster === undefined) return;
   await host.services.stop(gracefulStopMsMax);
   await useEtcd(host, spec, trial.program?.choice);
-  // Record this step as done even if the start is refused, because the healing loop then takes over.
+  // Mark this rollback step as done even if a safety check prevents etcd from starting. The healing loop takes over in
+  // that case.
   try {
     await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart());
   } finally {
@@ -41,8 +46,8 @@ export async function revertMember(
 }
 
 /**
- * Reverts the peer URL in the member list and disarms any alarm caused by a lower quota. The step completes once the
- * member is serving again.
+ * Restores this member's previous peer URL in the member list, and disarms any NOSPACE alarm caused by lowering the
+ * quota. This step is complete once the member is serving requests again.
  */
 export async function revertCluster(
   host: AgentHost,

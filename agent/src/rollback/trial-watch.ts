@@ -1,6 +1,6 @@
 /**
- * Monitors etcd after a configuration change until it serves a write. If the new configuration fails, the agent rolls
- * it back without involving the coordinator.
+ * After a configuration change, monitors etcd until a test write succeeds. If the new configuration fails, the agent
+ * rolls it back without involving the coordinator.
  */
 import { EtcdError, effectiveQuota } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -30,7 +30,7 @@ export class TrialWatch {
   ) {}
 
   /**
-   * Runs the next step of a configuration trial or rollback, if one is in progress. The caller must hold the agent's
+   * If a configuration change is being verified or rolled back, runs the next step. The caller must hold the agent's
    * mutex.
    */
   async advance(assess: () => Promise<Assessment | undefined>): Promise<void> {
@@ -42,7 +42,10 @@ export class TrialWatch {
     if (trial.stage === 'reverted') return revertCluster(host, trial, await assess());
   }
 
-  /** Reports a rollback for as long as the stored spec still contains the settings that failed. */
+  /**
+   * Reports that a configuration change was rolled back. The report persists until the failed settings are removed from
+   * the stored member spec.
+   */
   async waiting(): Promise<Waiting[]> {
     const trial = await this.host.store.trial();
     if (trial?.why === undefined || sameSettings(trial.good, (await this.host.store.spec())!.etcd)) return [];
@@ -81,8 +84,8 @@ export class TrialWatch {
 }
 
 /**
- * Sends a test write to this member. If an alarm blocks the write, the test still passes, unless the configuration
- * change may have caused the alarm.
+ * Checks the member by sending it a test write. A write that is rejected because of an alarm still counts as a success,
+ * unless the configuration change could have caused the alarm.
  */
 async function serves(
   { spec, observation, observed }: Assessment,

@@ -10,7 +10,10 @@ import type { SnapshotSchedule } from '../snapshots/schedule.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
 import type { Caller } from './listener.js';
 
-/** The caller and the agent components available to a handler. One context is created per connection. */
+/**
+ * Gives an RPC handler the caller's identity and access to the agent's components. One context is created per
+ * connection.
+ */
 export interface CallContext {
   readonly host: AgentHost;
   readonly self: AgentSelf;
@@ -20,9 +23,12 @@ export interface CallContext {
   readonly installer: Installer;
   readonly snapshots: Snapshots;
   readonly schedule: SnapshotSchedule;
-  /** The agent's background loops. Handlers use `reconciler.mutex` to serialize their changes with those of the loops. */
+  /**
+   * The agent's background loops. Handlers lock `reconciler.mutex` so that they never change the node at the same time
+   * as a loop.
+   */
   readonly reconciler: Reconciler;
-  /** Notifies the loops and the listener that the spec has changed. */
+  /** Notifies the agent's background loops and RPC listener that the member spec has changed. */
   readonly onSpec: (spec: MemberSpec) => void;
   /** Called after the agent's certificate is renewed. */
   readonly onRenewed: (identity: StoredIdentity) => void;

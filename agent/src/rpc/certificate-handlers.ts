@@ -21,8 +21,8 @@ type Methods = Pick<
 
 const connectMsMax = 5_000;
 /**
- * How long to retry connecting with new certificates before reporting a failure, in case etcd is restarting after a
- * crash.
+ * How long to keep trying to connect to etcd with the new certificates. Retries are needed because etcd may be
+ * restarting after a crash.
  */
 const verifyMsMax = 6_000;
 

@@ -1,4 +1,7 @@
-/** Checks that an agent presents the certificate from its latest enrolment, or a renewal of it. Performs no I/O. */
+/**
+ * Checks that a peer agent's certificate is current. It must be the certificate issued at that agent's latest enrolment
+ * or a renewal of that certificate. Performs no I/O.
+ */
 import type { Certificate } from '@etcd-agent/pki';
 import type { SpecAgent } from '../host/agent-host.js';
 

@@ -1,4 +1,7 @@
-/** `etcd.restart` restarts this member or its host at an operator's request, if the cluster can tolerate it. */
+/**
+ * Handles `etcd.restart`, an operator's request to restart etcd or reboot its host. The request is refused if the
+ * cluster cannot tolerate the member being down.
+ */
 import { rebootHost } from '@etcd-agent/platform';
 import type { AgentMethods, GuardView } from '@etcd-agent/protocol';
 import { Fault } from '@etcd-agent/protocol';
@@ -19,7 +22,7 @@ import { recordRefusal } from './refusals.js';
 
 type RestartRequest = z.infer<AgentMethods['etcd.restart']['params']>;
 
-/** Time allowed for sending the response before a reboot. */
+/** Delay before rebooting, so that the RPC response can be sent first. */
 const answeredMs = 500;
 
 /** Restarts etcd or reboots the host if all safety checks pass. The caller must hold the agent's mutex. */
@@ -51,7 +54,8 @@ export async function guardedRestart(
     );
     await beginRestartTrial(host, judged.spec, program);
     if (!isAllowed()) return;
-    // Stop etcd before releasing the lock, so that the other agents see that it is down.
+    // Stop etcd before releasing the cluster lock, so that the next agent to acquire the lock sees that this member is
+    // down.
     if (wholeHost) await host.services.stop(gracefulStopMsMax);
     else await restartEtcd(host, reconciler, (await healer.spec())!, program);
     restarted = true;
@@ -82,10 +86,10 @@ export async function guardedRestart(
 }
 
 /**
- * Evaluates the restart guards: the cluster must keep quorum, the member must be a responsive follower, and no other
- * change may be in progress. With fewer than three voters, the operator can still restart etcd by accepting
- * downtime. In the result, `voters` lists the etcd clients used to acquire the lock. It is undefined if no lock is
- * needed.
+ * Runs the safety checks for a restart. The cluster must keep quorum, the member must be a responsive follower, and no
+ * other change may be in progress. If there are fewer than three voters, the operator can still restart etcd by
+ * accepting downtime. The returned `voters` field holds the etcd clients for acquiring the cluster lock, or is
+ * undefined if no lock is needed.
  */
 async function judge(
   healer: Healer,
@@ -128,7 +132,7 @@ async function judge(
         ? 'etcd is responding'
         : 'etcd is not responding; the agent will try to recover it automatically',
     ),
-    // Require a WAL, because without one etcd could not start again after being stopped.
+    // Refuse to restart if the WAL is missing, because etcd would not come back up.
     guard('data', data.wal.kind === 'present', walWords[data.wal.kind]),
     guard(
       'version',
@@ -136,10 +140,10 @@ async function judge(
       objection ?? "the installed etcd version is compatible with this member's data",
     ),
   ];
-  // Treat the restart as a repair, with relaxed guards, only if the member is still unhealthy.
+  // The `repair` option relaxes the safety checks, so honor it only if the member is still unhealthy.
   const isRepair = repair === true && !('healthy' in own && own.healthy);
-  // A repair skips the lock if etcd is stopped, or if the cluster lacks quorum or has fewer than three members. The
-  // lock is still required if the member is merely unresponsive, because it may still be voting.
+  // When restarting an unhealthy member, skip the cluster lock if etcd is stopped, quorum is lost or there are fewer
+  // than three members. Do not skip it just because the member is unresponsive, since the member may still be voting.
   if (isRepair && (!isEtcdRunning(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
     return { ...seen, voters: undefined, guards };
   if (cluster.kind === 'unknown')

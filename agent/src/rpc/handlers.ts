@@ -1,6 +1,6 @@
 /**
- * The agent's RPC handlers. Each performs its method-specific checks and delegates the work. Caller roles have already
- * been checked against the method table.
+ * The agent's RPC handlers. Each handler validates its request and delegates the work. By the time a handler runs, the
+ * caller's role has already been authorized for that method.
  */
 import { shareableText, unitLog } from '@etcd-agent/platform';
 import { type AgentMethods, Fault, type Handlers, type MemberSpec, type Waiting } from '@etcd-agent/protocol';
@@ -33,7 +33,7 @@ const agentUnit = 'etcd-agent.service';
 
 const answers: Handlers<AgentMethods, CallContext> = {
   async 'agent.hello'(_params, { host, self, identity }) {
-    // The coordinator has connected using the new identity, so the token is no longer needed.
+    // The coordinator has connected and accepted the agent's new certificate, so the join token is no longer needed.
     const token = await host.store.joinToken();
     if (token?.id === identity.tokenId) await host.store.removeJoinToken();
     const spec = await host.store.spec();
@@ -86,7 +86,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
 
   'link.renew': (renewed, { host, identity, reconciler: { mutex }, onRenewed }) =>
     mutex.run(async () => {
-      // Reload the identity, which may have been renewed since this link was opened.
+      // Reload the agent's identity, because its certificate may have been renewed since this connection was opened.
       onRenewed(await renewIdentity(host, (await host.store.identity()) ?? identity, renewed));
       return {};
     }),
@@ -99,8 +99,8 @@ const answers: Handlers<AgentMethods, CallContext> = {
     mutex.run(async () => {
       const isFirst = (await host.store.spec()) === undefined;
       const changed = await applySpec(host, identity, spec);
-      // Suspend healing while the coordinator starts a new member. A reinstalled host is the exception, because it
-      // relies on the healing loop to start etcd.
+      // Suspend healing while the coordinator starts a new member. Do not suspend it on a reinstalled host, where the
+      // healing loop is responsible for starting etcd.
       if (isFirst && spec.replaces === undefined) onFirstStart();
       onSpec(spec);
       return { changed };
@@ -144,10 +144,11 @@ const answers: Handlers<AgentMethods, CallContext> = {
 export const handlers = convertHostErrors<AgentMethods, CallContext>(recordRefusals(answers));
 
 /**
- * Stores and applies a spec. Rejects a spec that:
- * - is for a different cluster or node
- * - has an older generation, or the same generation with different content
- * - belongs to a different bootstrap while the previous bootstrap's data is still in place
+ * Stores and applies a member spec. The spec is rejected if:
+ * - it is for a different cluster or node
+ * - its generation is older than that of the stored spec
+ * - its generation is the same but its content differs
+ * - it has a new bootstrap ID, but the old cluster's data is still on this node
  */
 export async function applySpec(
   host: AgentHost,
@@ -175,8 +176,8 @@ export async function applySpec(
       `configuration generation ${spec.generation} was already applied with different content`,
     );
   }
-  // Reject a spec from a different bootstrap while the old data is still in place, unless the new cluster replaces the
-  // old one (as in a restore). In that case, a later step moves the old data aside.
+  // Reject a spec with a new bootstrap ID if the old cluster's data is still on this node. The exception is when the
+  // new cluster explicitly replaces the old one, as in a restore. A later step then moves the old data aside.
   const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
   if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isFormer !== true) {
     const record = await host.store.dataDirRecord();
@@ -204,7 +205,7 @@ export async function applySpec(
   return !same || confChanged || unit.changed;
 }
 
-/** Returns the reasons why the local file loop and the healing loop are waiting. */
+/** Returns the conditions that currently prevent the agent from updating this node's files or healing its member. */
 function waitingOf({ waiting, healer }: Reconciler): readonly Waiting[] {
   return [...waiting(), ...(healer.lastAssessment()?.plan.waiting ?? [])];
 }

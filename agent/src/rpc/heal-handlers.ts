@@ -1,6 +1,6 @@
 /**
- * RPC handlers for healing: peer views, status, events and operator requests. Operator requests are subject to the same
- * guards as automatic repairs.
+ * RPC handlers for healing. They return status and events to other agents and the coordinator, and accept operator
+ * requests. Operator requests must pass the same safety checks as automatic repairs.
  */
 import { memberId } from '@etcd-agent/etcd';
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
@@ -92,16 +92,16 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     const { observed } = seen;
     if (observed.journal !== undefined) throw underWay(observed.journal);
     const guards = [...guardsToBegin(observed, myId(observed), false)];
-    // Record refused dry runs too. The coordinator sends a dry run first, and never sends the real request if a guard
-    // fails.
+    // Record the refusal even for a dry run. The coordinator starts with a dry run and never sends the real request if
+    // a safety check fails.
     const what = dryRun ? 'would not be replaced' : 'not replaced';
     if (failing(guards).length > 0)
       await recordRefusal(healer.events, { rule: 'replaceMember', what, by, guards });
     const accepted = !dryRun && failing(guards).length === 0;
     if (accepted) {
       const at = host.clock.now().toISOString();
-      // Check again under the mutex. If a repair has started in the meantime, storing the request would cause the
-      // member to be replaced twice.
+      // Check again for an active repair while holding the mutex. If one has just started, saving this request would
+      // cause the member to be replaced twice.
       await mutex.run(async () => {
         const begun = await host.heal.journal();
         if (begun?.bootstrapId === observed.me.bootstrapId) throw underWay(begun);

@@ -1,6 +1,6 @@
 /**
- * Accepts connections on the link and enrolment endpoints, and derives the caller's role from its certificate. RPC
- * authorization depends only on that role and the method. A sender name in the message is never trusted.
+ * Accepts RPC and enrolment connections. The caller's role is derived from its TLS certificate, and that role alone
+ * determines which methods it may call. The agent never trusts a sender name supplied in a message.
  */
 import { certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
 import {
@@ -41,9 +41,12 @@ export interface AgentListener {
   readonly port: number;
   /** Number of rejected connections since startup, by reason. */
   readonly refused: ReadonlyMap<string, number>;
-  /** Restricts peers to the agents in the spec. `agents` is undefined until there is a spec. */
+  /**
+   * Sets which other agents are allowed to connect. `agents` comes from the member spec, and is undefined until this
+   * node has received one.
+   */
   trustPeers(agents: readonly SpecAgent[] | undefined): void;
-  /** Sets the identity presented on new connections. */
+  /** Sets the TLS certificate and key that the agent uses for new connections. */
   showIdentity(identity: StoredIdentity): void;
   close(): Promise<void>;
 }

@@ -1,6 +1,7 @@
 /**
- * RPC handlers for maintenance that briefly takes a member out of service. Restarts are subject to the healing guards.
- * Defragmentation is announced in advance so that healing tolerates an unresponsive etcd.
+ * RPC handlers for maintenance tasks that briefly take a member out of service. Restarts must pass the same safety
+ * checks as automatic healing. Before a defragmentation, the agent is notified so that it does not treat the
+ * unresponsive etcd as hung.
  */
 import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo } from '@etcd-agent/platform';

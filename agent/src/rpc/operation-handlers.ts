@@ -1,6 +1,6 @@
 /**
- * RPC handlers for cluster-wide operations. Each step runs under the agent's mutex and must belong to the operation
- * named in the spec.
+ * RPC handlers for the steps of a cluster-wide operation, such as a restore. Each step holds the agent's mutex, and is
+ * rejected unless its operation ID matches the one in the member spec.
  */
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';

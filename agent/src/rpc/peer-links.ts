@@ -1,6 +1,6 @@
 /**
- * Maintains one persistent link to each peer agent and reconnects on demand. All calls are read-only, and they also
- * serve as reachability checks.
+ * Keeps one persistent connection to each peer agent and reconnects on demand. Requests between agents are read-only
+ * and double as reachability checks.
  */
 import { certificatePem, readCertificate } from '@etcd-agent/pki';
 import { dialLink, type LinkChannel } from '@etcd-agent/platform';
@@ -23,7 +23,10 @@ import { isCurrent } from './current-certificate.js';
 interface OpenLink {
   readonly channel: LinkChannel;
   readonly caller: RpcClient<AgentMethods>;
-  /** The peer's address and both certificates. If any of them changes, the link is reopened. */
+  /**
+   * Cache key built from the peer's address, the peer's certificate and this agent's certificate. The agent reconnects
+   * if the key changes.
+   */
   readonly key: string;
 }
 

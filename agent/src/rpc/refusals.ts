@@ -1,13 +1,16 @@
 /**
- * Records refused requests as events, so that `coordinator events` shows the request, the requester and the failed
- * guards. The healer reports blocked automatic actions separately.
+ * Records an event whenever the agent refuses a request. `coordinator events` then shows what was requested, by whom,
+ * and which safety checks failed. Automatic actions that are blocked are reported separately by the healing loop.
  */
 import { type Evidence, Fault, type GuardView, type Handlers, type MethodTable } from '@etcd-agent/protocol';
 import { failing, formatGuardReasons } from '../heal/plan/guards.js';
 import type { EventLog } from '../host/events.js';
 import type { CallContext } from './call-context.js';
 
-/** Maps RPC methods to the rule names used in events. Other methods use the method name. */
+/**
+ * Maps an RPC method to the rule name shown in its events. Methods that are not listed here appear under their own
+ * names.
+ */
 const rules: Readonly<Record<string, string>> = {
   'heal.pause': 'pause',
   'member.remove': 'removeMember',
@@ -15,10 +18,10 @@ const rules: Readonly<Record<string, string>> = {
   'disk.accept': 'acceptDisk',
 };
 
-/** Maximum length of a string in event evidence. */
+/** Maximum length of a string value in an event's `evidence` field. */
 const textCharsMax = 500;
 
-/** Wraps the handlers so that each refusal is also recorded as an event. */
+/** Wraps RPC handlers so that every refused request is recorded in the event log. */
 export function recordRefusals<T extends MethodTable>(
   handlers: Handlers<T, CallContext>,
 ): Handlers<T, CallContext> {
@@ -41,7 +44,7 @@ export function recordRefusals<T extends MethodTable>(
 }
 
 /**
- * Records an event that lists the guards that blocked a request. For example:
+ * Records an event for a refused request, listing the failed safety checks. For example:
  * `member 8e9e05c52164694d not removed (requested by ann): quorum: 1 of 3 ...`
  */
 export async function recordRefusal(

@@ -1,4 +1,7 @@
-/** RPC handlers for rehearsals. They do not modify the member, so they do not take the reconciler's mutex. */
+/**
+ * RPC handlers that test a change before it is applied. They do not modify the real etcd member, so they do not need
+ * the reconciler's mutex.
+ */
 import type { AgentMethods, Handlers } from '@etcd-agent/protocol';
 import { resolveEtcdChoice } from '../install/use-etcd.js';
 import { etcdProgram } from '../member/etcd-program.js';

@@ -1,6 +1,6 @@
 /**
- * `member.remove` lets an operator remove a member whose host is permanently lost. It uses the same quorum guard and
- * cluster lock as a repair, and does not touch the member's data.
+ * `member.remove` lets an operator remove a member whose host is permanently lost. Like an automatic repair, it checks
+ * quorum and holds the cluster lock. It does not touch the member's data.
  */
 import { type EtcdAdmin, EtcdError, type MemberId } from '@etcd-agent/etcd';
 import { Fault, type GuardView } from '@etcd-agent/protocol';
@@ -13,8 +13,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { recordRefusal } from './refusals.js';
 
 /**
- * How long to keep retrying a removal. For 5 s after a voter reconnects, etcd rejects membership changes with
- * "unhealthy cluster", so this must be longer than that.
+ * How long to keep retrying a member removal. Must exceed 5 s, because etcd rejects membership changes with "unhealthy
+ * cluster" for 5 s after a voter reconnects.
  */
 const unsettledMsMax = 8_000;
 const againMs = 500;
@@ -52,8 +52,8 @@ export async function removeMember(
       by,
       guards,
     });
-  // Record refused dry runs too. The coordinator sends a dry run first, and never sends the real request if a guard
-  // fails.
+  // Record the refusal even for a dry run. The coordinator starts with a dry run and never sends the real request if a
+  // safety check fails.
   if (failing(first.guards).length > 0) await refused(first.guards);
   if (dryRun || failing(first.guards).length > 0) return { guards: first.guards, removed: false };
   const until = host.clock.monotonicMs() + unsettledMsMax;
@@ -115,7 +115,7 @@ function guardRemoval(cluster: KnownClusterFacts, id: MemberId): GuardView {
 /** The result of one removal attempt. `unsettled` marks a transient failure that should clear within seconds. */
 type Try = RemovalResult & { readonly unsettled: boolean };
 
-/** Acquires the lock, re-evaluates the guards and removes the member. */
+/** Acquires the cluster lock, repeats the safety checks and removes the member. */
 async function removeOnce(
   { id, by }: Removal,
   { node, voters, guards }: Extract<Judgement, { kind: 'listed' }>,
@@ -148,10 +148,10 @@ async function send(
   if (failing(guards).length > 0) return { guards, removed: false, unsettled: false };
   let old: string | undefined;
   try {
-    // Transfer leadership first. A removed leader could exit before the only other voter learns that the removal was
-    // committed.
+    // If the member is the leader, transfer leadership first. In a two-voter cluster, a removed leader could exit
+    // before the other voter learns that the removal was committed.
     await judged.handOver?.();
-    // Before each attempt, check that the observation is still fresh, in case the agent was suspended.
+    // Before each attempt, check that the observed cluster state is not stale, in case the agent process was suspended.
     await tryEachVoter(voters, async (admin) => {
       old = healer.whyOld(judged);
       if (old === undefined) await admin.memberRemove(id);

@@ -1,9 +1,9 @@
 /**
- * Creates a snapshot by copying the database file and appending the checksum that etcd would add. This is needed
- * because an etcd that starts without quorum does not respond to any client.
+ * Creates a snapshot by copying etcd's database file and appending the checksum that the snapshot API would add. The
+ * API is not always available: if etcd starts without quorum, it does not respond to clients at all.
  *
- * bbolt never overwrites the pages of its latest transaction, so the copy is consistent if the transaction ID is the
- * same before and after.
+ * bbolt never overwrites the pages of its latest transaction, so the copy is consistent as long as the transaction ID
+ * does not change while the file is being copied.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';

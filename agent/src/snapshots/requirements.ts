@@ -1,7 +1,7 @@
 /**
- * Checks that this host can store and restore snapshots. A restore tool must be installed, and the snapshot directory
- * must be usable from the agent's systemd sandbox. For example, /tmp is unsuitable because the sandbox has a private
- * /tmp that is cleared on restart.
+ * Checks that this host can store and restore snapshots. etcdutl or etcdctl must be installed, and the snapshot
+ * directory must be usable from the agent's systemd sandbox. For example, /tmp is unsuitable because the sandbox has a
+ * private /tmp that is cleared on restart.
  */
 import { Fault, type PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
@@ -11,8 +11,8 @@ import { findRestoreProgram } from './restore-program.js';
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
 /**
- * Throws a Fault with a suggested fix if this host cannot restore snapshots in `directory`. Call it before transferring
- * a large file.
+ * Checks that this host can store a snapshot in `directory` and restore it. If not, throws a Fault with a suggested
+ * fix. Call this before transferring a large snapshot.
  */
 export async function assertRestorable(host: Where, directory: string): Promise<void> {
   const closed = await explainInaccessible(directory, 'snapshots: { dir }');
@@ -21,8 +21,8 @@ export async function assertRestorable(host: Where, directory: string): Promise<
 }
 
 /**
- * Checks during preflight that this host can store and restore snapshots. `dir` comes from the topology and defaults to
- * the agent's snapshot directory.
+ * Preflight check that this host can store and restore snapshots. `dir` is the snapshot directory from the topology
+ * file. If it is not set, the agent's default directory is checked.
  */
 export async function snapshotFacts(
   host: Where,

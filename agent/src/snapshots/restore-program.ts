@@ -1,6 +1,6 @@
 /**
- * Finds the etcdutl or etcdctl binary for restoring snapshots. Its minor version must match this host's etcd, because
- * the data layout depends on the version.
+ * Finds the etcdutl or etcdctl binary used to restore snapshots. It must have the same minor version as this host's
+ * etcd, because the data layout differs between versions.
  */
 import { dirname, join } from 'node:path';
 import { type EtcdVersion, featuresOf, minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
@@ -9,7 +9,7 @@ import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdFacts } from '../member/etcd-program.js';
 
-/** Timeout for the tool's `version` command, long enough for a slow disk with a cold page cache. */
+/** Timeout for `etcdutl version` or `etcdctl version`, long enough for a slow disk with a cold page cache. */
 const versionMsMax = 10_000;
 /** Environment for the restore tool. etcdctl 3.3 needs ETCDCTL_API=3 for its `snapshot` command. */
 export const restoreEnvironment = { ...plainEnvironment, ETCDCTL_API: '3' };
@@ -23,8 +23,8 @@ export interface RestoreProgram {
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
 /**
- * Searches the etcd binary's directory and the default PATH for a restore tool that matches the etcd version. Throws a
- * Fault with a suggested fix if none is found.
+ * Finds an etcdutl or etcdctl binary that matches the etcd version. Searches the directory that contains etcd and the
+ * default PATH. Throws a Fault with a suggested fix if there is no match.
  */
 export async function findRestoreProgram(host: Where): Promise<RestoreProgram> {
   const etcd = await etcdFacts(host);

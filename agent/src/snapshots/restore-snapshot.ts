@@ -14,7 +14,10 @@ import { Fault, sizeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { findRestoreProgram, restoreEnvironment } from './restore-program.js';
 
-/** Slowest tolerated write speed. The timeout is `restoreMsMin` plus the time to write the snapshot at this speed. */
+/**
+ * Minimum expected disk throughput, in bytes per millisecond. The restore timeout is `restoreMsMin` plus the time
+ * needed to write the snapshot at this rate.
+ */
 const bytesPerMsMin = 2_000;
 const restoreMsMin = 60_000;
 /** Disk space needed in addition to the database: one preallocated WAL segment, plus headroom for other programs. */
@@ -34,7 +37,10 @@ export interface RestoreRequest {
   readonly owner: Owner | undefined;
   /** Use `none` for a raw copy of a member's `db` file, which has no checksum to verify. */
   readonly checksum: 'right' | 'none';
-  /** Amount to add to the revision. All earlier revisions are marked as compacted. 0 disables the bump. */
+  /**
+   * Amount to add to etcd's revision during the restore. All earlier revisions are then marked as compacted. Set to 0
+   * to leave the revision unchanged.
+   */
   readonly bumpRevision: number;
 }
 
@@ -73,8 +79,8 @@ export async function restoreSnapshot(host: Where, order: RestoreRequest): Promi
 }
 
 /**
- * Converts a restore failure to a Fault. The kind is `refused` for an invalid file, which would fail on every host, and
- * `failed` for a local problem such as a full or slow disk.
+ * Converts a restore failure to a Fault. A `refused` Fault means that the snapshot is invalid, so no host could restore
+ * it. A `failed` Fault indicates a local problem, such as a full or slow disk.
  */
 function restoreFault({ file }: RestoreRequest, program: string, result: ProgramResult): Fault {
   const ofFile = result.kind === 'exited' && !/no space left|input\/output error/i.test(result.stderr);

@@ -1,7 +1,7 @@
 /**
- * Takes scheduled snapshots according to the policy in the member spec. No coordinator is required. Every few seconds,
- * the scheduler passes the healer's latest observation to `planSnapshot`. If a snapshot is due, the scheduler acquires
- * an etcd lock to exclude other agents, then confirms that the snapshot is still needed.
+ * Takes snapshots on the schedule in the member spec, without involving the coordinator. Every few seconds, the
+ * scheduler calls `planSnapshot` with the latest cluster state. If a snapshot is due, the scheduler acquires a lock in
+ * etcd so that no other agent takes one at the same time. It then confirms that the snapshot is still needed.
  */
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
@@ -91,10 +91,10 @@ export class SnapshotSchedule {
       return;
     }
     try {
-      // If etcd is rejecting writes, this runs without the lock, and only the agents' staggered delays prevent
-      // concurrent snapshots.
+      // If etcd is rejecting writes, the lock cannot be acquired and the snapshot proceeds without it. In that case,
+      // the agents rely on their staggered start times to avoid concurrent snapshots.
       const locked = await underLock(snapshotLock, this.host.clock, [own], spec.node, async () => {
-        // Decide again under the lock, because another agent may have taken a snapshot in the meantime.
+        // Now that the lock is held, check that a snapshot is still due. Another agent may have just taken one.
         const again = await this.healer.assess();
         const decided = again === undefined ? undefined : await this.decide(policy, again);
         if (decided?.kind === 'take') await this.take(spec, policy, decided.why);

@@ -1,10 +1,10 @@
 /**
- * Creates a snapshot from a member's quarantined data for cluster recovery.
+ * Creates a snapshot from a member's quarantined data, in order to recover a cluster that has lost quorum.
  *
- * The database may lag behind the WAL, and no peers are available to confirm which entries were committed. In any
- * majority of members, the one with the most up-to-date log has every acknowledged write. Recovery therefore treats all
- * entries in that log as committed. A single-member etcd replays them on a copy of the data, leaving the original
- * untouched.
+ * The database may lag behind the WAL, and no peers are available to confirm which entries were committed. However, in
+ * any majority of members, the member with the most up-to-date log has every acknowledged write. Recovery therefore
+ * treats all entries in that log as committed. A temporary single-member etcd replays them on a copy of the data,
+ * leaving the original untouched.
  */
 import { constants } from 'node:fs';
 import { cp, open } from 'node:fs/promises';
@@ -21,12 +21,12 @@ import { createCredentials } from './temporary-etcd.js';
 import { quotaBytes, removeTestRestores } from './test-restore.js';
 
 const chunkBytes = 1024 * 1024;
-/** Space for the first segment of a new WAL, plus headroom for other users of the disk. */
+/** Extra disk space for the first segment of a new WAL, plus headroom for other programs. */
 const spareBytes = 128 * 1024 ** 2;
 
 /**
- * Creates a snapshot from the quarantined data directory `aside`. On failure, throws a Fault and leaves no temporary
- * files behind.
+ * Creates a snapshot from quarantined data. `aside` is the path of the quarantined data directory. On failure, removes
+ * its temporary files and throws a Fault.
  */
 export async function snapshotQuarantine(
   host: AgentHost,
@@ -70,8 +70,8 @@ export async function snapshotQuarantine(
 }
 
 /**
- * Copies a member's data, following symlinks. Otherwise, a symlinked WAL would be shared with the copy, and writes to
- * the copy would modify the original.
+ * Copies a member's data directory and dereferences any symlinks. If the WAL were copied as a symlink, writing to the
+ * copy would modify the original.
  */
 export function copyMember(from: string, to: string): Promise<void> {
   // Use reflinks if the file system supports them.
@@ -79,7 +79,7 @@ export function copyMember(from: string, to: string): Promise<void> {
   return cp(join(from, 'member'), join(to, 'member'), { recursive: true, dereference: true, mode });
 }
 
-/** Marks all WAL entries as committed. `walDir` must be a private copy. */
+/** Marks all WAL entries as committed. This modifies the WAL, so `walDir` must be a copy, never the original. */
 async function commitAll(files: Files, walDir: string): Promise<void> {
   const segments = (await files.list(walDir)).filter(isWalSegment).slice(-2);
   const reader = new WalTailReader();

@@ -35,7 +35,7 @@ export class SnapshotStore {
     return join(this.directory, 'trial');
   }
 
-  /** Creates the directories, accessible only to the agent. */
+  /** Creates the snapshot directories. Only the agent's user can access them. */
   async prepare(): Promise<void> {
     await this.files.makeDirectory(this.directory, { mode: 0o700 });
     await this.files.makeDirectory(this.uploadDir, { mode: 0o700 });
@@ -62,8 +62,9 @@ export class SnapshotStore {
   }
 
   /**
-   * Verifies a complete, synced file and moves it into the store. `from` must be on the same file system. Throws a
-   * Fault and leaves the file in place if it does not match `sha256` or its embedded checksum.
+   * Verifies a snapshot file and moves it into the store. The file must be fully written, synced to disk and on the
+   * same file system as the store. If it does not match `sha256` or its embedded checksum, it is left in place and a
+   * Fault is thrown.
    */
   async add(
     from: string,
@@ -103,7 +104,10 @@ export class SnapshotStore {
     return verified;
   }
 
-  /** Deletes a snapshot and then its metadata. In this order, an interruption leaves only harmless metadata behind. */
+  /**
+   * Deletes a snapshot and its metadata. The snapshot is deleted first, so an interruption leaves only a harmless
+   * metadata file behind.
+   */
   async remove(snapshot: StoredSnapshot): Promise<void> {
     await this.files.remove(this.pathOf(snapshot));
     await this.files.remove(this.metadataPath(snapshot.name));

@@ -13,10 +13,13 @@ import { SnapshotStore } from './snapshot-store.js';
 import { takeScheduledSnapshot } from './take-scheduled-snapshot.js';
 import { removeTestRestores, testRestore } from './test-restore.js';
 
-/** Size of the first WAL segment, which a restore needs in addition to a copy of the database. */
+/** Size of one WAL segment. A restore needs this much disk space in addition to the size of the database. */
 const walBytes = 64 * 1024 ** 2;
 
-/** Restore options for a stored snapshot, which is identified separately by its SHA-256. */
+/**
+ * Options for restoring a snapshot stored on this host. The SHA-256 checksum that identifies the snapshot is passed
+ * separately.
+ */
 export type DataDirRequest = Omit<RestoreRequest, 'file' | 'checksum'>;
 
 export class Snapshots {
@@ -68,7 +71,7 @@ export class Snapshots {
     return this.task.run('verifying a snapshot', async () => {
       const known = await store.find(sha256);
       const snapshot = known ?? (await this.acceptUpload(store, sha256));
-      // Verify a stored snapshot again, because it may have been corrupted since it was added.
+      // If the snapshot was already in the store, verify it again in case it has since been corrupted.
       if (known !== undefined) await store.verify(store.pathOf(known), sha256);
       return trial ? this.testRestore(store, snapshot, etcdBinary) : snapshot;
     });
@@ -83,7 +86,7 @@ export class Snapshots {
     return this.task.run('copying the database', () => copyDatabase(this.host, store, spec.etcd.dataDir));
   }
 
-  /** Creates a snapshot from the data that an operation quarantined on this node. */
+  /** Creates a snapshot from the etcd data that was quarantined on this node during the given operation. */
   async snapshotQuarantine(operation: string): Promise<StoredSnapshot> {
     const store = await this.store();
     const spec = await effectiveSpec(this.host);
@@ -122,8 +125,8 @@ export class Snapshots {
   }
 
   /**
-   * Verifies a stored snapshot again and restores it. Throws a Fault without creating `dataDir` if the snapshot is
-   * missing or corrupt.
+   * Verifies a stored snapshot's checksum and restores the snapshot to `dataDir`. If the snapshot is missing or
+   * corrupt, throws a Fault without creating the directory.
    */
   async restore(sha256: string, order: DataDirRequest): Promise<void> {
     const store = await this.store();
@@ -169,8 +172,8 @@ export class Snapshots {
   }
 
   /**
-   * Adds an uploaded file to the store. Deletes the file if it is corrupt, because retrying with the same file would
-   * fail again.
+   * Adds a snapshot uploaded by the coordinator to this host's store. A corrupt file is deleted so that a retry does
+   * not reuse it.
    */
   private async acceptUpload(store: SnapshotStore, sha256: string): Promise<StoredSnapshot> {
     const { files, clock } = this.host;

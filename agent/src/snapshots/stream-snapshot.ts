@@ -5,7 +5,10 @@ import { grpcStream, PartialFile } from '@etcd-agent/platform';
 const stallMsMax = 30_000;
 const callMsMax = 10_000;
 
-/** Downloads a snapshot to the file `part`, which is synced on success and removed on failure. */
+/**
+ * Downloads a snapshot from etcd to the path given by `part`. The file is synced to disk on success and deleted on
+ * failure.
+ */
 export async function streamSnapshot(
   connection: Omit<EtcdConnection, 'deadlineMs'>,
   part: string,

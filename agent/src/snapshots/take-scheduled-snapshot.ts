@@ -13,7 +13,7 @@ import type { SnapshotStore } from './snapshot-store.js';
 import { streamSnapshot } from './stream-snapshot.js';
 import { testRestore } from './test-restore.js';
 
-/** Takes, stores and verifies a snapshot. On failure, removes it and throws a Fault, FileError or EtcdError. */
+/** Takes, stores and verifies a snapshot. On failure, deletes the snapshot and throws a Fault, FileError or EtcdError. */
 export async function takeScheduledSnapshot(
   host: AgentHost,
   store: SnapshotStore,

@@ -17,13 +17,13 @@ import {
 
 const key = { algo: 'ecdsa', size: 256 } as const;
 /**
- * Certificate lifetime. It is very long to tolerate clock jumps, which is safe because only the temporary etcd trusts
- * the CA.
+ * Lifetime of the temporary etcd's certificates. It is very long so that a clock jump cannot expire them. This is safe
+ * because nothing else trusts their CA.
  */
 const expiry = '850000h';
 /**
- * The certificate's CN, which etcd uses as the user name. If authentication is enabled, `root` always exists and has
- * full access.
+ * The client certificate's CN, which etcd uses as the username. `root` is used because it always exists and has full
+ * access when authentication is enabled.
  */
 const user = 'root';
 
@@ -82,7 +82,7 @@ export interface TemporaryEtcd {
   kill(): Promise<void>;
 }
 
-/** Number of trailing output characters to keep. */
+/** Maximum number of characters to keep from the end of etcd's output. */
 const wordsCharsMax = 4_000;
 
 /** Spawns etcd without waiting for it to become ready. */
@@ -90,7 +90,7 @@ export async function startTemporaryEtcd(place: TemporaryEtcdOptions): Promise<T
   const [client, peer] = (await freeLoopbackPorts(2)) as [number, number];
   const endpoint = `https://127.0.0.1:${client}`;
   const child = spawn(place.etcd, argumentsOf(place, endpoint, `https://127.0.0.1:${peer}`), {
-    // Do not pass on the agent's environment, because etcd treats every ETCD_* variable as its own setting.
+    // Do not let etcd inherit the agent's environment, because etcd treats every ETCD_* variable as configuration.
     env: { ...plainEnvironment },
     cwd: place.directory,
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -133,7 +133,7 @@ function argumentsOf(place: TemporaryEtcdOptions, client: string, peer: string):
     `--listen-client-urls=${client}`,
     `--advertise-client-urls=${client}`,
     `--listen-peer-urls=${peer}`,
-    // A single member always wins its first election, so short timeouts speed up the start.
+    // Use short timeouts to speed up startup. This is safe because a lone member always wins the election.
     '--heartbeat-interval=10',
     '--election-timeout=100',
     `--quota-backend-bytes=${place.quotaBytes}`,

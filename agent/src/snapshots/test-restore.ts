@@ -28,7 +28,7 @@ type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files' | 'clock'
 export interface TestRestoreRequest {
   readonly file: string;
   readonly checksum: 'right' | 'none';
-  /** Scratch directory with enough free space. It must be used only for test restores. */
+  /** Scratch directory for the test restore. It must have enough free space and must not be used for anything else. */
   readonly directory: string;
 }
 
@@ -75,7 +75,7 @@ export async function testRestore(
   }
 }
 
-/** Kills the etcd process and removes the files left by an interrupted test restore. */
+/** Cleans up after an interrupted test restore by killing its temporary etcd and deleting its files. */
 export async function removeTestRestores({ files, clock, log }: Where, directory: string): Promise<void> {
   if (!(await files.exists(directory))) return;
   for (const left of await processesWithArgument(`--data-dir=${directory}`)) {

@@ -1,11 +1,11 @@
 /**
- * Sends readiness notifications, watchdog pings and the node status to systemd. If a loop hangs, the pings stop and
- * systemd restarts the agent. The new process resumes from the state on disk.
+ * Sends readiness notifications, watchdog pings and the node status to systemd. If one of the agent's background loops
+ * hangs, the pings stop and systemd restarts the agent. The new process resumes from the state on disk.
  */
 import type { Clock, Logger, Notify } from '@etcd-agent/platform';
 import { findStall, type LoopHeartbeat, type Stall } from './stalled-loops.js';
 
-/** Maximum interval between checks of the loop heartbeats. */
+/** Maximum interval between checks for a stalled background loop. */
 const checkMsMax = 1_000;
 /**
  * Number of pings per watchdog period. It is low because each ping spawns a process, which costs about 10 ms of CPU
@@ -13,8 +13,8 @@ const checkMsMax = 1_000;
  */
 const pingsPerWatchdog = 3;
 /**
- * Time limit for one loop iteration, in watchdog periods. It must exceed the sum of all timeouts in an iteration, the
- * longest of which is one minute for a daemon-reload.
+ * Time limit for one iteration of a background loop, as a multiple of the watchdog period. The limit must exceed the
+ * sum of all timeouts in an iteration. The longest timeout is one minute, for `systemctl daemon-reload`.
  */
 const watchdogsPerHeartbeat = 3;
 /**
@@ -23,8 +23,8 @@ const watchdogsPerHeartbeat = 3;
  */
 const lateChecksMin = 5;
 /**
- * Fallback watchdog period if the watchdog is disabled. Pings are still needed to refresh the status line and resend
- * READY.
+ * Used in place of the watchdog period when systemd's watchdog is disabled. The agent still sends periodic
+ * notifications to refresh its status line and repeat READY.
  */
 const unwatchedMs = 90_000;
 /** Minimum interval between status line updates. */

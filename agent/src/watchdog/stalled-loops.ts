@@ -1,4 +1,4 @@
-/** Detects stalled agent loops from their heartbeats. */
+/** Uses heartbeats to detect when one of the agent's background loops has stalled. */
 
 /** The monotonic time at which a loop last started an iteration. */
 export interface LoopHeartbeat {
@@ -14,8 +14,8 @@ export type Stall =
   | { readonly kind: 'hangs'; readonly why: string };
 
 /**
- * Reports a stall if any heartbeat is older than `turnMsMax`. `waitingForDisk` finds a thread that is blocked on disk
- * I/O, and is called only if there is a stall.
+ * Reports a stall if any background loop's last heartbeat is older than `turnMsMax`. In that case, it calls
+ * `waitingForDisk` to check whether a thread is blocked on disk I/O.
  */
 export function findStall(
   turns: readonly LoopHeartbeat[],

@@ -1,17 +1,23 @@
-/** Formats the status line for `systemctl status etcd-agent`: the node's identity, health and wait reasons. */
+/**
+ * Formats the status line shown by `systemctl status etcd-agent`. The line identifies the node and shows its health and
+ * anything the agent is waiting for.
+ */
 import type { MemberSpec, Waiting } from '@etcd-agent/protocol';
 import type { Assessment } from '../heal/assessment.js';
 import type { StoredIdentity } from '../host/store.js';
 
 export interface StatusFacts {
   readonly identity: Pick<StoredIdentity, 'cluster' | 'node'> | undefined;
-  /** The last healing round. Undefined before the first round or if there is no spec. */
+  /**
+   * The result of the healing loop's latest iteration. Undefined if the loop has not run yet or this node has no member
+   * spec.
+   */
   readonly seen: StatusInputs | undefined;
-  /** Wait reasons reported by the local file loop. */
+  /** Conditions that the agent is waiting for before it can update this node's files. */
   readonly waiting: readonly Waiting[];
 }
 
-/** The parts of an assessment that the status line needs. */
+/** The subset of the healing loop's results that is needed to build the status line. */
 export interface StatusInputs {
   readonly spec: Pick<MemberSpec, 'generation'>;
   readonly observed: Pick<Assessment['observed'], 'journal' | 'own' | 'pause'> & {

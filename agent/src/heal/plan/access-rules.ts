@@ -7,14 +7,17 @@ import type { Guard } from './guard.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, type HealStep, nothing, report } from './step.js';
 
-/** Reports missing permissions without blocking other rules. A member with intact data is still started and restarted. */
+/**
+ * Reports that the agent's etcd user lacks permissions. Other healing rules still run, so the agent still starts or
+ * restarts a member whose data is intact.
+ */
 export function accessDenied({ access, me }: ObservedState): HealOutcome {
   if (access.kind === 'allowed') return nothing;
   return report(
     'accessDenied',
     `${refusal(access)}; members cannot be repaired, added, promoted or removed until that user has the root role`,
-    // The coordinator uses these values to suggest a fix. Learner support implies support for passwordless users,
-    // because both were added in etcd 3.4.
+    // The coordinator uses these values to suggest a fix. If etcd supports learners, it also supports passwordless
+    // users, because both were added in 3.4.
     { user: access.user, passwordless: me.learners },
   );
 }
@@ -25,7 +28,10 @@ export function guardAccess({ access }: Pick<ObservedState, 'access'>): Guard {
     : { guard: 'access', ok: false, reason: refusal(access) };
 }
 
-/** Steps that require the root role. `stopVoter` is included because it is pointless without the steps that follow. */
+/**
+ * Steps that require etcd's root role. `stopVoter` does not need the role itself, but there is no point in stopping a
+ * voter if the rest of the repair would be denied.
+ */
 const needRoot: readonly HealStep['kind'][] = [
   'stopVoter',
   'removeMember',
@@ -37,7 +43,7 @@ const needRoot: readonly HealStep['kind'][] = [
   'writeRow',
 ];
 
-/** Blocks a step that etcd would deny. */
+/** Blocks the planned step if the agent's etcd user lacks permission to perform it. */
 export function blockIfAccessDenied({ access }: ObservedState, outcome: HealOutcome): HealOutcome {
   if (access.kind === 'allowed' || outcome.kind !== 'step' || !needRoot.includes(outcome.step.kind))
     return outcome;

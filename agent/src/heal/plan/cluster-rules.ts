@@ -1,4 +1,7 @@
-/** Cluster-wide rules for alarms, orphaned member entries, and conditions that the agent reports but does not fix. */
+/**
+ * Cluster-wide healing rules. They handle alarms and orphaned members, and report problems that the agent does not fix
+ * automatically.
+ */
 
 import { quorum } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
@@ -6,7 +9,10 @@ import { guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
-/** Disarms a CORRUPT alarm once all voters have the same hash. Only the first healthy voter's agent does this. */
+/**
+ * Disarms the CORRUPT alarm once all voters have the same keyspace hash. Only one agent does this (see
+ * `isFirstHealthyVoter`).
+ */
 export function disarmCorrupt(observed: ObservedState): HealOutcome {
   const { cluster, hashes } = observed;
   if (cluster.kind === 'unknown') return nothing;
@@ -44,8 +50,8 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Whether this agent is responsible for cluster-wide steps. That role goes to the first healthy voter, in name order,
- * whose agent is reachable and not paused.
+ * Returns true if this agent is responsible for cluster-wide healing steps. The candidates are the agents that run on a
+ * healthy voter, are reachable and are not paused. The one whose node name sorts first is chosen.
  */
 function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
   if (cluster.kind === 'unknown') return false;

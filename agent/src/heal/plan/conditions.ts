@@ -1,6 +1,6 @@
 /**
- * Named conditions over the observed state. The healer measures how long each has been continuously true, and rules use
- * those durations so that a single bad observation never triggers an action.
+ * Defines the conditions that healing rules test. The agent tracks how long each condition has been continuously true.
+ * Rules check that duration, so a single bad observation never triggers an action.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import type { ClusterMember, ObservedState } from './observed-state.js';
@@ -36,15 +36,15 @@ export function isEtcdRunning({ service }: Pick<ObservedState, 'service'>): bool
   return service.kind === 'active' || service.kind === 'activating';
 }
 
-/** Whether this node has peers but none of their agents is reachable. */
+/** Returns true if the cluster has other nodes but this agent cannot reach any of their agents. */
 export function isIsolated({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): boolean {
   const others = wanted({ peers, me });
   return others.length > 0 && others.every(({ kind }) => kind !== 'up');
 }
 
 /**
- * Returns the unreachable peers if they could have formed a quorum with this node, and an empty list otherwise. Such a
- * quorum may have committed writes that the reachable peers never saw.
+ * Returns the unreachable peers if there are enough of them to form a quorum with this node. Such a quorum may have
+ * committed writes that the reachable peers never received. Otherwise, returns an empty list.
  */
 export function unreachableQuorumPeers({
   peers,
@@ -60,7 +60,7 @@ function wanted({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): ObservedSta
   return peers.filter(({ node }) => !me.unwanted.includes(node));
 }
 
-/** Whether a CORRUPT alarm is active, in which case etcd rejects all writes. */
+/** Returns true if a CORRUPT alarm is active. etcd rejects all writes until the alarm is disarmed. */
 export function hasCorruptAlarm(cluster: ObservedState['cluster']): boolean {
   return cluster.kind === 'known' && cluster.alarms.some(({ type }) => type === 'CORRUPT');
 }
@@ -69,7 +69,7 @@ function leads({ own }: Seen): boolean {
   return own.kind === 'answers' && own.leader === own.memberId;
 }
 
-/** Whether the WAL predates a cluster restore that this node missed. */
+/** Returns true if this node missed a cluster restore and still has the old cluster's WAL. */
 export function hasPreviousClusterData({ data, me }: Pick<ObservedState, 'data' | 'me'>): boolean {
   return data.wal.kind === 'present' && me.former.includes(data.wal.clusterId);
 }
@@ -85,8 +85,8 @@ export function stoppedByHand({ service }: Pick<ObservedState, 'service'>): bool
 }
 
 /**
- * Whether etcd is waiting for this agent to approve a start. This happens if the unit's start condition failed, or if
- * etcd exited while the agent was down.
+ * Returns true if etcd needs this agent's approval to start. This is the case if the systemd unit's start condition
+ * failed, or if etcd exited while the agent was down.
  */
 export function isStartRequested(observed: Pick<ObservedState, 'service'>): boolean {
   const { kind } = observed.service;
@@ -99,8 +99,8 @@ export function isStopped({ service }: Pick<ObservedState, 'service'>): boolean 
 }
 
 /**
- * Whether the WAL has disappeared from the data directory. Deleted files count as gone even if etcd still has them
- * open, because they will be lost when etcd exits.
+ * Returns true if the WAL has disappeared from the data directory. This includes deleted files that etcd still has
+ * open, because their contents will be lost when etcd exits.
  */
 function dataIsGone({ data }: Pick<ObservedState, 'data'>): boolean {
   return data.begun && data.kind !== 'unknown' && data.wal.kind === 'none';
@@ -112,8 +112,8 @@ export function myId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId
 }
 
 /**
- * Whether this member has been removed from the cluster. Two other endpoints (or the only other voter) must confirm the
- * removal, because the local etcd's member list may be stale.
+ * Returns true if this member has been removed from the cluster. The local member list may be stale, so two other
+ * members must confirm the removal. If there is only one other voter, its confirmation is enough.
  */
 function isRemoved({ cluster, data, me, journal }: Seen): boolean {
   if (journal !== undefined || cluster.kind === 'unknown' || !data.begun) return false;
@@ -126,17 +126,18 @@ function isRemoved({ cluster, data, me, journal }: Seen): boolean {
   );
 }
 
-/** Whether the entry is a learner or an unstarted member on an unreachable node. */
+/** Returns true if the member's node is unreachable and the member is a learner or has never started. */
 function isOrphan(observed: Seen, member: ClusterMember): boolean {
   if (member.started && member.role === 'voter') return false;
   if (member.node === observed.me.node) return false;
-  // A node outside the spec cannot be queried, so its entry counts as an orphan only if it never started.
+  // This member does not match any configured node, so there is no agent to query. Treat it as orphaned only if it has
+  // never started.
   if (member.node === '') return !member.started;
   const agent = observed.peers.find(({ node }) => node === member.node);
   return agent?.kind !== 'up' && isInactive(observed, member);
 }
 
-/** Whether the member appears down both to this node and to every reachable agent. */
+/** Returns true if this agent and all reachable agents agree that the member is down. */
 function isInactive({ cluster, peers, me, own }: Seen, member: ClusterMember): boolean {
   if (member.node === '' || (cluster.kind === 'known' && cluster.healthy.includes(member.id))) return false;
   if (member.node === me.node && own.kind === 'answers') return false;

@@ -1,10 +1,10 @@
 /**
- * Plans the next step of a running repair from its journal and the observed state. No other state is used, so an agent
- * that is killed between two steps resumes where it left off.
+ * Plans the next step of a repair in progress. The plan depends only on the repair journal and the observed state, so
+ * the agent can resume the repair if it is killed between steps.
  *
- * The sequence is: transfer leadership, stop etcd, remove the old member, quarantine the data, add a new member, start
- * it, promote it, verify. Each step lists its preconditions. Every membership call is revalidated against a fresh
- * observation under the lock.
+ * A repair transfers leadership, stops etcd, removes the old member and quarantines its data. It then adds, starts,
+ * promotes and verifies a new member. Each step has its own preconditions. Before every membership change, the agent
+ * acquires the cluster lock and checks them again.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
@@ -29,26 +29,29 @@ import type { ObservedState } from './observed-state.js';
 import { startChecked } from './own-rules.js';
 import { block, type HealOutcome, type HealStep, step } from './step.js';
 
-/**
- * How long a repair can be blocked before the old member is restarted. Applies only if the member's data is still
- * usable.
- */
+/** If a repair is blocked for this long, the agent restarts the old member, provided that its data is still usable. */
 const blockedMsMax = 10_000;
-/** Upper bound for a leader election on a healthy network. */
+/** Maximum expected duration of a leader election on a healthy network. */
 const electionMsMax = 3_000;
 /** How long to attempt a leadership transfer before stopping the member anyway. */
 const leadingMsMax = 5_000;
-/** How long a new member may take to write its WAL before it is considered hung. It normally takes under a second. */
+/**
+ * A new member is considered hung if it has not created its WAL within this time. Creating the WAL normally takes less
+ * than a second.
+ */
 const walMsMax = 60_000;
-/** Once a joining member's name appears in its database, the member has this long to respond before it is restarted. */
+/**
+ * The agent restarts a joining member that does not respond within this time. The timer starts when the member's own
+ * name appears in its database.
+ */
 const nameMsMax = 200;
-/** Initial delay before adding the member again. It doubles after each failed join. */
+/** Initial delay before retrying a failed join. The delay doubles after each failure. */
 const retryMsFirst = 5_000;
 const retryMsMax = 300_000;
 
 /**
- * Restores the files that etcd needs to start. This stands in for the `restoreFiles` rule, which is skipped during a
- * repair.
+ * Restores etcd's configuration file and certificates during a repair. The `restoreFiles` rule normally does this, but
+ * it does not run while a repair is in progress.
  */
 function restoreBefore(observed: ObservedState, journal: Journal): HealOutcome | undefined {
   const { files } = observed;
@@ -85,7 +88,10 @@ export function continueRepair(observed: ObservedState, journal: Journal): HealO
   return beforeAdd(observed, journal, cluster, oldId);
 }
 
-/** Returns the member ID in the WAL if that member is listed with this node's peer URLs but is not part of this repair. */
+/**
+ * Detects that an operator has replaced the member manually, and returns the new member ID. The ID is read from the
+ * WAL. It must be unknown to this repair and must appear in etcd's member list with this node's peer URLs.
+ */
 function replacedByHand(
   { data, me }: ObservedState,
   journal: Journal,
@@ -100,8 +106,9 @@ function replacedByHand(
 }
 
 /**
- * Whether the data directory still contains the data that this repair marked for quarantine. Compares both the WAL and
- * the directory's device and inode numbers. Either match is enough, because device numbers can change across reboots.
+ * Returns true if the data directory still holds the data that this repair marked for quarantine. Either the IDs in the
+ * WAL or the directory's device and inode numbers must match. One match is enough, because device numbers can change
+ * across reboots.
  */
 export function isMarkedForQuarantine(
   { data }: Pick<ObservedState, 'data'>,
@@ -125,8 +132,8 @@ function beforeRemoval(
   const serves = own.kind === 'answers' && own.memberId === oldId && own.healthy;
   if (journal.rule === 'rejoinCorrupt' && serves)
     return act(journal, { kind: 'abandonRepair' }, 'etcd is serving requests again with its existing data');
-  // Abandon the repair if the removal failed with "permission denied". Otherwise, the agent would stop the member again
-  // each time the cached error expires.
+  // Abandon the repair if removing the member failed with "permission denied". Otherwise, the agent would retry
+  // periodically and stop etcd on every attempt.
   if (journal.stage === 'removing' && serves && access.kind === 'refused')
     return act(journal, { kind: 'abandonRepair' }, guardAccess(observed).reason);
   if (journal.rule === 'rejoinHashDiffers' && observed.hashes.kind === 'equal')
@@ -169,8 +176,8 @@ function beforeRemoval(
 }
 
 /**
- * Plans the steps after the old member is removed. The removal cannot be undone, so each step is retried until it
- * succeeds.
+ * Plans the repair steps that follow the removal of the old member. The removal cannot be undone, so each step is
+ * retried until it succeeds.
  */
 function beforeAdd(
   observed: ObservedState,
@@ -220,8 +227,9 @@ function beforeAdd(
 }
 
 /**
- * Removes a started voter that has this node's peer URL but an unknown ID. Such a voter exists if the node temporarily
- * ran with a different disk. The voter must have been inactive for `replaceMs`.
+ * Removes a leftover voter that has this node's peer URL but an unrecognized member ID. This can happen if the node
+ * temporarily ran with a different disk. The voter must have started at some point and then been inactive for
+ * `replaceMs`.
  */
 function removeFormer(
   observed: ObservedState,
@@ -250,7 +258,10 @@ function removeFormer(
   );
 }
 
-/** Plans the steps after the new member is added. etcd must run only with the new member ID. */
+/**
+ * Plans the repair steps that follow the addition of the new member. From this point on, etcd must run only under the
+ * new member ID.
+ */
 function afterAdd(
   observed: ObservedState,
   journal: Journal,
@@ -278,7 +289,8 @@ function afterAdd(
       return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
     return act(journal, { kind: 'quarantineData' }, 'the data does not belong to the new member');
   }
-  // A started member may have voted or acknowledged writes, so its ID cannot be reused without its data.
+  // The member has lost its data since it started. It may have voted or acknowledged writes, so its ID must not be
+  // reused.
   if (data.wal.kind === 'none' && entry.started)
     return takeBack(
       observed,
@@ -330,11 +342,12 @@ function afterAdd(
 }
 
 /**
- * Returns a reason to restart a joining member whose startup is delayed, or undefined if no restart is needed.
+ * Detects a joining member that is stuck in startup. Returns the reason to restart it, or undefined if no restart is
+ * needed.
  *
- * etcd starts serving clients once it applies the raft entry that publishes its name. If that entry arrives inside a
- * snapshot, etcd misses it and waits 5 s plus two election timeouts before publishing the name again. A restart avoids
- * this wait.
+ * etcd starts serving clients once it applies the raft entry that publishes its name. If that entry arrives as part of
+ * a snapshot, etcd misses it and waits 5 s plus two election timeouts before publishing the name again. A restart
+ * avoids this wait.
  *
  * The member is restarted at most once, and only if it has the complete snapshot, has never responded, and is not
  * needed for quorum.
@@ -351,9 +364,9 @@ function startsLate(
 }
 
 /**
- * Undoes a failed join by stopping and removing the new member, provided that the other voters have quorum without it.
- * If disk space is low and the member is a learner, its data is deleted too. The deletion comes first, because the
- * member's role cannot be verified after the removal.
+ * Rolls back a failed join by stopping and removing the new member. The other voters must have quorum without it. If
+ * the member is a learner and disk space is low, its data is also deleted. The data is deleted before the member is
+ * removed, while its learner status can still be verified.
  */
 function takeBack(
   observed: ObservedState,
@@ -379,8 +392,8 @@ function takeBack(
 }
 
 /**
- * Starts the new member once every reachable peer lists it instead of the old one. Starting earlier is unsafe, because
- * etcd takes its member ID from the first peer that responds.
+ * Starts the new member once it has replaced the old member in every reachable peer's member list. Starting earlier is
+ * unsafe, because etcd gets its member ID from the first peer that responds.
  */
 function firstStart(
   observed: ObservedState,
@@ -427,9 +440,9 @@ function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState):
 }
 
 /**
- * Detects a partly undone join, and returns a reason to finish undoing it. Once the repair has stopped the new member,
- * the original failure is no longer visible and the data may be partly deleted. Returns undefined if the other voters
- * need the new member for quorum.
+ * Detects an incomplete rollback of a failed join, and returns the reason to continue the rollback. A separate check is
+ * needed because stopping the new member hides the original failure, and its data may already be partially deleted.
+ * Returns undefined if the new member is needed for quorum.
  */
 function isAbandoned(
   observed: ObservedState,
@@ -453,8 +466,8 @@ function dataOf({ data, me }: ObservedState, id: MemberId): boolean {
 }
 
 /**
- * Whether to start a stopped member while the repair is blocked. If the member's data is intact, the cluster may need
- * the member for quorum. Returns true only after a delay, so that any election in progress can finish first.
+ * Decides whether to restart the stopped member while the repair is blocked. A member with intact data may be needed
+ * for quorum. The restart is delayed so that any leader election in progress can finish first.
  */
 function mayServe(observed: ObservedState, journal: Journal): boolean {
   const id = (journal.newId ?? journal.oldId) as MemberId;

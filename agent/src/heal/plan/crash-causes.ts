@@ -1,5 +1,5 @@
 /**
- * Maps etcd exit reasons to the wait causes shown to the operator. These failures need manual intervention. Data
+ * Maps etcd exit reasons to the cause codes reported to the operator. These failures require manual intervention. Data
  * corruption is handled separately.
  */
 import type { OtherExitCause } from '@etcd-agent/etcd';

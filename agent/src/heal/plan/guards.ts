@@ -1,7 +1,7 @@
 /**
- * Preconditions for dangerous steps. Each guard is a pure function that returns a verdict and the numbers behind it.
- * `n` is the number of voters, and `healthy` is the number of voters that just served a linearizable read, excluding
- * the affected member.
+ * Safety checks (guards) for dangerous healing steps. Each guard is a pure function that returns pass or fail, along
+ * with the supporting numbers. In this file, `n` is the total number of voters. `healthy` is the number that just
+ * served a linearizable read, not counting the member being changed.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import { type GuardView, sizeText, timeText, type WaitCause } from '@etcd-agent/protocol';
@@ -11,7 +11,7 @@ import type { ClusterFacts, ClusterMember, ObservedState } from './observed-stat
 
 export type KnownClusterFacts = Extract<ClusterFacts, { kind: 'known' }>;
 
-/** Counts all voters, and the healthy voters other than `id`. */
+/** Returns the total number of voters and the number of healthy voters. The healthy count excludes member `id`. */
 export function countsWithout(
   cluster: KnownClusterFacts,
   id: MemberId | undefined,
@@ -21,7 +21,7 @@ export function countsWithout(
   return { n: voters.length, healthy: healthy.length };
 }
 
-/** Finds this node's member entry by peer URL, regardless of its ID. */
+/** Finds this node in the member list by peer URL rather than by member ID. */
 export function ownEntry(
   { members }: KnownClusterFacts,
   { me }: Pick<ObservedState, 'me'>,
@@ -29,7 +29,7 @@ export function ownEntry(
   return members.find(({ peerURLs }) => peerURLs.some((url) => me.peerURLs.includes(url)));
 }
 
-/** Returns the unstarted members and learners on other nodes. */
+/** Returns members on other nodes that are still joining, that is, learners and members that have not started. */
 export function othersInFlight(
   cluster: KnownClusterFacts,
   { me }: Pick<ObservedState, 'me'>,
@@ -58,9 +58,9 @@ export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Gu
 }
 
 /**
- * Checks that a member can be added. A single-voter cluster must not add another voter directly, because that would
- * deadlock. The cluster would have no quorum until the new voter starts, but the new voter needs a quorum read of the
- * member list to start.
+ * Checks that a member can be added safely. Adding a voter directly to a single-voter cluster would deadlock. The
+ * cluster would have no quorum until the new voter starts, and the new voter cannot start without a quorum read of the
+ * member list.
  */
 export function guardAdd(
   cluster: KnownClusterFacts,
@@ -153,9 +153,9 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
 }
 
 /**
- * Checks the disk space before each join, since data from failed attempts stays on the same disk. etcd 3.3 to 3.7 sends
- * the leader's entire database file, including free pages. Space for one copy is enough, because the received file is
- * renamed into place.
+ * Checks free disk space before each join attempt, because data from failed attempts stays on the same disk. In etcd
+ * 3.3 through 3.7, the leader sends its entire database file, including free pages. Space for one copy is enough,
+ * because the received file is renamed into place.
  */
 export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: KnownClusterFacts): Guard {
   const room = leaderDbBytes + freeSpaceBytesMin;
@@ -166,7 +166,10 @@ export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: KnownCl
   );
 }
 
-/** Free space needed for the journal, events and healing state, which are written repeatedly during a repair. */
+/**
+ * Free disk space needed for the repair journal, event log and healing state. The agent writes these files repeatedly
+ * during a repair.
+ */
 const journalBytesMin = 4 * 1024 * 1024;
 /** Free space that a new member needs in addition to its database, mainly for two 64 MiB WAL segments. */
 const freeSpaceBytesMin = 160 * 1024 * 1024;
@@ -180,9 +183,9 @@ export function guardPause({ pause }: ObservedState): Guard {
 }
 
 /**
- * Predicts whether the member can be added back after its removal. Older etcd versions add a member only if every voter
- * is connected. An unreachable voter does not block the repair if its own agent is about to replace it. In that case,
- * both members are removed before either is added back.
+ * Checks whether etcd will allow the member to be added back after it is removed. Older etcd versions accept a new
+ * member only if every voter is connected. An unreachable voter is ignored if its own agent is about to replace it,
+ * because both members will be removed before either is added back.
  */
 export function guardForecast(
   { me, peers }: ObservedState,
@@ -191,7 +194,7 @@ export function guardForecast(
 ): Guard {
   if (me.addNeeds === 'quorum')
     return view('forecast', true, 'this etcd version only needs quorum to add a member');
-  // Ignore an entry that was added manually for this node, because the repair will start it.
+  // Ignore any member that an operator added manually for this node, because the repair will start that member.
   const missing = cluster.members.filter(
     ({ role, id, node }) =>
       role === 'voter' && id !== oldId && node !== me.node && !cluster.healthy.includes(id),
@@ -201,7 +204,8 @@ export function guardForecast(
     return !(peer?.kind === 'up' && peer.view.intent !== 'none' && !peer.view.paused);
   });
   const names = obstacles.map(({ node, id }) => node || id).join(', ');
-  // Suggest one command per member. The coordinator identifies members by node name, so unknown nodes require etcdctl.
+  // Suggest a removal command for each member. The coordinator needs a node name, so suggest etcdctl if the member's
+  // node is unknown.
   const commands = obstacles.map(({ node, id }) =>
     node === ''
       ? `eval "$(coordinator env)"; etcdctl member remove ${id}`
@@ -216,7 +220,7 @@ export function guardForecast(
   );
 }
 
-/** Initial delay before repairing a member that failed again soon after a repair. It doubles with each recurrence. */
+/** Initial backoff when a member fails again soon after being repaired. The backoff doubles with each repeated failure. */
 const coolDownMs = 60_000;
 const dayMs = 24 * 60 * 60 * 1000;
 
@@ -244,9 +248,9 @@ export function guardFlapping(observed: ObservedState): Guard {
   );
 }
 
-/** Returns the repairs of the last 24 hours, and how many of them were followed by another failure within `holdMs`. */
+/** Returns the repairs from the last 24 hours, and counts those after which the member failed again within `holdMs`. */
 function pastRepairs({ history, policy, wallMs }: ObservedState) {
-  // Ignore timestamps in the future, which come from an incorrect clock.
+  // Ignore future timestamps, which indicate that the clock was wrong.
   const recent = history.filter(({ endedMs }) => endedMs <= wallMs && wallMs - endedMs < dayMs);
   const broken = recent.filter(
     ({ endedMs }, at) => (recent[at + 1]?.startedMs ?? wallMs) - endedMs < policy.holdMs,
@@ -257,7 +261,7 @@ function pastRepairs({ history, policy, wallMs }: ObservedState) {
 /** Guards whose failures normally clear without intervention. */
 const passing: readonly WaitCause[] = ['quorum', 'forecast', 'nothingInFlight', 'watched'];
 
-/** Whether all of these failures can clear without an operator. */
+/** Returns true if all of the failed checks are transient and need no operator action. */
 export function areGuardsTransient(failed: readonly Guard[]): boolean {
   return failed.every(({ guard }) => passing.includes(guard));
 }

@@ -2,12 +2,12 @@
 import { compareVersions, type EtcdVersion, isOlderMinor } from '@etcd-agent/etcd';
 
 /**
- * Returns the etcd binary that this node must switch to before joining, or undefined if no switch is needed or
- * possible.
+ * Returns the etcd binary that this node must switch to before it joins the cluster. Returns undefined if the installed
+ * binary is compatible or no suitable binary is available.
  *
- * When the last member running the older minor version is removed, etcd raises the cluster version. From then on, a
- * member with the older binary cannot join. Only versions that a voter already runs are considered, because the host
- * may also have binaries that `upgrade` uploaded but then rejected.
+ * etcd raises the cluster version once the last member on the older minor version is removed. After that, a member with
+ * the older binary cannot join. Only versions already running on a voter are considered, because the host may also have
+ * binaries that the `upgrade` command uploaded but then rejected.
  */
 export function binaryToJoinWith<Binary extends { readonly version: EtcdVersion }>(
   installed: EtcdVersion,

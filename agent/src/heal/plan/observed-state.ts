@@ -1,15 +1,19 @@
 /**
- * The input to healing decisions, as plain values: this node, its etcd, the cluster, the peer agents' views and the
- * persisted state. Unknown values are modeled explicitly. Durations use the monotonic clock.
+ * The input to the healing planner. It is plain data that describes this node, the local etcd, the cluster, the other
+ * agents and the persisted healing state. Unknown values are represented explicitly. Durations are measured with the
+ * monotonic clock.
  */
 import type { Alarm, ClusterId, Member, MemberId } from '@etcd-agent/etcd';
 import type { HealingPolicy, Pause, PeerView, Position } from '@etcd-agent/protocol';
 import type { Journal } from '../../host/journal.js';
 
 export interface ObservedState {
-  /** Wall-clock time in milliseconds. Used only for pauses, certificates and the repair history. */
+  /**
+   * Wall-clock time in milliseconds. Used only for healing pause deadlines, certificate validity and the repair
+   * history.
+   */
   readonly wallMs: number;
-  /** How long this agent has been observing without a gap. */
+  /** How long this agent has been monitoring the cluster without interruption. */
   readonly watchedMs: number;
   readonly policy: HealingPolicy;
   readonly pause: Pause | undefined;
@@ -28,26 +32,29 @@ export interface ObservedState {
   readonly crashes: CrashFacts;
   readonly journal: Journal | undefined;
   readonly history: readonly PastRepair[];
-  /** The generation of the replacement cluster that caused this node to be fenced. */
+  /** Set if this node is fenced because its cluster has been replaced. The value is the new cluster's spec generation. */
   readonly fencedBy: number | undefined;
   /** Set if an operator has requested a repair of this node. */
   readonly order: { readonly by: string } | undefined;
-  /** Time since the current repair last made progress, meaning a change in the stage, applied index or data size. */
+  /**
+   * Time since the current repair last made progress. Any change in the repair stage, applied index or data size counts
+   * as progress.
+   */
   readonly stalledMs: number;
   /** How long each condition in conditions.ts has been continuously true, in milliseconds. False conditions are omitted. */
   readonly durations: Readonly<Record<string, number>>;
 }
 
-/** This node's desired identity and host facts. */
+/** This node's configured identity and the state of its host. */
 export interface LocalNodeFacts {
   readonly node: string;
   readonly generation: number;
   readonly clusterId: ClusterId;
-  /** The IDs that this cluster had before it was restored. */
+  /** Previous cluster IDs. A cluster gets a new ID when it is restored. */
   readonly former: readonly ClusterId[];
-  /** Set while a cluster-wide operation is in progress, which suspends healing. */
+  /** The cluster-wide operation in progress, if any. Healing is suspended until it finishes. */
   readonly underOperation: { readonly operation: string; readonly command: string } | undefined;
-  /** The member ID that the agent has stored. The ID in the WAL takes precedence. */
+  /** The member ID stored by the agent. If the WAL has a different ID, that ID takes precedence. */
   readonly memberId: MemberId;
   readonly peerURLs: readonly string[];
   readonly bootstrapId: string;
@@ -55,20 +62,23 @@ export interface LocalNodeFacts {
   readonly learners: boolean;
   /** Which voters must be connected for etcd to accept a new member. */
   readonly addNeeds: 'everyVoter' | 'quorum';
-  /** Why this node is excluded from the cluster, or undefined if it is not. */
+  /** If this node is excluded from the cluster, the reason for the exclusion. */
   readonly unwantedBy: string | undefined;
   /** Nodes that an operator has permanently removed. */
   readonly unwanted: readonly string[];
-  /** The member that this reinstalled host replaces. */
+  /** If this host was reinstalled, the ID of the old member that it replaces. */
   readonly replaces: MemberId | undefined;
   readonly addressHere: boolean;
   readonly certificate: { readonly usable: boolean; readonly why: string };
-  /** Free space for the data directory. `stateBytes` is the free space for the state directory. */
+  /**
+   * Free space on the file system that holds etcd's data directory. `stateBytes` is the equivalent for the agent's
+   * state directory.
+   */
   readonly freeBytes: number;
   readonly stateBytes: number;
   /** Percentage of the last 10 s in which a task was stalled on I/O. Undefined if the kernel does not report it. */
   readonly ioPressure: number | undefined;
-  /** Set if starting the installed etcd on this node's data would skip a minor version. */
+  /** An error message, set if starting the installed etcd with the existing data would skip a minor version. */
   readonly versionObjection: string | undefined;
 }
 
@@ -92,13 +102,13 @@ export interface ServiceFacts {
   readonly upMs: number;
   /** Time spent in the current state. */
   readonly forMs: number;
-  /** Number of consecutive starts by this agent after which etcd failed to stay up. */
+  /** How many times in a row the agent has started etcd and etcd has failed to stay up. */
   readonly failedStarts: number;
   /** Number of times that the agent has restarted a hung etcd. Reset when etcd responds. */
   readonly vainRestarts: number;
   /** Whether this member has responded at any time since the agent started. */
   readonly hasAnswered: boolean;
-  /** The command that shows the etcd log, if etcd does not log to the systemd journal. */
+  /** Shell command for viewing the etcd log. Omitted if etcd logs to the systemd journal. */
   readonly logCommand?: string;
 }
 
@@ -114,17 +124,20 @@ export interface DataFacts {
     | { readonly kind: 'present'; readonly clusterId: ClusterId; readonly memberId: MemberId }
     | { readonly kind: 'unreadable'; readonly why: string };
   /**
-   * Whether the member has had a WAL at any time since the cluster was bootstrapped. Based on this agent's records and
-   * the member list.
+   * True if this member has had a WAL at any time since bootstrap, according to the agent's stored state or etcd's
+   * member list.
    */
   readonly begun: boolean;
-  /** Like `begun`, but based only on this agent's records. */
+  /**
+   * True if this member has had a WAL, according to the agent's stored state. Unlike `begun`, this ignores etcd's
+   * member list.
+   */
   readonly begunHere: boolean;
   /** Whether etcd initialized this directory for a previous cluster, which an operator has since replaced. */
   readonly begunForOther: boolean;
   /**
-   * Evidence that etcd is defragmenting or receiving a snapshot: either a temporary file name or a description of
-   * announced maintenance. Empty if there is none.
+   * Non-empty if etcd appears to be defragmenting or receiving a snapshot. The value is the name of etcd's temporary
+   * file or a description of the maintenance in progress.
    */
   readonly busy: string;
   /**
@@ -135,7 +148,10 @@ export interface DataFacts {
   readonly fileSystem: 'same' | 'other' | 'neverSeen';
 }
 
-/** The last WAL position compared with the positions that the agents have recorded. Read while etcd is stopped. */
+/**
+ * The result of checking for lost WAL entries. The check runs while etcd is stopped, and compares the end of the WAL
+ * with the raft positions that the agents have recorded.
+ */
 export type DiskCheck =
   | { readonly kind: 'notChecked' }
   | {
@@ -150,33 +166,33 @@ export type DiskCheck =
       readonly forMs: number;
     };
 
-/** The result of comparing `/etc/etcd` with the agent's copies. */
+/** Whether the files in `/etc/etcd` match the agent's stored copies. */
 export type FilesFacts =
   | { readonly kind: 'intact' }
   | { readonly kind: 'damaged'; readonly which: readonly string[] }
-  /** The agent has no usable copies to restore from. */
+  /** The files cannot be restored, because the agent's own copies are missing or invalid. */
   | { readonly kind: 'lost'; readonly why: string };
 
-/** The state of the member rows in a local etcd 3.5 database. etcd relies on these rows only after an upgrade to 3.6. */
+/**
+ * Whether the member records in the local etcd 3.5 database are correct. Incorrect records cause problems only after an
+ * upgrade to 3.6.
+ */
 export type RowFacts =
-  /** The member rows are correct, or the check does not apply. */
+  /** The member records in etcd's database are correct, or the check does not apply. */
   | { readonly kind: 'notWrong' }
-  /** The database could not be read. The check is retried in the next round. */
+  /** etcd's database could not be read. The check is retried on the next poll. */
   | { readonly kind: 'unreadable' }
   | {
       readonly kind: 'wrong';
-      /** Voters that the database lists as learners. */
+      /** Voters that are incorrectly recorded as learners in etcd's database. */
       readonly learners: readonly MemberId[];
-      /** Removed members that the database still lists. */
+      /** Members that have been removed from the cluster but are still recorded in etcd's database. */
       readonly former: readonly MemberId[];
-      /**
-       * Whether the agent can correct the rows. False if the etcd version is too old or the retry limit has been
-       * reached.
-       */
+      /** True if the agent can correct the member records. False if etcd is too old or the retry limit has been reached. */
       readonly writes: boolean;
     };
 
-/** Whether etcd authorizes this agent. The user name is the CN of the agent's client certificate. */
+/** Whether the agent's etcd user has the required permissions. The username is the CN of the agent's client certificate. */
 export type AccessFacts =
   | { readonly kind: 'allowed' }
   | { readonly kind: 'refused'; readonly user: string; readonly why: string };
@@ -197,16 +213,22 @@ export type OwnEtcd =
       readonly dbSizeBytes: number;
     };
 
-/** A member with its node name, matched by peer URL. The name is '' if the node is not in the spec. */
+/**
+ * An etcd member and the name of its node. Members are matched to nodes by peer URL. `node` is '' if no configured node
+ * matches.
+ */
 export type ClusterMember = Member & { readonly node: string };
 
-/** The cluster state according to the linearizable member lists in the current observation. */
+/** The current cluster state, based on linearizable reads of the member list. */
 export type ClusterFacts =
   | {
       readonly kind: 'unknown';
       readonly why: string;
       readonly answering: number;
-      /** Number of endpoints that served a linearizable read even though the cluster state is unknown. */
+      /**
+       * Number of endpoints that served a linearizable read. This can be nonzero even when the cluster state is
+       * unknown.
+       */
       readonly reading?: number;
     }
   | {
@@ -216,7 +238,7 @@ export type ClusterFacts =
       readonly healthy: readonly MemberId[];
       /** Number of remote endpoints that returned a linearizable member list. */
       readonly lists: number;
-      /** IDs that appear in at least one member list. */
+      /** Member IDs that appear in the member list of at least one endpoint. */
       readonly inSomeList: readonly MemberId[];
       readonly leader: MemberId | 'none';
       readonly leaderDbBytes: number;
@@ -232,7 +254,7 @@ export type PeerFacts = { readonly node: string } & (
   | { readonly kind: 'up'; readonly view: PeerView }
 );
 
-/** The result of comparing all voters' keys. See key-comparison.ts for the schedule. */
+/** The result of comparing the keyspace hashes of all voters. See key-comparison.ts for when this check runs. */
 export type HashFacts =
   | { readonly kind: 'notAsked' }
   | { readonly kind: 'unclear'; readonly why: string }
@@ -242,7 +264,7 @@ export type HashFacts =
 
 /** The causes of recent etcd exits, according to its log. */
 export interface ExitFacts {
-  /** Number of consecutive recent runs that exited with a known corruption error. */
+  /** How many times in a row etcd has exited with a known corruption error. */
   readonly corruptInARow: number;
   /**
    * The cause of the last exit (see exit-patterns.ts), or '' if unknown. `foundDamaged` means that the error was not
@@ -255,7 +277,7 @@ export interface ExitFacts {
 /** Crashes since etcd was last healthy, as counted by the service manager. */
 export interface CrashFacts {
   readonly inARow: number;
-  /** Why the binary could not be executed, or undefined if it ran. */
+  /** If the etcd binary could not be executed, the reason for the failure. */
   readonly notStarted: string | undefined;
   /** Time until the next start. Undefined if etcd is running or will be restarted immediately. */
   readonly againInMs: number | undefined;

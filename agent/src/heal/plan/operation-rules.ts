@@ -1,14 +1,15 @@
 /**
- * Rules for operations that replace the whole cluster: bootstrap, restore and recovery. The old and new clusters must
- * never serve at the same time, and healing is suspended during the operation.
+ * Healing rules that apply when bootstrap, restore or recovery replaces the whole cluster. They suspend healing during
+ * the operation and ensure that the old and new clusters never serve clients at the same time.
  */
 import { hasPreviousClusterData, isStopped, previousClusterReason } from './conditions.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, step } from './step.js';
 
 /**
- * Fences this node if a peer reports a newer spec generation with a different cluster ID: etcd is stopped, but its data
- * is kept. The fence is persisted even if etcd is already stopped, because that peer may become unreachable.
+ * Fences this node if its cluster has been replaced, that is, if a peer reports a newer spec generation with a
+ * different cluster ID. Fencing stops etcd but keeps its data. The fenced state is saved even if etcd is already
+ * stopped, because the peer may become unreachable later.
  */
 export function fence(observed: ObservedState): HealOutcome {
   const { peers, me, fencedBy } = observed;
@@ -33,7 +34,10 @@ export function fence(observed: ObservedState): HealOutcome {
     : step('fence', { kind: 'stopEtcd' }, why, { generation });
 }
 
-/** Suspends healing while an operator replaces the cluster's data, since apparent faults are expected during that time. */
+/**
+ * Suspends healing while an operator replaces the cluster's data, because members are expected to look unhealthy during
+ * that time.
+ */
 export function operation({ me: { underOperation } }: ObservedState): HealOutcome {
   if (underOperation === undefined) return nothing;
   return block(

@@ -16,23 +16,23 @@ import { guardPromote, guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from './step.js';
 
-/** Maximum age of the disk check when etcd is started. */
+/** Before etcd is started, the WAL is checked again if the last check is older than this. */
 const comparedMsMax = 10_000;
 /**
- * How long to wait for a peer agent before starting etcd. Applies when the other members have quorum. The wait can be
- * short, because those members already have every committed write.
+ * How long to wait for another agent to respond before starting etcd, if the rest of the cluster has quorum. A short
+ * wait is safe, because the other members already have every committed write.
  */
 const askMsMax = 5_000;
 /**
- * How long to wait for peer agents before starting etcd. Applies when there is no quorum. The peers' recorded positions
- * show whether this member's disk is stale. Without that check, a stale member could form a quorum with a lagging
- * member, and committed writes would be lost. The timeout allows for hosts that boot minutes apart after a power
- * failure, but does not keep the cluster down forever.
+ * How long to wait for other agents to respond before starting etcd, if the cluster has no quorum. Those agents track
+ * this member's raft position, so they can reveal that its disk is stale. A stale member could form a quorum with a
+ * lagging member and lose committed writes. The timeout is long enough for hosts that boot minutes apart after a power
+ * failure, without keeping the cluster down indefinitely.
  */
 const unaskedMsMax = 5 * 60_000;
 /**
- * How long to wait for the remaining agents once some have responded, in case the responding agents all missed the
- * latest writes.
+ * If only some agents have responded, how long to wait for the rest before starting etcd. The agents that responded may
+ * not know about this member's latest writes.
  */
 const someUnaskedMsMax = 60_000;
 const backoffMsMax = 60_000;
@@ -45,7 +45,10 @@ const ioPressureMax = 60;
 const unknownCrashesMin = 3;
 /** Uptime after which etcd is assumed to have started successfully, even on a busy host. */
 const crashMsMax = 5_000;
-/** How many times the grace period for a hung etcd can double. One minute grows to about half an hour. */
+/**
+ * Maximum number of times to double the grace period before a hung etcd is restarted. This caps a one-minute grace
+ * period at 32 minutes.
+ */
 const hangDoublingsMax = 5;
 
 /** Blocks healing if the WAL belongs to another cluster. The agent must neither use nor move that data. */
@@ -59,8 +62,9 @@ export function foreignData({ data, me }: ObservedState): HealOutcome {
 }
 
 /**
- * Adopts a member that was replaced manually. Preconditions: the ID in the WAL differs from the stored ID, and a
- * linearizable list shows it with exactly this node's peer URLs. The URL check rules out data copied from another node.
+ * Updates the stored member ID after an operator has replaced the member manually. The new ID comes from the WAL. A
+ * linearizable read of the member list must show that ID with exactly this node's peer URLs. Checking the URLs rules
+ * out a data directory copied from another node.
  */
 export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
   if (data.wal.kind !== 'present' || data.wal.memberId === me.memberId) return nothing;
@@ -86,7 +90,7 @@ export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
       );
 }
 
-/** Detects that this host does not have the node's advertised address, which may mean that it is a clone. */
+/** Detects when the node's advertised address is not assigned to this host. Such a host may be a clone of the real node. */
 export function wrongAddress(observed: ObservedState): HealOutcome {
   if (observed.me.addressHere) return nothing;
   const reason = `${observed.me.peerURLs.join(', ')} is not an address of this host; the host may be a clone, or its address may have changed`;
@@ -94,8 +98,8 @@ export function wrongAddress(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Restores etcd.conf and the PEM files under /etc/etcd if they differ from the agent's copies, provided that those
- * copies are complete.
+ * Restores etcd.conf and the PEM files in /etc/etcd if they differ from the agent's stored copies. The agent must have
+ * a complete set of copies.
  */
 export function restoreFiles(observed: ObservedState): HealOutcome {
   const { files } = observed;
@@ -110,9 +114,10 @@ export function restoreFiles(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Starts etcd if it is down with no restart pending. The WAL must belong to this member and must not be behind any
- * recorded position. The agent first waits, up to a timeout, for enough peers to respond. A manually stopped service is
- * started after `stoppedMs`. A disabled or masked service is never started.
+ * Starts etcd if it is down and no automatic restart is pending. The WAL must belong to this member and must not be
+ * behind the raft position that any agent has recorded for it. To check this, the agent waits a limited time for enough
+ * peers to respond. If the service was stopped manually, it is started after `stoppedMs`. A disabled or masked service
+ * is never started.
  */
 export function startEtcd(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;
@@ -146,8 +151,8 @@ export function startEtcd(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Starts etcd once the backoff has elapsed, a recent disk check has passed, and the peers have responded or timed out.
- * Preconditions: etcd is down, and the data belongs to this member.
+ * Starts etcd once the restart backoff has elapsed, the WAL has passed a recent check, and the other agents have
+ * responded or timed out. The caller must ensure that etcd is down and that the data belongs to this member.
  */
 export function startChecked(rule: WaitRule, observed: ObservedState): HealOutcome {
   const { service, disk, peers, me } = observed;
@@ -187,8 +192,8 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
 }
 
 /**
- * Returns how much longer to wait for peers to report this member's position, and why. Returns undefined if there is no
- * need to wait.
+ * Before starting etcd, the agent waits for its peers to report this member's last known raft position. Returns the
+ * remaining wait time and the reason, or undefined if there is no need to wait.
  */
 function asksOn(observed: ObservedState): { readonly forMs: number; readonly why: string } | undefined {
   const { cluster, durations } = observed;
@@ -207,7 +212,7 @@ function asksOn(observed: ObservedState): { readonly forMs: number; readonly why
   );
 }
 
-/** Describes the unreachable agents for the event log. */
+/** Formats an event log message about the agents that could not be reached. */
 function notAsked(observed: ObservedState): string {
   const { cluster, durations } = observed;
   const seesQuorum = cluster.kind === 'known';
@@ -224,13 +229,15 @@ function namesOf(peers: ObservedState['peers']): string {
 }
 
 /**
- * Restarts a hung etcd. Preconditions: it has run for `hangUptimeMs` (doubled after each ineffective restart), it has
- * been unresponsive for `hangMs`, disk activity is not the cause, and the other voters have quorum without it.
+ * Restarts a hung etcd if all of the following are true:
+ * - etcd has been running for `hangUptimeMs`. This threshold doubles after each restart that does not help.
+ * - etcd has been unresponsive for `hangMs`, and disk activity is not the cause.
+ * - The other voters have quorum without this member.
  */
 export function unhang(observed: ObservedState): HealOutcome {
   const { durations, policy, service, cluster, me } = observed;
   const silentMs = durations.silent ?? 0;
-  // Back off so that an etcd that is replaying a long WAL eventually has time to finish.
+  // Back off exponentially, in case etcd just needs more time to replay a large WAL.
   const uptimeMs = policy.hangUptimeMs * 2 ** Math.min(service.vainRestarts, hangDoublingsMax);
   if (silentMs === 0 || service.upMs < policy.hangUptimeMs) return nothing;
   const seesIt = observed.peers.find(
@@ -300,8 +307,8 @@ function whereItSays({ service }: ObservedState): Evidence {
 }
 
 /**
- * Promotes a learner that was added, perhaps manually, but never promoted. Preconditions: no repair is in progress, and
- * the local member has been a learner for `removedMs`.
+ * Promotes the local member if it was left as a learner, for example after being added manually. It must have been a
+ * learner for at least `removedMs`, with no repair in progress.
  */
 export function promoteLearner({ cluster, own, durations, policy }: ObservedState): HealOutcome {
   const learnerMs = durations.ownLearner ?? 0;

@@ -1,12 +1,15 @@
-/** Schedules the routine key comparisons that run when no alarm is active, and selects the members to compare. */
+/**
+ * Schedules routine data consistency checks and selects the two members whose hashes are compared. These checks run
+ * only when no alarm is active.
+ */
 import type { MemberId, MemberStatus } from '@etcd-agent/etcd';
 import { comparedBytesMax } from '@etcd-agent/protocol';
 import type { ObservedState } from './observed-state.js';
 
 const hourMs = 60 * 60_000;
 /**
- * Delay before comparing keys with a newly started member. It is multiplied by this node's position in name order, so
- * that the agents do not all query that member at once.
+ * Base delay before comparing hashes with a newly started member. Each agent multiplies it by its position in the
+ * sorted node list, so that the agents do not all query the member at once.
  */
 const settledMs = 10_000;
 
@@ -16,9 +19,9 @@ export type ComparedMembers = Pick<
 >;
 
 /**
- * If a key comparison is due, returns the pair to compare: the local member and the most recently started peer. A
- * comparison is due every hour, and also if either member has started since the last one (`sinceMs` ago). Both members
- * must run the same etcd version, because even patch releases can hash the same keys differently.
+ * If a hash comparison is due, returns the two members to compare: the local member and the most recently started peer.
+ * A comparison is due every hour and after either member starts. `sinceMs` is the time since the last comparison. Both
+ * members must run the same etcd version, because hashes can differ even between patch releases.
  */
 export function pairToCompare(
   { access, cluster, own, service, peers, me, journal }: ComparedMembers,

@@ -1,6 +1,7 @@
 /**
- * Plans the next healing action on this node: at most one step, plus any reasons for waiting. The plan is a pure
- * function of the observed state. Rules are evaluated in order until one returns a step or blocks.
+ * Plans this node's next healing action as a pure function of the observed state. A plan contains at most one step, and
+ * lists any problems that cannot be fixed yet. Rules are evaluated in order until one returns a step or blocks the
+ * remaining rules.
  */
 import type { Waiting, WaitRule } from '@etcd-agent/protocol';
 import { accessDenied, blockIfAccessDenied } from './access-rules.js';
@@ -102,20 +103,21 @@ function intentOf({ journal }: ObservedState, wantsRejoin: boolean): HealPlan['i
 }
 
 /**
- * These rules apply even while healing is paused, because a replaced cluster must never serve alongside its
- * replacement.
+ * These rules apply even while healing is paused, because an old cluster and its replacement must never serve clients
+ * at the same time.
  */
 const servesAbandoned = ['fence', 'stopFormer'];
 
 /**
- * The steps needed to start etcd. These include adopting a manually replaced member, and rewriting etcd.conf after an
- * agent or etcd upgrade.
+ * Steps that may be needed to start etcd. `adoptMember` is needed after a manual member replacement. `restoreFiles`
+ * rewrites etcd.conf after an agent or etcd upgrade.
  */
 const startsIt: readonly HealStep['kind'][] = ['adoptMember', 'restoreFiles', 'startEtcd'];
 
 /**
- * If healing is paused or in watch mode, reports the step instead of running it. There are two exceptions. A repair
- * continues if it has already removed the old member. etcd may also start at boot or at an operator's request.
+ * Reports the planned step instead of running it if healing is paused or `healing.mode` is `watch`. There are two
+ * exceptions. A repair still continues if it has already removed the old member, and etcd is still started at boot or
+ * at an operator's request.
  */
 function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutcome {
   if (outcome.kind !== 'step' || observed.journal !== undefined || outcome.step.kind === 'checkDisk')
@@ -129,7 +131,8 @@ function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutco
       : undefined
     : pause.reason;
   if (why === undefined) return outcome;
-  // A deferred etcd.conf update does not block later rules, so that their problems are still reported.
+  // If the skipped step only restores files such as etcd.conf, keep evaluating the remaining rules so that other
+  // problems are still reported.
   const say = outcome.step.kind === 'restoreFiles' ? report : block;
   return say(
     `${outcome.rule}/${pause.ok ? 'mode' : 'notPaused'}`,
@@ -146,7 +149,8 @@ function begin(
   const failed = failing(guardsToBegin(observed, oldId, alarmed));
   if (failed.length === 0) return step(rule, { kind: 'beginRepair', oldId }, why, evidence);
   const runsOn = rule === 'rejoinHashDiffers' || rule === 'replaceMember';
-  // Announce the rejoin to peers only if every blocker is transient.
+  // Notify the other agents that this node intends to rejoin, but only if all of the failed safety checks are
+  // transient.
   const wants = areGuardsTransient(failed);
   const waits = block(
     `${rule}/${causeOf(failed, observed)}`,

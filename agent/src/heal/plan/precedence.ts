@@ -1,14 +1,16 @@
 /**
- * Ensures that only one agent at a time stops a voter when the lock is unavailable because etcd is rejecting writes.
+ * Prevents two agents from stopping their voters at the same time. This is the fallback for the cluster lock, which
+ * cannot be acquired while etcd rejects writes.
  *
- * An agent that intends to stop its member first publishes a claim in its peer view, then reads the other agents'
- * views. If two agents do this, at least one sees the other's claim:
+ * Before stopping its member, an agent announces its intent (a "claim") and then checks for claims from other agents.
+ * If two agents do this concurrently, at least one sees the other's claim.
  * - An agent that sees no other claim proceeds immediately. Any later claimant will see this agent's claim.
- * - If there are several claims, members that are not serving go first, and ties are broken by name. Another agent may
- *   have missed the winning claim, so the winner waits before acting. By the end of the wait, either the other agent
- *   has stopped its member, or its observation has expired and it must observe again.
+ * - If claims compete, a member that is not serving goes first, and ties are broken by node name. The winner waits
+ *   before acting, in case another agent missed its claim. After the wait, that agent has either stopped its member or
+ *   must check the claims again.
  *
- * A claim lasts until the repair finishes, because an agent does not update its view while it is stopping etcd.
+ * A claim remains in place until the repair finishes, because an agent does not update its published status while it is
+ * stopping etcd.
  */
 import type { PeerView } from '@etcd-agent/protocol';
 import type { Guard } from './guard.js';
@@ -18,21 +20,24 @@ import type { ObservedState, PeerFacts } from './observed-state.js';
 export type Claim = 'ofSilent' | 'ofServing' | 'none';
 const order: readonly Claim[] = ['ofSilent', 'ofServing', 'none'];
 
-/** This node's published claim. `forMs` is how long this claim, or one of higher precedence, has been visible to peers. */
+/**
+ * This agent's announced intent to stop its member. `forMs` is how long the other agents have been able to see this
+ * claim or a higher-priority one.
+ */
 export interface OwnClaim {
   readonly claim: Claim;
   readonly forMs: number;
 }
 
 /**
- * The absence of a claim. Used for operator-initiated restarts, which are not announced to peers and therefore have the
- * lowest precedence.
+ * Used when an operator restarts a member. Such restarts are not announced to the other agents, so they have the lowest
+ * priority.
  */
 export const noClaim: OwnClaim = { claim: 'none', forMs: 0 };
 
 /**
- * How long a contested claim must be visible before the agent acts on it. The value equals the lock TTL. It allows 4.5
- * s for another agent to start a step, plus 2 s for that agent's etcd to exit.
+ * If several agents want to stop their members, the winner must wait this long after announcing its intent. The value
+ * equals the lock TTL. It covers the time that another agent may need to start a step (4.5 s) and to stop etcd (2 s).
  */
 export const claimMsMin = 10_000;
 
@@ -51,7 +56,8 @@ export function guardPrecedence(
   const serves = ({ node }: PeerFacts) =>
     cluster.kind === 'unknown' ||
     cluster.members.some((member) => member.node === node && cluster.healthy.includes(member.id));
-  // An unreachable agent matters only if its member is healthy, since unhealthy members are not counted toward quorum.
+  // Ignore an unreachable agent if its member is unhealthy, because the quorum check already treats that member as
+  // down.
   const unheard = peers.filter((peer) => !hasLooked(peer) && serves(peer));
   const claiming = peers.filter((peer) => hasLooked(peer) && claimOf(peer.view) !== 'none' && votes(peer));
   const before = [...unheard, ...claiming.filter((peer) => !goesBefore(me.node, own.claim, peer))];
@@ -63,7 +69,10 @@ export function guardPrecedence(
 
 type Heard = Extract<PeerFacts, { kind: 'up' }>;
 
-/** Whether the peer is reachable and has completed its first observation, without which it cannot report its intent. */
+/**
+ * Returns true if the peer agent is reachable and has polled the cluster at least once. Until then, it cannot report
+ * whether it intends to stop its member.
+ */
 function hasLooked(peer: PeerFacts): peer is Heard {
   return peer.kind === 'up' && peer.view.bootstrapId !== null;
 }

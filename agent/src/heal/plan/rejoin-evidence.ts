@@ -1,6 +1,7 @@
 /**
- * Detects when this node's member must be replaced, with one function per situation. The guards decide whether the
- * repair may start. Unresponsiveness, an alarm or an unrecognized error is never sufficient evidence by itself.
+ * Rules that detect when the local member must be replaced. Each function covers one failure mode. Separate safety
+ * checks (guards.ts) decide whether the repair may start. A member is never replaced solely because it is unresponsive,
+ * has raised an alarm or has logged an unrecognized error.
  */
 import { type MemberId, quorum } from '@etcd-agent/etcd';
 import { type Evidence, timeText, type WaitRule } from '@etcd-agent/protocol';
@@ -31,7 +32,7 @@ export type RejoinFinding = RejoinEvidence | HealOutcome;
 
 /** Number of starts that must fail with a corruption error before the data is considered corrupt. */
 export const corruptExitsMin = 3;
-/** Recheck interval for a stale disk, in case an operator attaches the correct one. */
+/** How often to recheck a disk that has stale data, in case an operator has since attached the correct disk. */
 const readAgainMs = 60_000;
 
 type RejoinRule = Extract<WaitRule, `rejoin${string}` | 'replaceMember'>;
@@ -50,8 +51,8 @@ export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) 
 };
 
 /**
- * Rejoins a node that missed a restore. Preconditions: etcd is stopped, and the WAL belongs to a previous cluster
- * listed in the spec.
+ * Triggers a rejoin if this node missed a cluster restore. etcd must be stopped, and its WAL must have one of the
+ * previous cluster IDs listed in the member spec.
  */
 function rejoinFormer(observed: ObservedState): RejoinFinding {
   if (!hasPreviousClusterData(observed)) return nothing;
@@ -65,9 +66,9 @@ function rejoinFormer(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Detects an accidental join: etcd started with an empty data directory to join a different cluster, but joined the
- * current one instead. This happens if the peers switch clusters during the join. etcd ends up with an existing
- * member's ID but none of that member's data.
+ * Detects that etcd joined this cluster by accident. This happens if etcd is started with an empty data directory to
+ * join an earlier cluster, and that cluster is replaced during the join. etcd ends up with an existing member's ID but
+ * none of that member's data.
  */
 function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
   const { wal } = data;
@@ -77,8 +78,8 @@ function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
 }
 
 /**
- * Detects that this host should replace the member named in its spec. That member must be inactive, and etcd must never
- * have started on this host.
+ * Triggers a rejoin if this host is configured to replace an existing member. The old member must be inactive, and etcd
+ * must never have started on this host.
  */
 function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState): RejoinFinding {
   const id = me.replaces;
@@ -132,11 +133,11 @@ function rejoinDataGone(observed: ObservedState): RejoinFinding {
 
 /**
  * Detects corrupt data. Any one of the following is sufficient evidence:
- * - Three consecutive starts failed with a known corruption error, or one failed with the `tocommit` panic (lost log
- *   entries).
- * - Three starts failed with an unrecognized error, and a scan found corruption.
- * - etcd is stopped, its WAL is damaged, and an agent has recorded a position past the damage. etcd may truncate the
- *   WAL at the damaged record.
+ * - etcd failed to start three times in a row with a known corruption error.
+ * - etcd failed once with the `tocommit` panic, which indicates lost log entries.
+ * - etcd failed to start three times with an unrecognized error, and a scan of its files found corruption.
+ * - etcd is stopped, and its WAL is damaged at a point that the member is known to have passed. Starting etcd could
+ *   truncate the WAL at that point.
  */
 function rejoinCorrupt(observed: ObservedState): RejoinFinding {
   const { disk, exits, service } = observed;
@@ -168,9 +169,10 @@ function rejoinCorrupt(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Detects a disk that was rolled back to an earlier state. Either the WAL belongs to a member that has already been
- * replaced, or it is behind a position that an agent recorded. In the second case, etcd must be stopped or newly
- * started, and the other voters must have quorum.
+ * Detects a disk that was rolled back to an earlier state. There are two cases:
+ * - The WAL belongs to a member that has already been replaced.
+ * - The WAL ends before a raft position that an agent previously recorded for this member. This case applies only if
+ *   etcd is stopped or has just started, and the other voters have quorum.
  */
 function rejoinRolledBack(observed: ObservedState): RejoinFinding {
   const { disk, cluster, data, me } = observed;
@@ -192,8 +194,8 @@ function rejoinRolledBack(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Handles a disk that has lost entries. The member rejoins if the other voters have quorum; otherwise an operator must
- * decide.
+ * Handles a member that has lost WAL entries. If the other voters have quorum, the member rejoins the cluster.
+ * Otherwise, an operator must intervene.
  */
 function rejoinBehind(
   rule: 'rejoinCorrupt' | 'rejoinRolledBack',
@@ -235,8 +237,8 @@ function rejoinBehind(
 }
 
 /**
- * Detects that this member was removed although its node should still be in the cluster. For at least `removedMs`,
- * linearizable reads from two other endpoints must show that the member is no longer listed.
+ * Detects that the local member was removed even though this node should still be in the cluster. The member must be
+ * missing from the member list for at least `removedMs`, as confirmed by linearizable reads on two other endpoints.
  */
 function rejoinRemoved(observed: ObservedState): RejoinFinding {
   const { durations, policy, me } = observed;
@@ -244,7 +246,7 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
   if (removedMs === 0 && !isDropped(observed)) return nothing;
   const id = myId(observed);
   if (me.unwantedBy !== undefined) {
-    // A removed member exits on its own, so stop the service to avoid a restart loop.
+    // etcd exits if its member has been removed. Stop the service so that it does not restart in a loop.
     if (!isStopped(observed)) return step('rejoinRemoved', { kind: 'stopEtcd' }, me.unwantedBy);
     return block('rejoinRemoved/wanted', `member ${id} was removed intentionally: ${me.unwantedBy}`);
   }
@@ -262,8 +264,8 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Whether the peers have dropped this node from their topology. A dropped node's certificates are revoked, so it cannot
- * detect the removal by querying etcd.
+ * Returns true if the other agents have dropped this node from the topology. This node cannot detect that by querying
+ * etcd, because its certificates are revoked when it is dropped.
  */
 function isDropped({ me, cluster, peers }: ObservedState): boolean {
   if (me.unwantedBy === undefined || cluster.kind !== 'unknown') return false;
@@ -276,14 +278,15 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
 }
 
 /**
- * Detects that this member's data has diverged: for `evidenceMs`, it has been the only member whose hash differs from
- * the majority's. Hashes are compared continuously during a CORRUPT alarm and periodically otherwise.
+ * Detects that the local member's data has diverged. Its keyspace hash must differ from the majority's for at least
+ * `evidenceMs`, and it must be the only member that differs. Hashes are compared continuously while a CORRUPT alarm is
+ * active, and periodically otherwise.
  */
 function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
   const alarmed = hasCorruptAlarm(cluster);
-  // Without an alarm, even an unclear result implies a mismatch, because all voters are compared only after two of them
-  // were found to differ.
+  // Report a mismatch even though the comparison of all voters was inconclusive. When no alarm is active, that
+  // comparison runs only after two members have already been found to differ.
   if (hashes.kind === 'unclear' && !alarmed)
     return report('corruptAlarm', `the data differs between members; ${hashes.why}`);
   if (hashes.kind !== 'differ') return nothing;
@@ -316,18 +319,18 @@ function replaceMember(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Returns the ID of the member that a repair should remove. This is normally the node's known member ID, even if that
- * ID is no longer listed.
+ * Returns the ID of the member that a repair should remove. This is normally this node's own member ID, even if it is
+ * no longer in the member list.
  *
- * If a different started voter has this node's peer URL, that voter is removed instead. It must either be the local
- * etcd or have been inactive for `replaceMs`. Otherwise, the result is undefined.
+ * The exception is when a voter with a different ID has started with this node's peer URL. Its ID is returned if it is
+ * the local etcd or has been inactive for `replaceMs`. Otherwise, the function returns undefined.
  */
 function memberToReplace(observed: ObservedState): MemberId | undefined {
   const id = myId(observed);
   const entry = observed.cluster.kind === 'known' ? ownEntry(observed.cluster, observed) : undefined;
   if (entry === undefined || entry.id === id || !entry.started || entry.role === 'learner') return id;
-  // If the local etcd is running under the listed ID, an operator replaced the member manually before the data was
-  // lost.
+  // If the local etcd is running as this unexpected member, an operator must have replaced the member manually before
+  // the data was lost.
   if (observed.own.kind === 'answers' && observed.own.memberId === entry.id) return entry.id;
   return (observed.durations[`inactive:${entry.id}`] ?? 0) >= observed.policy.replaceMs
     ? entry.id

@@ -1,15 +1,22 @@
 /**
- * Repairs the member rows that etcd 3.5 keeps in its database alongside the authoritative member list. Versions 3.5.1
- * to 3.5.19 never write promotions to these rows, and a restore with 3.3 or 3.4 leaves stale rows behind. etcd 3.6
- * relies on the rows. It fails to start if they show two learners, and stale rows make removed members reappear.
+ * Repairs stale member records in the etcd 3.5 database. In 3.5, these records are only a copy of the authoritative
+ * member list. Versions 3.5.1 through 3.5.19 do not update them when a learner is promoted, and a restore with 3.3 or
+ * 3.4 leaves old records behind. etcd 3.6 treats the records as authoritative. It fails to start if they list two
+ * learners, and leftover records cause removed members to reappear.
  */
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
-/** How long member rows must be incorrect before they are repaired. This is well above etcd's 100 ms commit interval. */
+/**
+ * Member records in etcd's database are repaired only after they have been incorrect for this long. The delay is well
+ * above etcd's 100 ms commit interval.
+ */
 const wrongMsMin = 3_000;
 
-/** Issues a member update for one of the voters to correct the member rows, once they have been wrong for `wrongMsMin`. */
+/**
+ * Repairs the member records in etcd's database once they have been incorrect for `wrongMsMin`. A no-op member update
+ * on a voter makes etcd rewrite them.
+ */
 export function memberRows({ rows, cluster, durations, journal }: ObservedState): HealOutcome {
   if (rows.kind !== 'wrong' || cluster.kind === 'unknown' || journal !== undefined) return nothing;
   if ((durations.rowsWrong ?? 0) < wrongMsMin) return nothing;
@@ -20,8 +27,8 @@ export function memberRows({ rows, cluster, durations, journal }: ObservedState)
   ].join(' and ');
   const why = `this member's database lists ${what}`;
   const evidence = { learners: learners.length, former: former.length };
-  // If no voter is mislabeled as a learner, pick any voter, since every update also deletes the rows of removed
-  // members.
+  // If no voter is incorrectly recorded as a learner, pick any voter. Any member update makes etcd delete the leftover
+  // records of removed members.
   const voter =
     cluster.members.find(({ id, role }) => role === 'voter' && learners.includes(id)) ??
     cluster.members.find(({ role }) => role === 'voter');

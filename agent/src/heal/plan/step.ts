@@ -3,41 +3,47 @@ import type { Alarm, MemberId } from '@etcd-agent/etcd';
 import type { Evidence, WaitCause, Waiting, WaitName, WaitRule } from '@etcd-agent/protocol';
 
 export type HealStep =
-  /** Record in the journal which member to replace and which directory to quarantine. */
+  /** Start a repair journal that records which member to replace and which directory to quarantine. */
   | { readonly kind: 'beginRepair'; readonly oldId: MemberId }
-  /** Close the journal of a repair that is no longer needed. */
+  /** Cancel a repair that is no longer needed, and close its journal. */
   | { readonly kind: 'abandonRepair' }
   | { readonly kind: 'moveLeader'; readonly to: MemberId }
   | { readonly kind: 'stopEtcd' }
   /**
-   * Stop a member that is still listed and may be serving. Runs under the lock, so that two voters are never stopped at
-   * once.
+   * Stop a voter that is still in the member list and may be serving clients. This step holds the cluster lock, so two
+   * voters are never stopped at once.
    */
   | { readonly kind: 'stopVoter' }
   | { readonly kind: 'removeMember'; readonly id: MemberId }
   | { readonly kind: 'quarantineData' }
   | { readonly kind: 'addMember'; readonly role: 'voter' | 'learner' }
-  /** Reuse this node's unstarted member entry for the repair. */
+  /** Instead of adding a new member, reuse one that was already added for this node but never started. */
   | { readonly kind: 'adoptEntry'; readonly id: MemberId }
   | { readonly kind: 'startJoin'; readonly id: MemberId }
-  /** Remove this node's unstarted member or learner, so that the join can be retried. */
+  /** Remove the new member (a learner, or a member that never started) so that the join can be retried. */
   | { readonly kind: 'takeBack'; readonly id: MemberId }
-  /** Forget the added member and its data, because the member is no longer in the member list. */
+  /**
+   * Stop tracking the member that this repair added, because it is no longer in the member list. Its data will not be
+   * reused.
+   */
   | { readonly kind: 'forgetEntry'; readonly id: MemberId }
-  /** Delete the data that a failed learner received, to free disk space for the next attempt. */
+  /** Delete the data of a learner that failed to join. This frees disk space for the next attempt. */
   | { readonly kind: 'removeReceived'; readonly id: MemberId }
   | { readonly kind: 'promote'; readonly id: MemberId }
   | { readonly kind: 'finishRepair'; readonly id: MemberId }
   /** Replace the stored member ID with the ID in the WAL. The cluster has already confirmed the new ID. */
   | { readonly kind: 'adoptMember'; readonly id: MemberId }
-  /** Compare the last WAL position with the positions that the agents have recorded. */
+  /** Check for lost entries by comparing the end of the WAL with the raft positions that the agents have recorded. */
   | { readonly kind: 'checkDisk' }
   | { readonly kind: 'startEtcd' }
   | { readonly kind: 'restartEtcd' }
   | { readonly kind: 'restoreFiles' }
   | { readonly kind: 'disarm'; readonly alarms: readonly Alarm[] }
   | { readonly kind: 'removeOrphan'; readonly id: MemberId }
-  /** Make every member rewrite its database row for this voter, which also deletes the rows of removed members. */
+  /**
+   * Make every member rewrite this voter's record in its database. As a side effect, etcd deletes leftover records of
+   * removed members.
+   */
   | { readonly kind: 'writeRow'; readonly id: MemberId };
 
 /** A step, with the rule that produced it, the reason and the supporting evidence. */
@@ -50,7 +56,10 @@ export interface Decision {
 
 export type HealOutcome =
   | ({ readonly kind: 'step' } & Decision)
-  /** The rule cannot act yet. `wantsRejoin` is true if a repair is needed and only failed guards are blocking it. */
+  /**
+   * The rule cannot act yet. `wantsRejoin` is true if the member needs a repair and is only waiting for safety checks
+   * to pass.
+   */
   | {
       readonly kind: 'waiting';
       readonly waiting: Waiting;
@@ -65,12 +74,15 @@ export function step(rule: WaitRule, act: HealStep, why: string, evidence: Evide
   return { kind: 'step', rule, step: act, why, evidence };
 }
 
-/** Reports a wait reason and lets later rules run. Add new names to `waits.ts` in packages/protocol. */
+/**
+ * Reports why a rule cannot act yet. Later rules are still evaluated. `name` must be declared in `waits.ts` in
+ * packages/protocol.
+ */
 export function report(name: WaitName, reason: string, evidence: Evidence = {}): HealOutcome {
   return { kind: 'waiting', waiting: waitingOf(name, reason, evidence), wantsRejoin: false, blocks: false };
 }
 
-/** Reports a wait reason and blocks all later rules. */
+/** Reports why a rule cannot act yet, and prevents later rules from being evaluated. */
 export function block(
   name: WaitName,
   reason: string,

@@ -34,7 +34,8 @@ export function packageChoice({ osRelease, programs, systemd }: HostPackages): P
       return { kind: 'available', manager: 'yum', packages: [...packagesOf.yum] };
     return unavailable('this host has neither /usr/bin/dnf nor /usr/bin/yum');
   }
-  // Do not guess from the available executables: a Debian host with dnf would get an incompatible package.
+  // Do not fall back to whichever package manager is installed. For example, dnf on a Debian host would install an
+  // incompatible package.
   return unavailable(`package installation is not supported on ${family[0] ?? 'this system'}`);
 }
 

@@ -1,6 +1,6 @@
 /**
- * Fixed command lines and failure diagnosis for each package manager. No command depends on network input. Performs no
- * I/O.
+ * Defines the commands for each package manager and diagnoses their failures. The commands are hard-coded and never
+ * include input received over the network. This module performs no I/O.
  */
 
 /** A command that systemd runs for the agent. */
@@ -9,7 +9,10 @@ export interface PackageStep {
   readonly name: string;
   readonly argv: readonly [string, ...string[]];
   readonly timeoutMs: number;
-  /** Whether to continue on failure. For example, a mirror may be down while the package is already cached. */
+  /**
+   * If true, installation continues when this command fails. For example, an unreachable mirror does not matter if the
+   * package is already cached.
+   */
   readonly mayFail: boolean;
 }
 
@@ -27,7 +30,7 @@ const aptOptions = [
   '-y',
   // Keep existing configuration files.
   ...['-o', 'Dpkg::Options::=--force-confdef', '-o', 'Dpkg::Options::=--force-confold'],
-  // Wait for the lock, because an unattended upgrade may be running.
+  // Wait for the dpkg lock, because unattended-upgrades may be holding it.
   ...['-o', 'DPkg::Lock::Timeout=120', '-o', 'Acquire::Retries=1', '-o', 'Acquire::http::Timeout=20'],
 ] as const;
 
@@ -39,7 +42,10 @@ const aptConfigureAll: PackageStep = {
   mayFail: true,
 };
 
-/** Configures only the etcd packages. Used at agent startup, when the operator has not requested an installation. */
+/**
+ * Configures only the etcd packages. This runs at agent startup without an operator's request, so it leaves other
+ * packages alone.
+ */
 export const aptConfigureEtcd: PackageStep = {
   ...aptConfigureAll,
   name: 'etcd-agent-dpkg-configure-etcd',

@@ -1,9 +1,9 @@
 /**
- * Marks a data directory as `begun` once it has a WAL. From then on, the member must never start with an empty
- * directory.
+ * Marks the data directory as initialized (`begun`) once it contains a WAL for this cluster. From then on, the member
+ * must never start with an empty data directory.
  *
- * The rule applies if the WAL belongs to our cluster and the directory is not yet marked. It never applies to a
- * directory that was claimed for another cluster; see `rejoinMisled`.
+ * The directory is not marked if the agent originally set it up for a different cluster. `rejoinMisled` handles that
+ * case.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';

@@ -1,6 +1,6 @@
 /**
- * Plans this node's next steps from the observation alone. Steps are plain JSON. A rule that takes no action can report
- * what it is waiting for.
+ * Plans the reconciler's next steps as a pure function of the local node state. Steps are plain JSON. A rule that
+ * cannot act yet may report what it is waiting for.
  */
 import { beginDataDir } from './begin-data-dir.js';
 import { flipToExisting } from './flip-to-existing.js';
@@ -18,7 +18,7 @@ export interface Plan {
   readonly waiting: readonly Waiting[];
 }
 
-/** Rules in execution order. State is recorded before the steps that rely on it. */
+/** The rules, in execution order. Rules that persist state run before the rules that depend on that state. */
 export const rules: Readonly<Record<string, (local: Local) => RuleOutcome>> = {
   beginDataDir,
   flipToExisting,

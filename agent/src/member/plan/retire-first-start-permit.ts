@@ -1,7 +1,7 @@
 /**
- * Revokes the first-start permit, which allows etcd to start with an empty data directory. The permit is revoked as
- * soon as a WAL exists or etcd is neither running nor starting. If etcd crashes before writing anything, the permit
- * remains valid for retries during the first minute.
+ * Deletes the first-start permit, a marker file that allows etcd to start with an empty data directory. The file is
+ * deleted as soon as etcd has created a WAL or has stopped. If etcd crashes before writing anything, the file is kept
+ * for up to a minute so that the start can be retried.
  */
 import type { Local } from './local.js';
 import type { RuleOutcome } from './step.js';

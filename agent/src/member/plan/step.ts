@@ -1,12 +1,15 @@
-/** Rule outcomes. They are plain JSON so that steps can be printed, stored and compared. */
+/**
+ * Types for the results of the reconciler's rules. The results are plain JSON, so they can be printed, stored and
+ * compared.
+ */
 
 /** Steps that the agent takes automatically. */
 export type Step =
-  /** Permanently record that this data directory has contained a WAL. */
+  /** Permanently mark the data directory as initialized, now that it contains a WAL. */
   | { readonly kind: 'recordBegun' }
   /** Change the cluster state in etcd.conf from `new` to `existing`. */
   | { readonly kind: 'flipConf' }
-  /** Revoke the permit to start on an empty data directory. */
+  /** Delete the marker file that allows etcd to start with an empty data directory. */
   | { readonly kind: 'removePermit'; readonly why: string };
 
 export type RuleOutcome =

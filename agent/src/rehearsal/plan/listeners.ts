@@ -23,8 +23,8 @@ export function endpointOf(url: string): EndpointAddress | undefined {
 }
 
 /**
- * Whether two endpoints conflict. A wildcard address conflicts with both IPv4 and IPv6 addresses, because Go binds
- * both.
+ * Returns true if two listen addresses conflict. A wildcard address conflicts with any IPv4 or IPv6 address on the same
+ * port, because Go opens a dual-stack socket.
  */
 export function overlap(a: EndpointAddress, b: EndpointAddress): boolean {
   return a.port !== 0 && a.port === b.port && (a.host === b.host || isWildcard(a) || isWildcard(b));

@@ -1,4 +1,7 @@
-/** Adapts a member's settings so that a throwaway etcd cannot touch live data or real peers. */
+/**
+ * Adapts a member's settings for a throwaway etcd instance, so that the instance cannot touch live data or contact real
+ * peers.
+ */
 import {
   checkSettings,
   EtcdConfError,
@@ -34,7 +37,7 @@ export function throwawayConf(
     initialClusterState: 'new',
     options: isolatedOptions(real.options ?? {}, peerPort),
   } as EtcdConfSettings;
-  // Validate the real settings before their timeouts are replaced with shorter ones below.
+  // Validate the original settings first, because the code below overrides the timeouts with shorter ones.
   const problems = checkSettings(settings);
   if (problems.length > 0) throw new EtcdConfError(problems);
   const conf = renderEtcdConf({ ...settings, heartbeatInterval: 10, electionTimeout: 50 }, version);
@@ -46,8 +49,8 @@ export function throwawayConf(
 }
 
 /**
- * Redirects the metrics and tracing addresses to loopback. JWT key paths in ETCD_AUTH_TOKEN are left unchanged so that
- * the rehearsal fails if a key file is missing. This is safe because etcd only reads those files.
+ * Rewrites the metrics and tracing addresses to use loopback. JWT key paths in ETCD_AUTH_TOKEN are left unchanged, so
+ * that the test detects a missing key file. This is safe because etcd never writes to those files.
  */
 function isolatedOptions(real: Readonly<Record<string, string>>, ownPort: number): Record<string, string> {
   const options = { ...real };

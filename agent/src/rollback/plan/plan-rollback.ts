@@ -9,7 +9,10 @@ import type { ObservedState } from '../../heal/plan/observed-state.js';
 export interface TrialFacts {
   /** The state observed after etcd was started with the new configuration. */
   readonly observed: ObservedState;
-  /** How long etcd has been running without serving a write. Only time during which `canServe` was true is counted. */
+  /**
+   * How long etcd has been running without completing a write. Excludes periods when even a correctly configured etcd
+   * could not have served requests (see `canServe`).
+   */
   readonly failingMs: number;
   readonly databaseBytes: number;
   readonly lowersQuota: boolean;
@@ -27,13 +30,19 @@ interface Versions {
   readonly others: readonly (string | undefined)[];
 }
 
-/** Number of consecutive crashes that trigger a rollback. A single exit may just mean that the process was killed. */
+/**
+ * Roll back after this many consecutive crashes. A single crash is not enough, because the process may simply have been
+ * killed.
+ */
 const crashesMin = 2;
-/** Minimum time to wait for etcd to serve a write. It allows for several elections, even if `hangUptime` is very short. */
+/**
+ * Minimum time to wait for a successful write before rolling back. This allows for several leader elections, even if
+ * the `hangUptime` setting is very short.
+ */
 const servesMsMin = 20_000;
 const clusterCauses: readonly WaitCause[] = ['wanted', 'noPeer', 'otherMembers'];
 
-/** The reason to roll back, or undefined to keep the configuration for now. */
+/** Returns the reason to roll back the new configuration, or undefined to keep it for now. */
 export function planRollback(facts: TrialFacts): string | undefined {
   const { observed, hasPreviousAddress, versions } = facts;
   if (!hasPreviousAddress) return undefined;
@@ -52,14 +61,15 @@ export function canServe(observed: ObservedState): boolean {
   if (!isEtcdRunning(observed) || data.busy !== '' || journal !== undefined || !me.certificate.usable)
     return false;
   const others = peers.filter(({ node }) => !me.unwanted.includes(node));
-  // Do not require quorum in a one- or two-member cluster, which cannot have quorum without this member.
+  // Skip the quorum check if the cluster has only one or two members. Such a cluster cannot have quorum while this
+  // member is down.
   return (
     cluster.kind === 'known' ||
     (others.length < 2 && others.every((peer) => peer.kind === 'up' && peer.view.etcd === 'unhealthy'))
   );
 }
 
-/** Returns a reason to roll back if a lower quota has triggered the NOSPACE alarm. */
+/** Returns a reason to roll back if the change lowered the database quota and triggered a NOSPACE alarm. */
 export function quotaReason({
   observed: { cluster },
   lowersQuota,
@@ -80,8 +90,8 @@ function crashReason({ observed, versions }: TrialFacts): string | undefined {
 }
 
 /**
- * Whether etcd keeps crashing with the restored data. Crashes are ignored until that data is in place, because a
- * rollback would start etcd too early.
+ * Returns true if etcd is crash-looping after a restore. Crashes are ignored until the restored data is in place,
+ * because a configuration rollback would start etcd too early.
  */
 function crashesOnRestoredData({ data: { wal }, me, crashes }: ObservedState): boolean {
   return wal.kind === 'present' && wal.clusterId === me.clusterId && crashes.inARow >= crashesMin;
@@ -93,8 +103,8 @@ function stallReason({ observed: { policy }, failingMs, databaseBytes }: TrialFa
 }
 
 /**
- * Whether the previous etcd binary can still start. Returns false once etcd has raised the cluster version, which
- * happens as soon as every member runs the new minor version.
+ * Returns true if it is still possible to roll back to the previous etcd binary. Rollback becomes impossible once every
+ * member runs the new minor version, because etcd then raises the cluster version.
  */
 function isReversible({ previous, installed, cluster, others }: Versions): boolean {
   const target = parseEtcdVersion(previous);

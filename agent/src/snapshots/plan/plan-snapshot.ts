@@ -1,9 +1,9 @@
 /**
  * Decides whether this agent should take a scheduled snapshot now. Performs no I/O.
  *
- * Agents take turns so that some snapshots survive the loss of a host. There is no election: each agent computes its
- * rank from shared observations, and lower-ranked agents wait longer before taking over. An etcd lock prevents
- * concurrent snapshots.
+ * Agents take turns, so losing one host does not lose every snapshot. There is no election. Each agent works out its
+ * own place in line from the status that the agents share. The further back it is, the longer it waits before taking an
+ * overdue snapshot. A lock in etcd prevents concurrent snapshots.
  */
 import { type SnapshotPolicy, sizeText, timeText } from '@etcd-agent/protocol';
 
@@ -11,9 +11,12 @@ import { type SnapshotPolicy, sizeText, timeText } from '@etcd-agent/protocol';
 export interface Candidate {
   readonly node: string;
   readonly ageMs: number | null;
-  /** Whether this node is the leader. The leader is chosen last, to spare it the load of reading the whole database. */
+  /**
+   * True if this node is the etcd leader. Followers are preferred for snapshots, because reading the whole database
+   * adds load.
+   */
   readonly leads: boolean;
-  /** The node's etcd serves reads and is not being repaired. */
+  /** True if the node's etcd member is serving reads and is not being repaired. */
   readonly eligible: boolean;
 }
 
@@ -26,8 +29,8 @@ export interface SnapshotSituation {
   /** Database size as reported by etcd. */
   readonly dbSizeBytes: number;
   /**
-   * How long this agent has observed the cluster. Used to keep a newly started agent from acting before it has heard
-   * from its peers.
+   * How long this agent has been monitoring the cluster. A newly started agent delays snapshots until it has had time
+   * to contact its peers.
    */
   readonly watchedMs: number;
   /** Number of consecutive failed attempts on this node. */
@@ -40,11 +43,14 @@ export type SnapshotDecision =
   /** Do not take a snapshot now. `notable` is true if the reason should be reported to the operator. */
   | { readonly kind: 'wait'; readonly why: string; readonly notable: boolean };
 
-/** Space for the WAL segments of a test restore, and for database growth when etcd opens it. */
+/**
+ * Extra disk space needed for a test restore. It covers the WAL segments and the growth of the database when etcd opens
+ * it.
+ */
 const testRestoreBytes = 192 * 1024 ** 2;
 /**
- * An agent adds a delay for each agent ranked ahead of it. Each delay is 1/20 of the snapshot interval, clamped to the
- * bounds below.
+ * When a snapshot is due, each agent waits one time slot for every agent ahead of it in line. A slot is 1/20 of the
+ * snapshot interval, clamped to the bounds below.
  */
 const precedenceShare = 20;
 const precedenceMsMin = 3_000;
@@ -83,7 +89,7 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
   const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, me));
   const turnMs =
     Math.min(Math.max(policy.everyMs / precedenceShare, precedenceMsMin), precedenceMsMax) * before.length;
-  // The first snapshot has no due time, so count from the end of the initial observation period.
+  // If there are no snapshots yet, the first one is due once the agent has monitored the cluster for `watchMsMin`.
   const lateMs = newest === undefined ? situation.watchedMs - watchMsMin : dueMs;
   if (lateMs < turnMs)
     return wait(
@@ -96,7 +102,10 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
   return { kind: 'take', why: `${age}; the interval is ${timeText(policy.everyMs)}` };
 }
 
-/** Ranks followers before the leader, then by snapshot age (missing or oldest first), then by name. */
+/**
+ * Determines which agent should take the next snapshot. Followers come before the leader. Among followers, the one that
+ * has gone longest without a snapshot comes first. Ties are broken by node name.
+ */
 function ranksBefore(a: Candidate, b: Candidate): boolean {
   if (a.leads !== b.leads) return b.leads;
   const [ageA, ageB] = [a.ageMs ?? Number.POSITIVE_INFINITY, b.ageMs ?? Number.POSITIVE_INFINITY];

@@ -1,16 +1,18 @@
 /**
- * Maps each situation to its cause and the commands to run next. To keep advice consistent, this table is shared by
- * `status`, `explain`, `check`, `bootstrap`, `events` and the error messages for refused requests.
+ * Maps each known problem to its cause and the commands that the operator should run next. To keep the advice
+ * consistent, this table is shared by `status`, `explain`, `check`, `bootstrap`, `events` and the error messages for
+ * refused requests.
  *
- * To add a row:
- * 1. Name the situation. If it blocks healing, add the name to packages/protocol/src/schemas/waits.ts and report it
- *    from the rule in the agent's `heal/plan`: `hold('startEtcd/masked', ...)`. Otherwise, add it to
+ * To add an entry:
+ * 1. Name the problem. If it blocks healing, add the name to packages/protocol/src/schemas/waits.ts and report it from
+ *    a rule in the agent's `heal/plan`, for example with `block('startEtcd/masked', ...)`. Otherwise, add the name to
  *    `ClusterSituation` in situations.ts.
- * 2. Add the row to waits.ts or situations.ts in this directory; the compiler enforces this. Prefix commands with
- *    `${coordinator()}`, which preserves the user's `--state`.
- * 3. Look it up with `adviceOn('quorumLost', { node })`, or `adviceOnWait(waiting, { node })` for a waiting agent.
+ * 2. Add the advice to waits.ts or situations.ts in this directory. The code does not compile until you do. Start each
+ *    command with `${coordinator()}`, which preserves the user's `--state` option.
+ * 3. Look up the advice with `adviceOn('quorumLost', { node })`. If the problem blocks healing, use
+ *    `adviceOnWait(waiting, { node })` instead.
  *
- * Always identify a situation by its typed name, never by matching message text.
+ * Always identify a problem by its name, never by matching message text.
  */
 import { type WaitCause, type Waiting, type WaitRule, waitCauses, waitRules } from '@etcd-agent/protocol';
 import { coordinator } from './coordinator.js';
@@ -34,8 +36,9 @@ export function adviceOn(situation: Situation, about: AdviceContext): Advice {
 }
 
 /**
- * Returns advice for a waiting agent, based on the reported cause or, failing that, on the healing rule. Returns
- * undefined if neither is recognized, which can happen with a newer agent.
+ * Returns advice for the operator when an agent reports that healing is blocked. Looks up the reported cause first,
+ * then the name of the healing rule. Returns undefined if neither is recognized, which can happen if the agent is newer
+ * than the coordinator.
  */
 export function adviceOnWait(
   { rule, cause, evidence }: Pick<Waiting, 'rule' | 'cause' | 'evidence'>,
@@ -51,7 +54,10 @@ export function adviceOnWait(
     : byCause;
 }
 
-/** Filters out suggestions to run the command that is already running, such as `explain etcd1`. */
+/**
+ * Removes the current command from a list of suggested commands. For example, `explain etcd1` should not suggest
+ * running `explain etcd1`.
+ */
 export function withoutCommand(next: readonly string[], running: string): readonly string[] {
   return next.filter((line) => !line.endsWith(`${coordinator()} ${running}`));
 }

@@ -1,6 +1,7 @@
 /**
- * Builds the prefix of every printed command: `${coordinator()} explain ${node}`. The prefix includes the user's
- * `--state`, so a pasted command targets the same cluster. A test catches commands that omit it.
+ * Builds the prefix for commands that are suggested to the user, as in `${coordinator()} explain ${node}`. The prefix
+ * includes the user's `--state` option, so a pasted command targets the same cluster. A test fails if a suggested
+ * command lacks the prefix.
  */
 import { shellWord } from './shell-word.js';
 import { ownCommand } from './user-shell.js';
@@ -21,13 +22,16 @@ export function setCommandArgs(words: readonly string[]): void {
   typedWords = words;
 }
 
-/** Options that `sameCommand` drops. `coordinator()` or the caller adds them back as needed. */
+/**
+ * Options that `sameCommand` omits when it repeats the user's command line. `coordinator()` adds `--state` back, and
+ * callers add the others as needed.
+ */
 const omittedOptions = /^(--state=.*|--confirm=.*|--dry-run|--yes|-y)$/s;
 
 /**
- * Returns the current command line with `more` appended. The user's options are preserved, except for `omittedOptions`.
- * For example, dropping `--keep 20` from a suggested `snapshot prune --yes` would delete snapshots that the user meant
- * to keep.
+ * Returns the current command line with the arguments in `more` appended. Keeps all of the user's options except those
+ * in `omittedOptions`, because losing one can be dangerous. For example, rerunning `snapshot prune` without the
+ * original `--keep 20` would delete snapshots that the user meant to keep.
  */
 export function sameCommand(...more: readonly string[]): string {
   const end = typedWords.includes('--') ? typedWords.indexOf('--') : typedWords.length;
@@ -39,14 +43,17 @@ export function sameCommand(...more: readonly string[]): string {
   return [coordinator(), ...options.map(shellWord), ...more, ...rest.map(shellWord)].join(' ');
 }
 
-/** Returns `coordinator` or `coordinator --state DIR`. Uses the executable's path in a source checkout. */
+/**
+ * Returns the prefix for suggested commands: `coordinator` or `coordinator --state DIR`. When running from a source
+ * checkout, the path to the executable replaces `coordinator`.
+ */
 export function coordinator(): string {
   return stateFlag === undefined ? ownCommand : `${ownCommand} --state ${shellWord(stateFlag)}`;
 }
 
 /**
- * Rewrites commands in stored text or agent messages to start with `coordinator()`. Do not use on user data such as
- * keys and values.
+ * Adds the user's `--state` option to any coordinator commands in `text` (see `coordinator()`). Intended for stored
+ * text and messages from agents. Do not use it on user data, such as etcd keys and values.
  */
 export function withState(text: string): string {
   return coordinator() === 'coordinator'
@@ -54,7 +61,10 @@ export function withState(text: string): string {
     : text.replace(spelled, (_, before: string) => before + coordinator());
 }
 
-/** Commands that use a cluster's state directory. `state import` and `playground` specify their own directories. */
+/**
+ * Commands that use the state directory given by `--state`. `state import` and `playground` are not listed, because
+ * they specify their own directories.
+ */
 export const commandsUsingState = [
   'alarm',
   'apply',
@@ -94,7 +104,10 @@ export function commandToStore(command: string): string {
   return command.startsWith(start) ? `coordinator ${command.slice(start.length)}` : command;
 }
 
-/** Formats a stored command for display. Its arguments may contain user data and are left unchanged. */
+/**
+ * Formats a stored command for display. Only the `coordinator` prefix is rewritten, because the arguments may contain
+ * user data.
+ */
 export function storedCommand(command: string): string {
   return command.replace(/^coordinator(?= )/, coordinator);
 }

@@ -1,11 +1,12 @@
 /**
- * Causes and suggested commands for refused operations, with one file per topic in refusals/.
+ * The causes and suggested commands that are shown when the coordinator refuses an operation. Example:
  *
  *     throw new Failure({ exit: 'refused', what: `${path} is damaged`, ...refusals.stateDamaged() });
  *
- * Each row is a function whose parameters are the values to print. If a row omits `cause`, the caller supplies it. Add
- * new rows to the matching topic file. A new parameter also needs a sample value in advice.test.ts, or that file will
- * not compile. Tests fail if advice refers to a nonexistent command or is defined outside this table.
+ * Each entry is a function that takes the values to include in the message. If an entry omits `cause`, the caller
+ * supplies it. Add new entries to the appropriate file in refusals/. If you add a parameter, also add a sample value to
+ * advice.test.ts, or that file will not compile. Tests fail if any advice refers to a nonexistent command or is defined
+ * outside this table.
  */
 
 import { bootstrapRefusals } from './refusals/bootstrap.js';

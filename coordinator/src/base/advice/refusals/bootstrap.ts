@@ -1,4 +1,7 @@
-/** Advice for a bootstrap that was refused because it could start a second cluster, lose writes or modify foreign data. */
+/**
+ * Advice shown when a bootstrap is refused because it could start a second cluster, lose writes or modify data that
+ * etcd-agent does not manage.
+ */
 import { coordinator } from '../coordinator.js';
 import type { AdviceContext } from '../row.js';
 
