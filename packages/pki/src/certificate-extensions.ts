@@ -87,7 +87,7 @@ function readAltNames(value: Buffer | undefined): SubjectAltNames {
   };
 }
 
-/** Decodes a name, and throws unless it is printable ASCII. NUL bytes and line breaks could be used to spoof names. */
+/** Decodes a SAN. Throws unless it is printable ASCII, because NUL bytes and line breaks could be used to spoof names. */
 function asciiText(bytes: Buffer): string {
   if (bytes.some((byte) => byte < 0x20 || byte > 0x7e)) {
     throw new DerError('a subject alternative name contains a byte that is not printable ASCII');

@@ -175,7 +175,7 @@ function unknownKeyMessage(key: string): string {
   if (cfsslOnlyKeys.split(' ').includes(key)) {
     return 'etcd-agent does not support this cfssl key; remove it if you do not need it';
   }
-  // Suggest the documented spelling if the key differs only in case. cfssl ignores case in JSON keys, but we do not.
+  // cfssl ignores case in JSON keys but we do not, so suggest the documented spelling if the key differs only in case.
   const meant = knownKeys
     .split(' ')
     .find((known) => known !== key && known.toLowerCase() === key.toLowerCase());

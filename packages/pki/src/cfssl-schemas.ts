@@ -1,6 +1,6 @@
 /**
- * Schemas for individual cfssl fields. They are used to parse both cfssl's own files and other formats that embed these
- * fields. Each schema fully validates its value, so a single pass reports all problems.
+ * Schemas for individual cfssl fields, whether they appear in cfssl's own files or in other formats. Each schema fully
+ * validates its value, so a single pass reports all problems.
  */
 import * as z from 'zod';
 import { parseExpiry } from './expiry.js';

@@ -23,7 +23,7 @@ export function classifyExpiry(life: CertificateLifetime, now: Date): ExpiryStat
 }
 
 /**
- * Whether a certificate is due for automatic renewal. This happens two thirds of the way through its lifetime, well
+ * Whether a certificate is due for automatic renewal. It becomes due two thirds of the way through its lifetime, well
  * before any expiry warning.
  */
 export function isDueForRenewal(life: CertificateLifetime, now: Date): boolean {

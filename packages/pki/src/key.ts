@@ -24,8 +24,8 @@ const curveOfSize = { 256: 'prime256v1', 384: 'secp384r1' } as const;
 const generateKeyPair = promisify(crypto.generateKeyPair);
 
 /**
- * Generates a private key without blocking the event loop. Returns unencrypted PKCS#8 PEM, the only format that Java
- * clients can read. RSA 4096 takes 1 to 7 seconds of CPU time; P-256 takes about 10 ms.
+ * Generates a private key and returns it as unencrypted PKCS#8 PEM, for compatibility with Java clients. Generation
+ * runs off the main thread because RSA 4096 takes 1 to 7 seconds of CPU time (P-256 takes about 10 ms).
  */
 export async function generateKey(request: KeyRequest): Promise<string> {
   switch (request.algo) {

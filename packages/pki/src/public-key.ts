@@ -41,10 +41,7 @@ export function readPublicKey(
   return { publicKey, key };
 }
 
-/**
- * Whether `spki` uses the standard encoding. This is tested by checking that a round trip through JWK produces the same
- * bytes.
- */
+/** Whether `spki` uses the standard encoding, that is, whether it survives a round trip through JWK unchanged. */
 export function hasPlainEncoding(publicKey: crypto.KeyObject, spki: Buffer): boolean {
   try {
     const plain = crypto.createPublicKey({ key: publicKey.export({ format: 'jwk' }), format: 'jwk' });

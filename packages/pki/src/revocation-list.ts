@@ -1,4 +1,7 @@
-/** Creates and parses certificate revocation lists (CRLs). etcd rereads its CRL file on every new connection. */
+/**
+ * Creates and parses certificate revocation lists (CRLs). A new CRL takes effect without a restart, because etcd
+ * rereads the file on every new connection.
+ */
 import crypto from 'node:crypto';
 import { type Authority, openAuthority } from './authority.js';
 import { children, DerError, expectTag, readSingleTlv, tags, wholeBitString } from './der-read.js';
@@ -18,8 +21,8 @@ export async function createRevocationList(
 }
 
 /**
- * Whether `der` is a CRL signed by a CA in `authorities`. This check matters because etcd rejects all clients if its
- * CRL file is invalid.
+ * Whether `der` is a CRL signed by a CA in `authorities`. Guards against an invalid CRL file, which would make etcd
+ * reject all clients.
  */
 export function isRevocationListOf(authorities: string, der: Uint8Array): boolean {
   return parseCertificates(authorities, 'the CA certificate').some(({ x509 }) =>
@@ -63,8 +66,7 @@ function magnitude(hex: string): string {
 
 function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   const algorithm = signatureAlgorithmFor(publicKey);
-  // Some corporate root CAs have an unsupported key type. Skip them, because we cannot have signed a CRL with such a
-  // key.
+  // Skip a CA whose key type is unsupported, as with some corporate roots. We cannot have signed a CRL with such a key.
   if (algorithm === undefined) return false;
   try {
     const [body, , signature] = children(readSingleTlv(Buffer.from(der), tags.sequence));

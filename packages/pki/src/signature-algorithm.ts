@@ -67,10 +67,7 @@ const digestBytes: Readonly<Record<string, number>> = {
   '2.16.840.1.101.3.4.2.3': 64,
 };
 
-/**
- * Checks that both Go and OpenSSL accept a signature algorithm. Returns undefined if they do, and otherwise the
- * algorithm's name. Throws DerError.
- */
+/** Returns the signature algorithm's name if Go or OpenSSL rejects it, or undefined if both accept it. Throws DerError. */
 export function rejectedSignature(identifier: Tlv): string | undefined {
   const [id, parameters] = children(identifier);
   const oid = oidText(id);

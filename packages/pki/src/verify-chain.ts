@@ -227,7 +227,8 @@ function dateFault(what: string, { x509 }: ParsedCertificate, now: Date): Fault 
       message: `${what} is not valid before ${notBefore.toISOString()}; ${clock}`,
     };
   }
-  // The comparison is negated so that an invalid date counts as expired. NotAfter is inclusive (RFC 5280, 4.1.2.5).
+  // Add one second because NotAfter is inclusive (RFC 5280, 4.1.2.5). The comparison is negated so that an invalid date
+  // counts as expired.
   if (!(now.getTime() < notAfter.getTime() + 1_000)) {
     return { kind: 'expired', message: `${what} expired at ${notAfter.toISOString()}; ${clock}` };
   }

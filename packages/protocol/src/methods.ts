@@ -80,8 +80,8 @@ export const logBytesMax = 512 * 1024;
 
 export const agentMethods = defineMethods({
   /**
-   * Returns the agent's identity, version and spec generation. The coordinator calls this first on every connection. As
-   * a side effect, the agent invalidates its join token, which is no longer needed.
+   * Returns the agent's identity, version and spec generation. The coordinator calls this first on every connection.
+   * The call proves that enrolment succeeded, so the agent also invalidates its join token.
    */
   'agent.hello': {
     roles: ['coordinator'],
@@ -256,8 +256,8 @@ export const agentMethods = defineMethods({
       /** The CSR for the agent's own etcd client certificate. */
       client: pemSchema.optional(),
       /**
-       * The current peer certificate and the host's current addresses. An address in the old certificate is carried
-       * over to the new one if the host still has it.
+       * The current peer certificate and the host's addresses. They let the coordinator copy addresses from this
+       * certificate to the new one if the host still has them.
        */
       present: z
         .strictObject({ peer: pemSchema, addresses: z.array(z.string().max(64)).max(256) })
@@ -299,8 +299,8 @@ export const agentMethods = defineMethods({
     result: rehearsalResultSchema,
   },
   /**
-   * Checks that the local etcd member accepts its own peer certificate. Returns the error message if not. Returns null
-   * if the certificate is accepted or the member is down.
+   * Checks that the local etcd member accepts its own peer certificate. Returns an error message if it is rejected, or
+   * null if it is accepted or the member is down.
    */
   'pki.peerError': {
     roles: ['coordinator'],
@@ -353,8 +353,9 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ changed: z.boolean() }),
   },
   /**
-   * Starts etcd with the current spec. If the data directory is empty, permits a first start as member `memberId`.
-   * Returns once the service manager accepts the request, without waiting for etcd to become ready.
+   * Starts etcd with the current spec. If the data directory is empty, etcd is allowed to start as the new member
+   * identified by the spec's `memberId`. Returns once the service manager accepts the request, without waiting for etcd
+   * to become ready.
    */
   'etcd.start': {
     roles: ['coordinator'],
@@ -372,8 +373,8 @@ export const agentMethods = defineMethods({
       generation: z.int().min(1),
       by: z.string().min(1).max(200),
       /**
-       * If true, the operator has accepted downtime. Restarting a member causes downtime in clusters with fewer than
-       * three members.
+       * If true, the operator has accepted the downtime that a restart causes in a cluster with fewer than three
+       * members.
        */
       stopsService: z.literal(true).optional(),
       /**

@@ -1,6 +1,6 @@
 /**
- * Decodes a text file. The encoding is UTF-8 unless the file starts with a UTF-16 byte order mark. Windows editors
- * write UTF-16 when a file is saved as "Unicode".
+ * Decodes a text file as UTF-8, or as UTF-16 if it starts with a UTF-16 byte order mark. UTF-16 is supported because
+ * Windows editors use it for files saved as "Unicode".
  */
 
 export type Decoded =

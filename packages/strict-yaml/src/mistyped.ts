@@ -1,6 +1,6 @@
 /**
- * Finds the typo that most likely caused a YAML syntax error. The parser's own messages cite grammar rules and often
- * point to the wrong line. Line numbers start at 1.
+ * Finds the typo that most likely caused a YAML syntax error, because the parser's own messages cite grammar rules and
+ * often point to the wrong line. Reported line numbers are 1-based.
  */
 
 export interface Cause {

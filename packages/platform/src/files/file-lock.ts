@@ -1,7 +1,7 @@
 /**
- * An exclusive, file-based lock. It protects a local resource (such as a state directory) or an operation (such as
- * bootstrap). The lock file identifies the process that holds the lock, so no manual cleanup is needed if that process
- * is killed. All processes that use a lock must share a PID namespace.
+ * An exclusive, file-based lock on a local resource (such as a state directory) or an operation (such as bootstrap).
+ * The lock file records the holder's PID, so a lock left by a killed process is detected as stale and needs no manual
+ * cleanup. For this to work, all processes that use the lock must share a PID namespace.
  *
  * A lock named `L` consists of numbered files (`L.1`, `L.2` …), and only the highest-numbered file counts. To acquire
  * the lock, a process writes a temporary file and hard-links it to the next numbered name. Only one process can create
@@ -59,8 +59,8 @@ interface LockRecord {
 const roundsMax = 100;
 
 /**
- * Acquires the lock. Throws a LockedError immediately if it is already held. The parent directory must exist. Throws a
- * FileError if that directory is unusable or the lock file is corrupt (`EBADMSG`). A corrupt lock file must be removed
+ * Acquires the lock, or throws a LockedError immediately if it is already held. Throws a FileError if the parent
+ * directory is missing or unusable, or if the lock file is corrupt (`EBADMSG`). A corrupt lock file must be removed
  * manually.
  */
 export async function acquireLock(path: string, purpose: string): Promise<FileLock> {

@@ -11,8 +11,8 @@ export interface Owner {
 }
 
 /**
- * The result of `stat`, which follows symlinks. `link` is true if the path itself is a symlink. Renaming such a path
- * moves the symlink, not its target.
+ * The result of `stat`. If the path is a symlink, `link` is true and the other fields describe the target. The
+ * distinction matters because a rename moves the symlink, not its target.
  */
 export type FileStatus =
   | { readonly kind: 'missing' }

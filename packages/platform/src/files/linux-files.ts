@@ -1,6 +1,6 @@
 /**
- * The Linux implementation of the `Files` interface. Crash safety depends on the order of the system calls. A method
- * that modifies a file returns only after both the file and its parent directory have been synced.
+ * The Linux implementation of the `Files` interface. For crash safety, a method that modifies a file syncs both the
+ * file and its parent directory before it returns. Do not reorder the system calls.
  */
 import { constants, type Stats } from 'node:fs';
 import {
@@ -201,8 +201,8 @@ async function move(from: string, to: string): Promise<void> {
       throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'the destination already exists');
     }
     if (source.isDirectory()) {
-      // Node.js does not expose RENAME_NOREPLACE. A plain rename is safe for a directory, because it never overwrites a
-      // non-empty one.
+      // The move must not overwrite the destination, but Node.js does not expose RENAME_NOREPLACE. For a directory, a
+      // plain rename is safe enough because it never replaces a non-empty one.
       await rename(from, to);
     } else {
       if (!alreadyLinked) {

@@ -112,7 +112,7 @@ export class PartialFile {
     this.writing = this.write(bytes, this.written);
     // Let the callback process the block while it is being written.
     this.onBlock(bytes);
-    // Avoid an unhandled rejection. A write error is thrown the next time this promise is awaited.
+    // Avoid an unhandled rejection. A write error is not lost: it is thrown the next time `this.writing` is awaited.
     this.writing.catch(() => {});
     this.written += bytes.length;
     // Start a background sync if one is due and none is running. It is awaited later, in `sync()`.

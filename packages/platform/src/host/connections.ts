@@ -30,8 +30,8 @@ export function parseRemoteAddresses(text: string, port: number): string[] {
 }
 
 /**
- * Decodes a hex IP address from /proc/net/tcp or tcp6. The kernel prints it as 32-bit words in host byte order
- * (little-endian).
+ * Decodes a hex IP address from /proc/net/tcp or tcp6. Each group of four bytes is reversed, because the kernel prints
+ * 32-bit words in host byte order (little-endian).
  */
 function addressOf(hex: string): string {
   const bytes = (hex.match(/.{8}/g) ?? []).flatMap((word) => [...Buffer.from(word, 'hex').reverse()]);

@@ -25,8 +25,8 @@ export function waitingForDisk(pid: number = process.pid, proc = '/proc'): strin
 }
 
 /**
- * Parses a /proc/PID/stat line and returns the command name if the process is in uninterruptible sleep (state D). The
- * name may contain parentheses and spaces.
+ * Parses a /proc/PID/stat line and returns the command name if the process is in uninterruptible sleep (state D).
+ * Splits at the last `)`, because the name itself may contain parentheses and spaces.
  */
 export function uninterruptible(stat: string): string | undefined {
   const end = stat.lastIndexOf(') ');

@@ -60,8 +60,8 @@ export function parseMountInfo(text: string): readonly Mount[] {
 }
 
 /**
- * Returns the mount that contains `path`, which must not contain symlinks. The longest matching mount point wins. If
- * several mounts are stacked on that mount point, the topmost one is returned.
+ * Returns the mount that contains `path`. The caller must resolve symlinks first. The longest matching mount point
+ * wins; if several mounts are stacked there, the topmost one is returned.
  */
 export function mountAt(mounts: readonly Mount[], path: string): Mount | undefined {
   return mounts
@@ -97,8 +97,8 @@ async function devicePath({ source, device }: Mount): Promise<string | undefined
   if (!source.startsWith('/')) {
     return undefined;
   }
-  // If the source path does not exist, look up the device by number. This happens when the root file system is listed
-  // as /dev/root.
+  // The source path may not exist, as when the root file system is listed as /dev/root. In that case, look up the
+  // device by number.
   return realpath(source).catch(() =>
     realpath(`/sys/dev/block/${device}`).then(
       (directory) => `/dev/${basename(directory)}`,

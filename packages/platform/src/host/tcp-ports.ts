@@ -1,7 +1,7 @@
 /**
  * TCP port checks: `probeListen` tests whether a port is free, and `acceptsConnections` tests whether a server is
- * listening. Use `acceptsConnections` to wait for a server to start. `probeListen` briefly binds the port, which could
- * make the server's own bind fail.
+ * listening. Do not use `probeListen` to wait for a server to start: it briefly binds the port, which could make the
+ * server's own bind fail.
  */
 import { type AddressInfo, connect, createServer } from 'node:net';
 

@@ -1,7 +1,7 @@
 /**
  * Strips goroutine stack traces from logs so that the cause of a crash is easy to find. On a fatal error, Go prints the
- * cause and then every goroutine's stack. That is about 200 lines if etcd has just started, and tens of thousands if it
- * is serving clients.
+ * cause and then every goroutine's stack. The stacks run to about 200 lines if etcd has just started, and tens of
+ * thousands if it is serving clients.
  */
 
 /**

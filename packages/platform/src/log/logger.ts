@@ -39,7 +39,10 @@ export interface LoggerOptions {
   readonly destination?: string | Writable;
 }
 
-/** Creates a logger. This is asynchronous because pino is imported lazily, so programs that do not log never load it. */
+/**
+ * Creates a logger. The function is async because it imports pino lazily, to avoid loading it in programs that never
+ * log.
+ */
 export async function createLogger(options: LoggerOptions): Promise<Logger> {
   const { name, node, level = 'info', destination } = options;
   // In a bundle, a dynamically imported CommonJS module has only a default export.

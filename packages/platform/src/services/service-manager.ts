@@ -137,7 +137,7 @@ export interface ServiceManager {
   /**
    * A cached version of `observe` for frequent polling. The result is reused for up to `observationAgeMsMax`, unless
    * the etcd process changes or this manager performs an operation. An exit is therefore detected immediately, but a
-   * pending external stop request may not be.
+   * stop requested by another program may go unnoticed while etcd is still running.
    */
   observeCached(): Promise<ServiceState>;
   /**
@@ -146,8 +146,8 @@ export interface ServiceManager {
    */
   install(unit: EtcdUnit): Promise<{ readonly changed: boolean }>;
   /**
-   * Starts etcd without waiting for the result; use `observe` to check it. Does nothing if etcd is already running.
-   * Resets any failed state first, so that earlier failures do not block the start.
+   * Starts etcd without waiting for it to come up; use `observe` to check the outcome. Does nothing if etcd is already
+   * running. Resets any failed state first, so that earlier failures do not block the start.
    */
   start(): Promise<void>;
   /**

@@ -1,10 +1,10 @@
 /**
- * Records the binary, trusted CAs and settings that etcd was started with, so that the agent can tell when a restart is
- * needed. etcd reads them only at startup. The service manager writes the file; under systemd, this is done by
- * `recordStartScript` in start-scripts.ts.
+ * Records the binary, trusted CAs and settings that etcd was started with. These take effect only at startup, so the
+ * agent uses the record to tell when a restart is needed. The service manager writes it to a file (under systemd, see
+ * `recordStartScript` in start-scripts.ts).
  *
  * The file contains the binary's `<device>:<inode>`, a `sha256sum` line for the CA files, and a copy of the environment
- * file. A running binary's inode cannot be reused, so a new binary always has a different inode.
+ * file. The inode is enough to detect a new binary, because a running binary's inode cannot be reused.
  */
 import { createHash } from 'node:crypto';
 import type { Files } from '../files/files.js';

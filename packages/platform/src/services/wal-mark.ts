@@ -30,11 +30,14 @@ export interface WalMark {
 
 type WalLocation = Pick<EtcdUnit, 'dataDir' | 'walDir'>;
 
-/** Maximum number of WAL bytes to store in a WalMark. This many fit on one line of `od` output. */
+/**
+ * Maximum number of WAL bytes to store in a WalMark. The pre-start script reads them with `od`, which prints 16 bytes
+ * per line.
+ */
 const markBytesMax = 16;
 /**
- * Size of each read when searching for the end of the WAL. An all-zero page is treated as the end. At worst, the search
- * stops short of the true end.
+ * Page size for the search for the end of the WAL. An all-zero page is assumed to be unwritten. If that is wrong, the
+ * search merely stops short of the true end.
  */
 const pageBytes = 64 * 1024;
 

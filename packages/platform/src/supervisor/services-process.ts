@@ -1,12 +1,13 @@
 /**
  * Supervises etcd where systemd is not available, such as in containers and on laptops. etcd keeps running when the
- * agent exits. After a restart, the agent finds etcd by its saved PID and start time. If the agent crashed before
- * saving them, it searches for a unique marker in etcd's environment instead, so it never starts a second etcd.
+ * agent exits. A restarted agent finds etcd by its saved PID and start time. If the agent crashed before saving them,
+ * it searches for a unique marker in etcd's environment instead, so it never starts a second etcd.
  *
- * etcd is restarted automatically only if it exits while the agent is running. Otherwise, the agent must first check
- * the local data against this member's last raft position, as recorded by its peers.
+ * etcd is restarted automatically only if it exits while the agent is running. If it exits unsupervised, its data may
+ * have been rolled back since, so the agent first checks the data against this member's last raft position, as recorded
+ * by its peers.
  *
- * Only one manager may use a state file at a time. The caller must hold the exclusive lock on the file's directory.
+ * Only one manager may use a state file at a time, so the caller must hold the exclusive lock on the file's directory.
  */
 import { randomUUID } from 'node:crypto';
 import { dirname, join } from 'node:path';
@@ -50,8 +51,8 @@ export interface ProcessServicesOptions {
   readonly clock?: Clock;
   readonly logger?: Logger;
   /**
-   * How often to check whether etcd has exited, if a previous agent process started it. Defaults to 500 ms. No polling
-   * is needed when etcd is our own child process.
+   * How often to poll for the exit of an etcd process that a previous agent started. Defaults to 500 ms. No polling is
+   * needed when etcd is our own child process.
    */
   readonly pollMs?: number;
   /** Returns a random number in [0, 1) for restart jitter. Defaults to Math.random. */
@@ -59,8 +60,8 @@ export interface ProcessServicesOptions {
 }
 
 /**
- * How long to wait before retrying the search for etcd when the previous agent died while spawning it. The search looks
- * for a marker environment variable, which is not visible until the child process calls exec.
+ * Delay before searching again for an etcd process that the previous agent was spawning when it died. The first search
+ * can miss the process, because the environment variable that identifies it is not visible until it calls exec.
  */
 const execGraceMs = 250;
 /**
@@ -266,8 +267,9 @@ class Supervisor implements ServiceManager {
         'resumed supervising a running etcd process',
       );
     } else {
-      // If the state file lists a process or has `wanted` set, report that etcd exited while unsupervised. Note that
-      // `wanted` also remains set after a blocked start, or after an earlier agent detected the exit.
+      // If the state file lists a process or says that etcd should be running (`wanted`), report that etcd exited while
+      // unsupervised. This can be inaccurate, because `wanted` also stays set if a start was blocked or an earlier
+      // agent saw the exit.
       const ended = this.record.wanted || child.kind !== 'none';
       await this.setStopped(ended ? 'ended while nobody watched' : 'not running');
     }

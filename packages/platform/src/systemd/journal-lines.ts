@@ -1,10 +1,10 @@
 /**
  * Parses `journalctl -o json` output and groups a unit's entries by run (systemd invocation).
  *
- * Entries come from three sources: systemd's messages about the service, the service's output, and messages that the
- * service sends directly to journald. etcd 3.4 uses the last two. journald stores entries in arrival order, and one
- * source can lag behind another by a few milliseconds. As a result, etcd's last line can appear after "Main process
- * exited" or among the lines of the next run.
+ * Grouping is needed because journald stores entries in arrival order, and its sources can lag behind each other by a
+ * few milliseconds. etcd's last line can therefore appear after "Main process exited" or among the lines of the next
+ * run. The sources are systemd's messages about the service, the service's output, and messages that the service sends
+ * directly to journald. etcd 3.4 logs through both of the last two.
  */
 
 export interface JournalEntry {
@@ -46,7 +46,8 @@ export function orderByRun(entries: readonly JournalEntry[]): readonly JournalEn
 function readEntry(line: string): JournalEntry {
   const fields = parse(line);
   const own = fields._SYSTEMD_INVOCATION_ID;
-  // Messages from systemd carry the unit's invocation ID in INVOCATION_ID. PID 1 has no invocation ID of its own.
+  // systemd's own messages carry the unit's invocation ID in INVOCATION_ID. They lack the usual _SYSTEMD_INVOCATION_ID,
+  // because PID 1 has no invocation ID of its own.
   const about = fields.INVOCATION_ID;
   const run = typeof about === 'string' ? about : typeof own === 'string' ? own : undefined;
   const sent = fields._TRANSPORT === 'journal' ? 'sent' : 'output';

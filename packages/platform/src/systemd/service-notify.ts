@@ -1,10 +1,13 @@
 /**
- * Sends readiness, watchdog, stopping and status notifications to systemd (sd_notify(3)). Uses `systemd-notify`,
- * because Node.js does not support Unix datagram sockets. The caller decides when to send each one.
+ * Sends readiness, watchdog, stopping and status notifications to systemd (sd_notify(3)) at the caller's request. Uses
+ * `systemd-notify`, because Node.js does not support Unix datagram sockets.
  */
 import { describeResult, type ProgramResult, plainEnvironment, runProgram } from '../host/run-program.js';
 
-/** Timeout for the systemd-notify command. The command can wait up to five seconds for systemd to process the message. */
+/**
+ * Timeout for systemd-notify. Must exceed the five seconds that the command may spend waiting for systemd to process
+ * the message.
+ */
 const notifyTimeoutMs = 10_000;
 /** Maximum length of an sd_notify value. The limit keeps the status text to one or two lines in `systemctl status`. */
 const valueCharactersMax = 300;

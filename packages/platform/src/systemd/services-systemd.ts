@@ -71,8 +71,8 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     | undefined;
 
   /**
-   * Counts operations on the unit, such as start and stop. If the count changes while `observe` is running, its result
-   * may be stale and is not cached.
+   * Counts operations on the unit, such as start and stop. If the count changes during a call to `observe`, the
+   * observed state may be stale and is not cached.
    */
   let acts = 0;
 

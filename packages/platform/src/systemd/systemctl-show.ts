@@ -39,8 +39,8 @@ export function parseShow(text: string): ShownProperties {
 }
 
 /**
- * Derives the service state from the unit's properties. `monotonicMsAtNow` is the CLOCK_MONOTONIC reading that
- * corresponds to `now`. It is used to convert systemd timestamps to dates.
+ * Derives the service state from the unit's properties. `monotonicMsAtNow`, the CLOCK_MONOTONIC reading taken at `now`,
+ * is needed to convert systemd's monotonic timestamps to dates.
  */
 export function stateFromProperties(
   shown: ShownProperties,

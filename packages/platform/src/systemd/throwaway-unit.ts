@@ -1,7 +1,7 @@
 /**
  * Runs a temporary etcd with the resource limits and sandbox of etcd.service. Uses a unit file under /run rather than a
- * transient unit, because systemd ignores unsupported settings in a unit file, whereas systemd-run rejects them. A new
- * unit file can be loaded without a daemon-reload.
+ * transient unit, because systemd ignores unsupported settings in a unit file, whereas systemd-run rejects them. No
+ * daemon-reload is needed, because systemd loads a new unit file on demand.
  */
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

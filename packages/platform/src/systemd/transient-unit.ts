@@ -10,7 +10,7 @@ import { parseShow } from './systemctl-show.js';
 
 const callTimeoutMs = 15_000;
 const pollMs = 250;
-/** Extra time to wait for a result after the program's timeout expires. The timeout itself is enforced by systemd. */
+/** Extra time to wait after the program's timeout expires, so that systemd can kill the program and report the result. */
 const graceMs = 120_000;
 const tailCharsMax = 1_500;
 
@@ -118,8 +118,8 @@ export function transientUnits({
   }
 
   /**
-   * Unloads a finished unit. systemd would otherwise keep the unit and its result. Both calls fail harmlessly if the
-   * unit is already gone.
+   * Unloads a finished unit so that systemd discards its result. Both calls fail harmlessly if the unit is already
+   * gone.
    */
   async function forget(service: string): Promise<void> {
     await systemctl(['stop', '--no-ask-password', service], callTimeoutMs);

@@ -17,8 +17,8 @@ export const unitFileHead =
 export const openFilesMax = 65_536;
 const startLimitSeconds = 60;
 /**
- * Maximum number of starts within `startLimitSeconds`. Manual starts count too. The agent resets the counter whenever
- * it starts etcd.
+ * Maximum number of starts within `startLimitSeconds`. systemd counts manual starts too, so the agent resets the
+ * counter before it starts etcd.
  */
 const startLimitBurst = 3;
 /** Settings that the drop-in clears, because values inherited from other unit files could prevent etcd from starting. */
@@ -99,8 +99,8 @@ export function renderDropIn(unit: EtcdUnit): string {
 /**
  * Renders the `ExecCondition=` checks (systemd 243 and later). They duplicate the `Condition*=` settings, which systemd
  * 254 and later skip on automatic restarts. If a check fails, the unit becomes "inactive" with result "exec-condition"
- * and is not restarted. Keep the `diskVerifiedFile` check last: uninstalling the agent package removes that check from
- * the drop-in.
+ * and is not restarted. Keep the `diskVerifiedFile` check on its own line, because the agent package's uninstall script
+ * deletes that line so that etcd can start without the agent.
  */
 function startChecks(unit: EtcdUnit): string[] {
   const walDir = plainPath('walDir', walDirectory(unit));
@@ -145,8 +145,8 @@ function run(script: string): string {
 }
 
 /**
- * Renders the unit condition that requires `diskVerifiedFile` to exist. It has no `|` prefix, so it must always hold.
- * (systemd requires only one of the `|` conditions to hold.)
+ * Renders the unit condition that requires `diskVerifiedFile` to exist. The condition is mandatory, so it omits the `|`
+ * prefix, which would make systemd OR it with the other `|` conditions.
  */
 function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
   return diskVerifiedFile === undefined
@@ -158,10 +158,10 @@ function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
 }
 
 /**
- * Renders the ExecStopPost hook that deletes `diskVerifiedFile`, so that the agent must verify the data before the next
- * start. If etcd crashed and its data is intact, the hook keeps the file so that systemd can restart etcd immediately.
- * The hook checks the data itself, because older systemd versions lack ExecCondition. Before systemd 232, the hook
- * cannot detect a crash and always deletes the file, so the agent has to restart etcd.
+ * Renders the ExecStopPost hook that deletes `diskVerifiedFile`, forcing the agent to verify the data before the next
+ * start. The exception is a crash that leaves the data intact: the hook then keeps the file so that systemd can restart
+ * etcd immediately. The data check runs in the hook because older systemd versions lack ExecCondition. Before systemd
+ * 232, the hook cannot detect a crash and always deletes the file, so the agent has to restart etcd.
  */
 function endVerificationAtStop(unit: EtcdUnit): string[] {
   if (unit.diskVerifiedFile === undefined) return [];

@@ -1,7 +1,7 @@
 /**
- * Renders the sandbox settings for etcd.service. They have their own drop-in, which sorts before the operator's
- * drop-ins so that they can be overridden. In contrast, the start conditions (unit-file.ts) are applied after the
- * operator's drop-ins.
+ * Renders the sandbox settings for etcd.service. They go in a separate drop-in that sorts early, so that operators can
+ * override them. The main drop-in (unit-file.ts) would not allow that, because it sorts after the operator's drop-ins
+ * to enforce the start conditions.
  */
 import { isWithin } from '../host/mounts.js';
 import type { EtcdUnit } from '../services/service-manager.js';

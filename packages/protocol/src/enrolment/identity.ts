@@ -45,8 +45,8 @@ export function identityUri({ cluster, role, name }: Identity): string {
  * cannot claim multiple identities.
  */
 export function identityOf(uris: readonly string[]): Identity | undefined {
-  // Match the scheme case-insensitively (RFC 3986 section 3.1) to find all identity URIs. The check below then requires
-  // exactly one, with a lowercase scheme.
+  // URI schemes are case-insensitive (RFC 3986 section 3.1), so ignore case when counting identity URIs. The check
+  // below then requires exactly one, with a lowercase scheme.
   const ours = uris.filter((uri) => uri.toLowerCase().startsWith(scheme));
   const [only, ...rest] = ours;
   if (only === undefined || rest.length > 0 || !only.startsWith(scheme)) return undefined;

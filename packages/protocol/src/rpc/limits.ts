@@ -1,8 +1,8 @@
 /** Size, time and concurrency limits for connections to an agent. */
 export const limits = {
   /**
-   * Maximum size of a WebSocket message. A seven-node spec with PEM chains is under 64 KiB, but a page of events can be
-   * much larger.
+   * Maximum size of a WebSocket message. Sized for a page of events, which can be much larger than a spec (under 64 KiB
+   * for seven nodes, including PEM chains).
    */
   frameBytesMax: 4 * 1024 * 1024,
   /**
@@ -15,8 +15,8 @@ export const limits = {
   /** Delay before rejecting an enrolment, to slow down brute-force attempts. */
   enrolmentRefusalDelayMs: 1_000,
   /**
-   * Maximum number of open connections, each of which uses about 100 KiB of memory. This is enough for a cluster's
-   * coordinators and agents, plus a few stuck sockets.
+   * Maximum number of open connections. This is enough for a cluster's coordinators and agents, plus a few stuck
+   * sockets. Each connection uses about 100 KiB of memory.
    */
   connectionsMax: 64,
   /** Maximum number of concurrent requests per connection. */

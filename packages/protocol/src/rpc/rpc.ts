@@ -204,7 +204,7 @@ function timeout(method: string, ms: number): LinkError {
   return new LinkError('timeout', `${method} timed out after ${ms} ms`);
 }
 
-// Report only the path and message of each validation issue. The values may be secret.
+// Reports only the path and message of each validation issue, because the rejected values may be secret.
 function problems(error: { issues: readonly { path: readonly PropertyKey[]; message: string }[] }): string {
   return error.issues
     .slice(0, 8)

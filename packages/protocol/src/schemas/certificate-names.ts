@@ -4,8 +4,8 @@
  */
 
 /**
- * Why a certificate is still in use. A `previous` CA remains trusted during a rotation. A `loaded` CA has been replaced
- * on disk, but the running etcd still uses it.
+ * A certificate's status. A `previous` CA is still trusted because a rotation is in progress. A `loaded` CA has been
+ * replaced on disk, but the running etcd still uses it.
  */
 export type CertificateUse = 'current' | 'previous' | 'loaded';
 

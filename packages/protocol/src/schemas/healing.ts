@@ -1,6 +1,6 @@
 /**
- * Schemas for the self-healing policy and status. The policy is part of the member spec. Agents report their status to
- * each other and to the coordinator. Durations are in milliseconds. The decision logic is in the agent.
+ * Schemas for the self-healing policy, which is part of the member spec, and for the status that agents report to each
+ * other and to the coordinator. Durations are in milliseconds.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -21,8 +21,8 @@ export const healingPolicySchema = z.strictObject({
    */
   evidenceMs: ms(0, day).default(1_000),
   /**
-   * How long a running etcd may be unresponsive before it is considered hung. For comparison, a slow fsync takes 1 s,
-   * and the election timeout in the topology template is 2.5 s.
+   * How long a running etcd may be unresponsive before it is considered hung. The default is well above both a slow
+   * fsync (1 s) and the election timeout in the topology template (2.5 s).
    */
   hangMs: ms(1_000, day).default(10_000),
   /** Minimum uptime before etcd can be considered hung. Until then, it may still be replaying its log or catching up. */
@@ -35,8 +35,8 @@ export const healingPolicySchema = z.strictObject({
   /** Delay before a manually removed member rejoins, in case the operator is about to add it back. */
   removedMs: ms(0, day).default(60_000),
   /**
-   * How long to wait before removing a member that was added but never started, if its node is unreachable.
-   * Provisioning a host can take several minutes.
+   * How long to wait before removing a member that was added but never started, if its node is unreachable. The default
+   * is generous because provisioning a host can take several minutes.
    */
   orphanMs: ms(1_000, 7 * day).default(15 * 60_000),
   /** How long all peers must report a member as inactive before its reinstalled host may join as a replacement. */
@@ -128,7 +128,7 @@ export type Evidence = z.infer<typeof evidenceSchema>;
 export const waitingSchema = z.strictObject({
   rule: z.string(),
   /**
-   * A code that identifies what is blocking the rule. Normally one of `waitCauses`, but newer agents may send other
+   * A code for what is blocking a self-healing rule. Normally one of `waitCauses`, but newer agents may send other
    * values. Omitted if the rule name already implies the cause.
    */
   cause: z.string().max(60).optional(),

@@ -96,8 +96,8 @@ export const memberSpecSchema = z.strictObject({
         port: portSchema,
         certificateSha256: sha256Schema,
         /**
-         * SHA-256 of the agent's public key. Pinning the key allows renewed certificates to be accepted. Omitted until
-         * the first renewal.
+         * SHA-256 of the agent's public key. It identifies the agent across renewals, which change the certificate but
+         * not the key. Omitted until the first renewal.
          */
         publicKeySha256: sha256Schema.optional(),
         /** The client URLs of this agent's etcd member. */

@@ -1,6 +1,6 @@
 /**
  * Schemas for the two operations that replace the whole cluster's data: restore and undo. An operation in progress is
- * recorded in every member spec. While it is there, agents run only the operation's steps and suspend all automatic
+ * recorded in every member spec. Until it is cleared, agents run only the operation's steps and suspend all automatic
  * actions.
  */
 import * as z from 'zod';
@@ -24,8 +24,8 @@ export const previousClustersMax = 8;
 /** Maximum snapshot size, well above etcd's recommended database limit of 8 GiB. */
 const snapshotBytesMax = 64 * 1024 ** 3;
 /**
- * Maximum revision bump for a restore. The resulting revision must fit in 63 bits. A restore normally sets the revision
- * to one billion above the highest known value.
+ * Maximum revision bump for a restore, chosen so that the resulting revision fits in 63 bits. A typical bump is far
+ * smaller: it sets the revision to one billion above the highest known value.
  */
 export const bumpRevisionMax = 1_000_000_000_000_000;
 

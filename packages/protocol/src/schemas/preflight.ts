@@ -47,7 +47,10 @@ export const preflightFactsSchema = z.strictObject({
   /** Environment variables that are set on this host but will not affect etcd. Older agents omit this field. */
   environment: z
     .strictObject({
-      /** Names of the proxy variables that are set. Neither etcd nor the agent uses a proxy. */
+      /**
+       * Names of the proxy variables set on this host. They have no effect, because etcd and the agent always connect
+       * directly.
+       */
       proxies: z.array(z.string()).max(64),
       /** Settings that the operator defined in a drop-in, but that etcd.conf or the agent's drop-in overrides. */
       overridden: z.array(z.strictObject({ name: z.string(), file: z.string() })).max(256),
