@@ -1,7 +1,4 @@
-/**
- * Exports used by tests. They let tests prepare a state directory in-process instead of spawning the CLI for every test
- * cluster.
- */
+/** Exports that let tests prepare a state directory in-process instead of spawning the CLI for every test cluster. */
 
 /** Lazily loads the commands that need only the state directory. */
 export const offlineCommands = () => import('./cli/commands/offline-commands.js');

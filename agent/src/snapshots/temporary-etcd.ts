@@ -17,8 +17,8 @@ import {
 
 const key = { algo: 'ecdsa', size: 256 } as const;
 /**
- * Lifetime of the temporary etcd's certificates. It is very long so that a clock jump cannot expire them. This is safe
- * because nothing else trusts their CA.
+ * Lifetime of the temporary etcd's certificates. It is very long so that they remain valid if the clock jumps forward.
+ * This is safe because their CA is trusted only for this temporary etcd.
  */
 const expiry = '850000h';
 /**

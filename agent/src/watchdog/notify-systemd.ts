@@ -13,8 +13,9 @@ const checkMsMax = 1_000;
  */
 const pingsPerWatchdog = 3;
 /**
- * Time limit for one iteration of a background loop, as a multiple of the watchdog period. The limit must exceed the
- * sum of all timeouts in an iteration. The longest timeout is one minute, for `systemctl daemon-reload`.
+ * Time limit for one iteration of a background loop, as a multiple of the watchdog period. To avoid mistaking a slow
+ * iteration for a hang, the limit must exceed the sum of the iteration's timeouts (the longest is one minute, for
+ * `systemctl daemon-reload`).
  */
 const watchdogsPerHeartbeat = 3;
 /**
@@ -23,8 +24,8 @@ const watchdogsPerHeartbeat = 3;
  */
 const lateChecksMin = 5;
 /**
- * Used in place of the watchdog period when systemd's watchdog is disabled. The agent still sends periodic
- * notifications to refresh its status line and repeat READY.
+ * Used in place of the watchdog period when systemd's watchdog is disabled. A period is still needed because the agent
+ * keeps refreshing its status line and resending READY.
  */
 const unwatchedMs = 90_000;
 /** Minimum interval between status line updates. */

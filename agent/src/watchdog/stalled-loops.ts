@@ -14,8 +14,8 @@ export type Stall =
   | { readonly kind: 'hangs'; readonly why: string };
 
 /**
- * Reports a stall if any background loop's last heartbeat is older than `turnMsMax`. In that case, it calls
- * `waitingForDisk` to check whether a thread is blocked on disk I/O.
+ * Reports a stall if any background loop's last heartbeat is older than `turnMsMax`. Uses `waitingForDisk` to
+ * distinguish blocked disk I/O from a hang in the agent itself.
  */
 export function findStall(
   turns: readonly LoopHeartbeat[],

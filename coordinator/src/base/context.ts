@@ -1,4 +1,7 @@
-/** Interfaces for interacting with the operator. Operations never use stdin, stdout or signals directly. */
+/**
+ * Interfaces for interacting with the operator. Operations use these instead of accessing stdin, stdout or signals
+ * directly.
+ */
 import { Cancellation } from './cancellation.js';
 import type { Progress } from './progress.js';
 

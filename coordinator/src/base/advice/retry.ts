@@ -1,6 +1,6 @@
 /**
- * Generic retry advice. Every command is safe to rerun, so it always applies. This module has no imports, which makes
- * it cheap for the CLI entry point to load.
+ * Generic retry advice, which always applies because every command is safe to rerun. It has its own module, with no
+ * imports, so that the CLI entry point can load it cheaply.
  */
 export const runAgain = 'run the same command again';
 export const runAgainToResume = `${runAgain} to resume`;

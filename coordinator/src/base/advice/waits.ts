@@ -17,8 +17,8 @@ const onItsHost = (command: string | ((dataDir: string) => string)) => (about: A
   `on ${about.node}: ${typeof command === 'string' ? command : command(dirOf(about))}`,
 ];
 /**
- * Suggests checking the etcd log. The command defaults to journalctl. Agents on hosts without systemd report a
- * different command to use.
+ * Suggests a command for reading the etcd log. Uses journalctl unless the agent reports a different command, as it does
+ * on hosts without systemd.
  */
 const etcdSays = ({ node, evidence }: AdviceContext) =>
   `check the etcd log on ${node}: ${evidence?.log ?? 'journalctl -u etcd -n 50'}`;

@@ -51,8 +51,8 @@ export function withoutProxy(addresses: string): readonly string[] {
 }
 
 /**
- * Returns true if etcdctl is 3.6 or later. These versions warn on every invocation if ETCDCTL_API is set, so we export
- * it only for older versions. Without it, etcdctl 3.3 and earlier use the v2 API.
+ * Returns true if etcdctl is 3.6 or later, in which case ETCDCTL_API should not be exported. etcdctl 3.3 and earlier
+ * need that variable to select the v3 API, but 3.6 and later warn about it on every invocation.
  */
 async function knowsOneApi(etcdctl: string | undefined): Promise<boolean> {
   if (etcdctl === undefined) return false;

@@ -135,8 +135,8 @@ function notified(published: Published | undefined) {
 }
 
 /**
- * Returns a note for each agent that could not be notified of the removal. These agents get the update from their
- * peers. There is no note for the removed node, which is usually unreachable anyway.
+ * Returns a note for each agent that could not be notified of the removal and will learn of it from its peers instead.
+ * Skips the removed node, which is usually unreachable anyway.
  */
 function notNotified(node: string, { missed }: Published): string[] {
   return failedAgentNotes(

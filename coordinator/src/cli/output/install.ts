@@ -92,7 +92,7 @@ function nextNotes(exit: ExitName, bootstrapped: boolean, results: readonly Inst
   if (exit === 'interrupted') return [`interrupted; ${runAgainToResume}`];
   if (exit !== 'ok') return [];
   if (!bootstrapped) return [`next: ${coordinator()} check, then ${coordinator()} bootstrap`];
-  // Suggest `bootstrap` if an agent was just enrolled. That command tells the new agent which etcd member to replace.
+  // If an agent was just enrolled, suggest `bootstrap`, which tells the new agent which etcd member to replace.
   const newcomers = results.some(({ outcome }) => outcome.done.includes('token'));
   return [`next: ${coordinator()} ${newcomers ? 'bootstrap' : 'status'}`];
 }

@@ -195,8 +195,9 @@ function underWayText(
 }
 
 /**
- * Reports an unfinished upgrade if the members have different etcd versions. Includes members that are down, because
- * data from an upgraded member may be causing them to crash. Their versions come from the stored cluster record.
+ * Reports an unfinished upgrade if the members have different etcd versions. Members that are down also count, because
+ * they may be crashing on data from an upgraded member. They cannot report a version, so the one in the stored cluster
+ * record is assumed.
  */
 function versionLines({ members, record }: ClusterStatus): readonly string[] {
   const versions = runningVersions(

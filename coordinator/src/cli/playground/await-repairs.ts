@@ -1,6 +1,6 @@
 /**
- * Waits for pending repairs when a playground restarts. If a member lost its data before the playground stopped,
- * bootstrap refuses to run until that member has been repaired.
+ * Waits for pending repairs when a playground restarts. The restart runs bootstrap, which refuses to proceed if a
+ * member has lost its data and has not been repaired yet.
  */
 import { join } from 'node:path';
 import { linuxFiles, systemClock } from '@etcd-agent/platform';
@@ -12,7 +12,10 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 const repairMsMax = 60_000;
 const pollMs = 250;
 
-/** Waits until all members are healthy or the timeout expires. Bootstrap runs next and reports any remaining problems. */
+/**
+ * Waits until all members are healthy. A timeout is not an error, because bootstrap runs next and reports any remaining
+ * problems.
+ */
 export async function awaitRepairs({ state, nodeAddresses }: Cluster, progress: Progress): Promise<void> {
   if ((await readClusterRecord(state))?.completedAt === undefined) return;
   const hasWal = await Promise.all(

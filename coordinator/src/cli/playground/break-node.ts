@@ -49,7 +49,7 @@ export interface Victim {
   readonly memberId: MemberId;
   /** The etcd process that was running before the fault was injected. */
   readonly etcd: ProcessIdentity;
-  /** Another member of the cluster. The `remove` fault sends its member removal request there. */
+  /** Another cluster member, which receives the member removal request when the `remove` fault is injected. */
   readonly other: NodeAddress | undefined;
 }
 
@@ -116,8 +116,8 @@ function goneDir({ dataDir }: NodeAddress): string {
 }
 
 /**
- * Corrupts the WAL by flipping one bit in a record halfway through. The bit is covered by etcd's checksum, so etcd
- * detects the damage.
+ * Corrupts the WAL by flipping one bit in the middle record of a segment. The bit is covered by the record's checksum,
+ * so etcd detects the damage.
  */
 async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
   const walDir = join(dataDir, 'member', 'wal');

@@ -107,10 +107,7 @@ export async function followHealing(options: FollowHealingOptions): Promise<Heal
   });
 }
 
-/**
- * Returns the node's member ID if the member has recovered, is a voter and can serve reads. Otherwise returns
- * undefined.
- */
+/** Returns the node's member ID if the member has recovered, is a voter and can serve reads. */
 async function healedMember({
   cluster,
   credentials,

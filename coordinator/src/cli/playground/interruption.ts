@@ -1,6 +1,6 @@
 /**
- * Handles Ctrl-C during playground startup. Startup stops only between phases, so that cleanup can find every process
- * that was started. The caller is responsible for the cleanup.
+ * Handles Ctrl-C during playground startup. Startup stops only between phases, so that the caller can find and stop
+ * every process that was started.
  */
 import { systemClock } from '@etcd-agent/platform';
 import type { Progress } from '../../base/progress.js';

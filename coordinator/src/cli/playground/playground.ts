@@ -45,8 +45,8 @@ const agentStartMsMax = 30_000;
 const agentAcceptMsMax = 1_000;
 const agentStopMsMax = 10_000;
 /**
- * Timeout for a graceful etcd shutdown. The leader first tries to transfer leadership, which takes several seconds if
- * the other members are also stopping. We skip the graceful shutdown if the data is about to be deleted.
+ * Timeout for a graceful etcd shutdown, used only when the data is being kept. It allows for the leader's attempt to
+ * transfer leadership, which takes several seconds if the other members are also stopping.
  */
 const etcdStopMsMax = 15_000;
 const tokenMs = 10 * 60 * 1000;

@@ -1,6 +1,6 @@
 /**
- * Finds free loopback ports outside the kernel's ephemeral range. An ephemeral port could be taken by an outgoing
- * connection before etcd binds to it.
+ * Finds free loopback ports. Avoids the kernel's ephemeral range, where an outgoing connection could take a port before
+ * etcd binds to it.
  */
 import { randomInt } from 'node:crypto';
 import { probeListen } from '@etcd-agent/platform';

@@ -1,4 +1,4 @@
-/** Converts agent events to readable progress messages. Has no side effects. */
+/** Converts agent events to readable progress messages. */
 import type { AgentEvent } from '@etcd-agent/protocol';
 
 /** Messages shown when the agent decides to run a step, keyed by step name. The agent's reason is appended. */

@@ -7,9 +7,9 @@ import { systemClock } from '@etcd-agent/platform';
 import type { AdminCredentials } from '../../cluster/core/probe-members.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Timeout for one write. Writes to a killed member fail immediately. */
+/** Timeout for one write. A write to a killed member fails immediately, without waiting for this timeout. */
 const writeMsMax = 1_000;
-/** Delay between writes. The goal is to simulate a normal client, not to run a load test. */
+/** Delay between writes, so that the writer behaves like a normal client rather than a load test. */
 const pauseMs = 5;
 /** How long to stop using a member after a write to it fails. */
 const avoidMs = 300;

@@ -41,8 +41,8 @@ Try a local cluster: coordinator playground up`,
   });
 
 /**
- * Maps a Commander error to an exit code and rethrows any other error. Commander throws after printing help, the
- * version or a usage error.
+ * Returns the exit code for the error that Commander throws after printing help, the version or a usage message.
+ * Rethrows any other error.
  */
 export function exitCodeOf(error: unknown): number {
   const { code, exitCode } = error as { code?: string; exitCode?: number };

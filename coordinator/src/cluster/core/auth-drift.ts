@@ -48,8 +48,9 @@ export function recordAuthBeforeRestore(state: StateDir, { enabled, users }: Kno
 }
 
 /**
- * Reports how a restore changed the authentication settings. etcd is queried only if the settings have not been
- * confirmed since the restore. If `confirmIfSame` is set, the caller must hold the state lock.
+ * Reports how a restore changed the authentication settings. Skips the etcd query if the settings have already been
+ * confirmed. If `confirmIfSame` is true, unchanged settings are saved as confirmed, so the caller must hold the state
+ * lock.
  */
 export async function authDrift(
   cluster: Cluster,

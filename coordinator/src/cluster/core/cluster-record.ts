@@ -27,7 +27,10 @@ export function newRecord(
   };
 }
 
-/** Overwrites the stored cluster record. After a reset or restore, the previous record is kept as a backup. */
+/**
+ * Overwrites the stored cluster record. If `what` is 'new', as in a reset or restore, the previous record is backed up
+ * first.
+ */
 export async function saveClusterRecord(
   state: StateDir,
   record: ClusterRecord,

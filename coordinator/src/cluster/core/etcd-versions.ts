@@ -1,6 +1,6 @@
 /**
- * Reads the current etcd versions from the nodes. The version in the stored cluster record may be stale, because etcd
- * can be upgraded without using the coordinator.
+ * Reads etcd versions from the nodes rather than from the stored cluster record. The record may be stale, because etcd
+ * can be upgraded without the coordinator.
  */
 import { type EtcdVersion, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { ClusterRecord } from '../../store/state/records.js';

@@ -69,7 +69,7 @@ export async function observeMembers(
     return { members, listed, alarms: await readAlarms(healthy.endpoint, credentials) };
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // The member passed its health check, but the request to list alarms failed. Report the member as unhealthy.
+    // Report the member as unhealthy because it failed to list alarms, even though it passed its health check.
     const failed = { ...healthy, healthy: false, why: error.reason };
     return { members: members.map((member) => (member === healthy ? failed : member)), listed, alarms: [] };
   }

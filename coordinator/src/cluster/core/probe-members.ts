@@ -106,8 +106,8 @@ async function writeErrorOf(probe: Promise<void>): Promise<EtcdError | undefined
     return undefined;
   } catch (error) {
     if (!(error instanceof EtcdError)) throw error;
-    // Permission errors and alarms do not count as write failures. etcd returns a permission error only after it has
-    // committed the request, and alarms are reported separately.
+    // Permission errors and alarms do not count as write failures. A permission error proves that writes work, because
+    // etcd returns it only after committing the request. Alarms are reported separately.
     return error.kind === 'permissionDenied' || error.kind === 'alarmed' ? undefined : error;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Sends each agent its member spec (desired configuration) after the cluster has been bootstrapped. If the specs have
- * changed, their generation number is incremented. Otherwise they are sent only to agents that missed the last update.
+ * Distributes member specs (each node's desired configuration) after the cluster has been bootstrapped. Changed specs
+ * get a new generation number and go to every agent. Unchanged specs go only to agents that missed the last update.
  */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';

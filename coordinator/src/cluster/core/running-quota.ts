@@ -1,6 +1,6 @@
 /**
- * Reads the quota currently in effect from etcd's metrics. The configured quota may differ until etcd restarts, and the
- * gRPC API reports the quota only in etcd 3.6 and later.
+ * Reads the quota currently in effect, which may differ from the configured quota until etcd restarts. Uses etcd's
+ * metrics, because the gRPC API does not report the quota before etcd 3.6.
  */
 import { getText } from './get-text.js';
 import type { AdminCredentials } from './probe-members.js';

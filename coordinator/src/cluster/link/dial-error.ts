@@ -24,7 +24,7 @@ function partsOf(nodeAddress: NodeAddress, error: unknown): FailureParts {
     };
   }
   if (error instanceof Fault) {
-    // The coordinator validates parameters before sending them. If the agent still rejects one, it must be running an
+    // The coordinator validates parameters before sending them, so an agent that rejects one is probably running an
     // older release.
     const older = error.kind === 'invalidParams' ? refusals.agentOlder({ node: nodeAddress.name }) : {};
     return {

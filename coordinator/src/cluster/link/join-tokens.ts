@@ -33,7 +33,7 @@ export async function createJoinToken(
   return { text: encodeToken(token), token };
 }
 
-/** Returns the node's pending join token, even if it has expired. Returns undefined if there is no token. */
+/** Returns the node's pending join token, if any, even if it has expired. */
 export function readToken(state: StateDir, node: string): Promise<TokenRecord | undefined> {
   return state.json(tokenRecordSchema, 'tokens', `${node}.json`);
 }

@@ -51,10 +51,7 @@ export interface NodeReport {
   readonly optionProblems?: readonly string[];
 }
 
-/**
- * Values saved by an earlier bootstrap run. When bootstrap is rerun, the nodes are checked against these values. Not
- * available on the first run.
- */
+/** Values saved by an earlier bootstrap run. When bootstrap is rerun, the nodes are checked against these values. */
 export interface Expectation {
   readonly bootstrapId: string;
   /** The oldest etcd version among the members when they were last checked. */

@@ -68,8 +68,8 @@ export async function runPreflight(
 }
 
 /**
- * Adds the node's previous addresses to its preflight report if they are still in its certificate. After an address
- * change, the member may continue to use an old address for outgoing connections.
+ * Adds the node's previous addresses to its preflight report if they are still in its certificate. This lets the source
+ * address check pass if the member still connects from an old address after an address change.
  */
 async function withKeptAddresses(
   report: NodeReport,

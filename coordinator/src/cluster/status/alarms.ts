@@ -1,4 +1,4 @@
-/** Reports active etcd alarms. Alarms block writes even when all members are up. This module has no side effects. */
+/** Pure functions that report active etcd alarms, which block writes even when all members are up. */
 import { featuresOf, memberIdFromUint64, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { Waiting } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -24,8 +24,8 @@ export function alarmsOf({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRo
 }
 
 /**
- * Maps self-healing rules to etcd alarm types. An agent reports one of these rules while the corresponding alarm is
- * active. Before etcd 3.4, agents poll for alarms only once a minute, so their reports can lag.
+ * Maps self-healing rules to etcd alarm types, so that an active alarm can be inferred from the rule that an agent
+ * reports. With etcd older than 3.4, the result can lag, because agents poll for alarms only once a minute.
  */
 const waitingRules: Readonly<Record<string, string>> = {
   noSpace: 'NOSPACE',

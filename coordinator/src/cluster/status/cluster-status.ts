@@ -128,7 +128,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 
 /**
  * Ignores an agent's report of quorum loss if that node's etcd member has just served a linearizable read. The read
- * proves that the cluster has quorum. The report can be stale after a restart or certificate renewal.
+ * requires quorum, so the report must be stale, as can happen after a restart or certificate renewal.
  */
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');

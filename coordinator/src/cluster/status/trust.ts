@@ -56,8 +56,8 @@ export function diagnoseTrust(facts: TrustFacts): Trust {
 }
 
 /**
- * Returns an error message if an unhealthy member's peer certificate or CA has expired. The coordinator cannot test
- * peer connections directly, because it has no peer certificate.
+ * Returns an error message if an unhealthy member's peer certificate or CA has expired. Relies on the reported expiry
+ * dates, because the coordinator has no peer certificate with which to test a connection.
  */
 function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustFacts): string | undefined {
   if (healthy || !answers) return undefined;

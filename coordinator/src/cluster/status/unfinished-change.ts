@@ -13,7 +13,7 @@ export interface UnfinishedChange {
 
 /**
  * Actions to ignore when searching the audit log for an interrupted change. Restores and CA rotations track their own
- * progress, and `auth` enables or disables authentication in a single etcd call.
+ * progress. `auth` has nothing to resume, because it toggles authentication in a single etcd call.
  */
 const notResumedFromLog = /^(restore|recover|certs rotate-ca|auth)\b/;
 

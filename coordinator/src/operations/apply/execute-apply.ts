@@ -99,8 +99,8 @@ export async function commitTopology(
     'cluster.yaml',
     kept.length === 0 ? text : withNodesOf(before.topology, kept, text),
   );
-  // Save the cluster record before the topology. The record must list the nodes of both the old and the new topology,
-  // so that it is valid with either one.
+  // Before saving the topology, save a cluster record that lists both the old and the new nodes. If the command is
+  // interrupted, the record is then valid with either topology.
   const both = {
     ...withPeerURLs(withNodes(record, targets, joining), targets),
     leaving: leaving.length === 0 ? undefined : [...leaving],

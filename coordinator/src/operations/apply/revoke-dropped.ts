@@ -38,7 +38,8 @@ export async function recordCertificatesBeforeRemoval(
 ): Promise<void> {
   const { state, nodeAddresses } = cluster;
   await recordInstalledCertificates(state, links);
-  // Also query nodes whose members were removed earlier. `apply` has not connected to these nodes yet.
+  // Also query nodes whose members were removed earlier. They need new connections, because `apply` has not contacted
+  // them yet.
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const ledger = await readLedger(state);
   const others = nodeAddresses.filter(

@@ -9,7 +9,7 @@ type Entry = NonNullable<ClusterView['members']>[number];
 
 /**
  * Throws Failure if the cluster ID or member list does not match the stored cluster record. Member IDs are compared
- * only during the initial bootstrap. After that, a repair can give a member a new ID while keeping its name and peer
+ * only during the initial bootstrap, because a later repair can give a member a new ID while keeping its name and peer
  * URLs.
  */
 export function assertMembers({ endpoints, members }: ClusterView, record: Expected): void {
@@ -66,8 +66,8 @@ function describe(
 }
 
 /**
- * Returns a suffix for the description of a learner or unstarted member. The suffix makes the comparison with the
- * expected member list fail.
+ * Returns a suffix that labels a member as unstarted or as a learner. Expected members have no suffix, so a member in
+ * either state is reported as a mismatch.
  */
 function stateOf({ started, role }: Entry): string {
   if (!started) return ' (unstarted)';

@@ -1,7 +1,7 @@
 /**
- * Queries etcd during bootstrap to find out whether the cluster has quorum and which members have run before. A member
- * that has run before must never start with an empty data directory. Such members are identified by their client URLs,
- * which they publish when they first serve requests.
+ * Queries etcd to find out whether the cluster has quorum and which members have run before. Bootstrap must never start
+ * one of those members with an empty data directory. A member has run before if it has client URLs, because it
+ * publishes them when it first serves requests.
  */
 import { hasQuorum } from '@etcd-agent/etcd';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -13,8 +13,8 @@ import type { NodeSituation } from './plan/situation.js';
 const answerMsMax = 2_000;
 
 /**
- * Returns the names of members that have started before, or an empty list if the member list is unavailable. etcd is
- * queried only if some, but not all, nodes are running.
+ * Returns the names of members that have started before, or an empty list if the member list is unavailable. Also
+ * returns an empty list if all nodes are running, because no member then needs to be started.
  */
 export async function everStarted(
   cluster: Cluster,

@@ -76,8 +76,8 @@ async function situations({ cluster, links, record }: Connected): Promise<NodeSi
 }
 
 /**
- * Returns the nodes that need etcd installed. Nodes that already have an etcd member (`held`) are normally skipped.
- * They are included during a reset, which stops etcd and quarantines its data. Each node is checked again before
+ * Returns the nodes that need etcd installed. Nodes that already have an etcd member (`held`) are included only during
+ * a reset. This is safe because the reset stops etcd and quarantines its data, and each node is rechecked before
  * installation.
  */
 async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {

@@ -22,7 +22,7 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import { assertCluster, assertMembers } from './assert-members.js';
 
-/** Timeout for a single request. etcd responds slowly during an election, and retrying is cheap. */
+/** Timeout for a single request. It is short because a request can stall during an election, and retrying is cheap. */
 const tryMsMax = 2_000;
 /** How often to check whether etcd is listening on its client port. */
 const portMs = 25;
@@ -69,8 +69,8 @@ interface MemberClient {
 export async function verify(options: VerifyOptions): Promise<ClusterView> {
   const { nodeAddresses, links, record, credentials } = options;
   const untilMs = systemClock.monotonicMs() + options.timeoutMs;
-  // While the health checks run, wait for the agents to set the initial cluster state to `existing` in etcd.conf. They
-  // do so as soon as a WAL exists, long before a leader is elected.
+  // Wait for the agents to set the initial cluster state to `existing` in etcd.conf. This wait can overlap the health
+  // checks, because the agents make the change as soon as a WAL exists, long before a leader is elected.
   const flips = Promise.allSettled(links.map((link) => waitFlipped(link, untilMs)));
   const clients = await Promise.all(
     nodeAddresses.map(async (nodeAddress): Promise<MemberClient> => {

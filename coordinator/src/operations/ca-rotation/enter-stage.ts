@@ -42,8 +42,8 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
       if (name !== 'agent') await recordAbandoned(state, name, current);
       await promote(state, name, standby[name]!, current, '');
     } else if (stage === 'trusting') {
-      // The agent CA does not need the `trusting` stage. Agents load a new CA without restarting, and they accept that
-      // CA only if it is cross-signed.
+      // The agent CA skips the `trusting` stage. Agents do not need to trust a new CA in advance, because it is always
+      // cross-signed and they load it without restarting.
       if (name === 'agent') continue;
       standby[name] ??= await successorOf(draft, name, current);
       await saveCaBundle(state, name, current.known + rootOf(standby[name].certificate));
@@ -65,7 +65,7 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
 }
 
 /**
- * Reissues the operator and coordinator certificates. If `newKeys` is true, also replaces their private keys. This is
+ * Reissues the operator and coordinator certificates. Set `newKeys` to replace their private keys too, which is
  * necessary if the old keys were stored alongside a compromised CA key.
  */
 export async function reissueLocalCertificates(draft: Draft, newKeys: boolean): Promise<void> {

@@ -72,8 +72,8 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
       maintenance: { cluster, nodeAddresses },
     } = observed;
     requireAgents(restarts.levels, 2, 'a CA rotation');
-    // Check member health only when starting a new rotation. After an interrupted rotation, a member may stay unhealthy
-    // until the remaining certificates are installed.
+    // Check member health when starting a rotation, but not when resuming one. An interruption can leave a member
+    // unhealthy until the remaining certificates are installed.
     if (stored === undefined && plan.stages.some((stage) => restartsMembers(plan.record, stage)))
       requireRestartable(
         restarts,

@@ -1,7 +1,6 @@
 /**
- * Issues node certificates. The nodes generate their keys in parallel, and the coordinator signs the certificates, so
- * the CA keys never leave this process. The certificates are installed in a separate step, after all checks have
- * passed.
+ * Issues node certificates. The nodes generate their own keys in parallel. Signing happens on the coordinator, so the
+ * CA keys never leave this process. The certificates are installed in a separate step, after all checks have passed.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isIssuedBy, readCertificate } from '@etcd-agent/pki';
@@ -55,8 +54,8 @@ export async function issue(
       const { key } = pkiSettings.leaf;
       const first = await link.call('pki.request', { key }, keysMsMax);
       const node = withKept(nodeAddress, nodeAddresses, first.present, peerCa.known);
-      // An external CA takes the subject and SANs from the CSR. If one is used, ask the agent to include those fields
-      // in its CSRs.
+      // When using an external CA, ask the agent to include the subject and SANs in its CSRs, because that CA copies
+      // them from the CSR.
       const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
       const { etcd, peer, client } = isElsewhere
         ? await link.call('pki.request', { key, names: memberCertificateNames(pkiSettings, node) }, keysMsMax)

@@ -32,8 +32,8 @@ export function isRecorded({ certificates }: LedgerRecord, name: string): boolea
 }
 
 /**
- * Adds the certificates installed on the nodes to the certificate ledger. They may be missing if they were issued by an
- * earlier release or from another copy of the state directory. Skips unreachable agents.
+ * Adds the nodes' installed certificates to the certificate ledger, skipping unreachable nodes. The ledger may lack
+ * certificates that were issued by an earlier release or from another copy of the state directory.
  */
 export async function recordInstalledCertificates(
   state: StateDir,

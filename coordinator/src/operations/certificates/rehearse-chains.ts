@@ -31,8 +31,8 @@ interface ExtraTrust {
 }
 
 /**
- * Tests the new certificates on each node against the current root CAs and any additional CAs requested. Node failures
- * are returned rather than thrown.
+ * Tests the new certificates on each node against the current root CAs and any additional CAs requested. Per-node
+ * errors are returned rather than thrown.
  */
 export async function rehearseOnNodes(
   { state, topology }: Cluster,

@@ -55,7 +55,10 @@ export async function localCertificateFacts(
   };
 }
 
-/** Returns the renewed certificates. The CAs are renewed first because they sign the other certificates. */
+/**
+ * Renews the certificates in the state directory and returns them. The CAs are renewed first because they sign the
+ * others.
+ */
 export async function renewLocalCertificates(
   { state, topology }: Parts,
   plan: Pick<Renewal, 'authorities' | 'operator' | 'coordinator'>,
@@ -95,8 +98,8 @@ export async function renewLocalCertificates(
 }
 
 /**
- * Saves the renewed operator certificate. If the existing certificate has been revoked, generates a new key and
- * certificate instead. This can happen after an old state export is imported.
+ * Saves the renewed operator certificate. If the existing certificate has been revoked (which is possible if it came
+ * from an old state export), generates a new key and certificate instead.
  */
 export async function storeRenewedOperator({ state, topology }: Parts, certificate: string): Promise<void> {
   const revoked = await revokedSerialIn(state, 'etcd', (await state.text(...operatorFile))!);

@@ -1,6 +1,6 @@
 /**
- * Syncs the list of revoked certificates between the state directory and the agents. Entries missing on either side are
- * added. Entries are never removed.
+ * Syncs the list of revoked certificates between the state directory and the agents. Each side gains the entries that
+ * it lacks, and no entry is ever removed.
  */
 import type { Revocations } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';

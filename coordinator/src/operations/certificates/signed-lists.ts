@@ -38,8 +38,8 @@ export async function sendSignedLists(
 }
 
 /**
- * Checks whether this state directory can be used to update the CRLs on older agents. Returns undefined if it can, or
- * the reason if it cannot.
+ * Returns the reason why this state directory cannot be used to update the CRLs on older agents, or undefined if it
+ * can.
  */
 export async function signedListsObstacle(state: StateDir): Promise<string | undefined> {
   if ((await localAuthorities(state)).length === 0)

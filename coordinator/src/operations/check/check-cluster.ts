@@ -35,8 +35,8 @@ import {
 } from '../etcd-install/plan/plan-install.js';
 
 /**
- * The node name used in check results for the coordinator host itself. These results are shown only if there is a
- * problem.
+ * The name under which check results for the coordinator host are listed. That host appears in the results only if it
+ * has a problem.
  */
 const own = 'coordinator';
 

@@ -1,7 +1,7 @@
 /**
- * Manages the etcd installation file. `init` and `apply` keep a copy in the state directory, so that replacement hosts
- * get exactly the same file later. The copy's file name is its SHA-256 checksum. Uploads read the file in chunks, and
- * concurrent uploads share the page cache.
+ * Manages the etcd installation file. `init` and `apply` keep a copy in the state directory, named after its SHA-256
+ * checksum, so that replacement hosts later get exactly the same file. Uploads read that copy in chunks, so concurrent
+ * uploads share the page cache instead of each buffering the file.
  */
 import { constants } from 'node:fs';
 import { copyFile, mkdir, open, rename, rm, stat } from 'node:fs/promises';

@@ -34,7 +34,7 @@ export async function decideInstalls(links: readonly NodeLink[], source: Source)
   );
 }
 
-/** Installs etcd on the nodes that need it according to `decisions`. Node failures are returned rather than thrown. */
+/** Installs etcd on the nodes that need it according to `decisions`. Per-node errors are returned rather than thrown. */
 export async function installEtcdOnNodes(
   state: StateDir,
   links: readonly NodeLink[],

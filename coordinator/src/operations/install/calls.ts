@@ -1,6 +1,6 @@
 /**
- * Builds the ssh or scp command for each step. `--dry-run` prints the same commands that a real run executes. Performs
- * no I/O.
+ * Builds the ssh or scp command for each step without running it, so that `--dry-run` can print the same commands that
+ * a real run executes.
  */
 import type { InstallStep } from './plan/plan.js';
 import {

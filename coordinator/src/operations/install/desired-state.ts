@@ -1,4 +1,4 @@
-/** Reads the information needed to install a node's agent from the state directory. Also provides the node's join token. */
+/** Uses the state directory to provide the settings and join token needed to install a node's agent. */
 import { encodeToken } from '@etcd-agent/protocol';
 import { createJoinToken, readToken } from '../../cluster/link/join-tokens.js';
 import { readNode } from '../../cluster/link/node-records.js';

@@ -89,8 +89,8 @@ export function installAgentsChange(
 const stepOf = ({ nodeAddress }: Target) => `install on ${nodeAddress.name}`;
 
 /**
- * Installs the agent on one host and records this as a step in the audit log. On failure, throws inside the step so
- * that the step is logged as failed, then catches the error and returns it.
+ * Installs the agent on one host and records this as a step in the audit log. A failure is thrown inside the step, so
+ * that it is logged, and is then caught and returned, so that the other hosts can continue.
  */
 async function installAsStep(
   { target, observation }: HostPlan,

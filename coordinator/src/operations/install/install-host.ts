@@ -16,8 +16,8 @@ import { sshFailure } from './ssh-failure.js';
 import { waitForInstalledAgent } from './wait-for-agent.js';
 
 /**
- * Maximum number of output lines to show for a failed command. This fits the output of two package installation
- * attempts (a heading plus four lines each).
+ * Maximum number of output lines to show for a failed command. This is enough for two package installation attempts (a
+ * heading plus four lines each).
  */
 export const errorOutputLinesMax = 10;
 

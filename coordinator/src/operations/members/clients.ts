@@ -26,8 +26,8 @@ export async function clientsOf(
 type Connected = Omit<MemberClient, 'node'>;
 
 /**
- * Counts application connections, excluding cluster-internal connections. Each agent keeps one connection to every
- * member, and etcd keeps one to itself for the JSON gateway.
+ * Counts application connections. Subtracts the cluster's own connections to the member: one from each agent, and one
+ * from etcd itself for the JSON gateway.
  */
 export function applicationsIn(
   clients: readonly Connected[],

@@ -1,4 +1,7 @@
-/** Polls a node's agent until its repair finishes. The repair is journaled, so it survives an agent restart. */
+/**
+ * Polls a node's agent until its repair finishes. Polling continues across an agent restart, because the agent resumes
+ * the repair from its journal.
+ */
 import type { Clock } from '@etcd-agent/platform';
 import type { HealStatus } from '@etcd-agent/protocol';
 import { repairText, waitingText } from '../../cluster/status/healing-text.js';

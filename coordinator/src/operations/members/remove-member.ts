@@ -109,8 +109,8 @@ interface Ended {
 }
 
 /**
- * Removes the node from etcd's member list. Its member ID may have changed, because a running repair can re-add the
- * member until the node's agent is notified of the removal.
+ * Removes the node from etcd's member list. Looks up the member ID again first, because a repair may have re-added the
+ * member under a new ID before the node's agent learned of the removal.
  */
 async function removeListed(removal: Removal, reached: Reached, confirmed: RemovalFacts): Promise<Ended> {
   let facts = confirmed;
@@ -141,8 +141,8 @@ async function removeListed(removal: Removal, reached: Reached, confirmed: Remov
 }
 
 /**
- * Rereads the member list to check whether an unacknowledged removal succeeded. Returns `listed` if the member is still
- * present.
+ * Rereads the member list to check whether an unacknowledged removal succeeded. If the member is still present, returns
+ * the outcome passed in `listed`.
  */
 async function recheck(removal: Removal, listed: 'stillThere' | 'unknown'): Promise<Ended['kind']> {
   try {

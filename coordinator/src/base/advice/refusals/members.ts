@@ -34,8 +34,8 @@ export const memberRefusals = {
   upgradeInstead: () => ({ next: `${coordinator()} upgrade` }),
   restartPending: () => ({ next: `${coordinator()} restart --pending` }),
   /**
-   * Explains how to compare keys across members manually. Uses `etcdctl get` to read the latest revision, because that
-   * command reports the revision the same way in every etcdctl version.
+   * Explains how to compare key hashes across members manually. All members must hash the same revision, which is read
+   * with `etcdctl get` because its output is consistent across etcdctl versions.
    */
   keysNotCompared: () => ({
     next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,

@@ -1,4 +1,4 @@
-/** Advice for playground errors. Playground commands take `--dir` instead of `--state`. */
+/** Advice for playground errors. The suggested `playground` commands omit `--state`, because they take `--dir` instead. */
 import type { AdviceContext } from '../row.js';
 import { shellWord } from '../shell-word.js';
 import { ownCommand } from '../user-shell.js';

@@ -70,8 +70,8 @@ export async function playgroundBreak(
     afterEvent,
     faultAt,
     formerMemberId: losesMember(fault) ? victim.memberId : undefined,
-    // Wait for the old etcd process to exit only if the fault kills it. The process can survive `hang` and `remove`.
-    // For example, the user might resume it after `hang`.
+    // Do not wait for the old etcd process to exit after a `hang` or `remove` fault, because it may survive. For
+    // example, the user might resume it after `hang`.
     formerEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
     tell: add,
     signal: interruption.signal,

@@ -77,8 +77,8 @@ export async function playgroundUp(
       notes: ['the playground was stopped by another command'],
     };
   const { table, notes = [] } = await playgroundDown(progress, { dir, keep });
-  // Report the shutdown in notes on stderr. A command may print only one JSON or YAML document, and `up` already
-  // printed one at startup.
+  // Report the shutdown on stderr rather than stdout. A command may print only one JSON or YAML document, and `up`
+  // already printed one at startup.
   return {
     document: undefined,
     table: undefined,

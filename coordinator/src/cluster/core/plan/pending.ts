@@ -1,4 +1,4 @@
-/** Helpers for the pending changes that an agent reports. These changes take effect the next time etcd restarts. */
+/** Helpers for the changes that an agent reports as pending until the next etcd restart. */
 import { minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { PendingRestart } from '@etcd-agent/protocol';
 

@@ -34,8 +34,8 @@ export function sameTuning(a: Tuning, b: Tuning): boolean {
 }
 
 /**
- * Returns one node's etcd settings. Do not reorder the properties. Their order affects the member spec's digest, so
- * stored digests would no longer match.
+ * Returns one node's etcd settings. Do not reorder the properties, because that would change the member spec's digest
+ * and invalidate the stored digests.
  */
 export function etcdSettingsOf(tuning: Tuning, nodeAddress: NodeAddress): RehearsedSettings {
   return {

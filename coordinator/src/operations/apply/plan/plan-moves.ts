@@ -36,8 +36,8 @@ export function planMoves(
   const all = movesOf(cluster.nodeAddresses, nodeAddressesOf(target));
 
   const hasQuorum = state.members.some(({ healthy }) => healthy);
-  // Check for address conflicts only if the cluster has quorum. Otherwise all members are stopped for a rebuild, so
-  // they can safely swap addresses.
+  // Check for address conflicts only if the cluster has quorum. Without quorum, all members are stopped for a rebuild,
+  // so they can safely swap addresses.
   if (hasQuorum) refusePlaces(cluster.nodeAddresses, all);
   const ofMembers = all.filter(
     ({ after: { name } }) => !absent.includes(name) && !record.unwanted.includes(name),

@@ -77,8 +77,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   }
   const toStart = names(nodes.filter((node) => !isRunning(node) && !isAwaitingRejoin(node, record)));
   const toRejoin = names(nodes.filter((node) => isAwaitingRejoin(node, record)));
-  // Issue certificates to joining hosts even if they are already running etcd. Their current certificates may have been
-  // revoked or may predate a CA rotation. etcd picks up the new files without a restart.
+  // Issue certificates to joining hosts, because their current ones may have been revoked or may predate a CA rotation.
+  // This works even if etcd is already running, since it picks up the new files without a restart.
   const isJoining = ({ nodeAddress }: NodeSituation) =>
     record.replaces.some(({ node }) => node === nodeAddress.name);
   const toCertify = names(

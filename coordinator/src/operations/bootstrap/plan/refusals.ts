@@ -75,8 +75,8 @@ function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord)
 }
 
 /**
- * Rejects changes to the etcd settings once any member has started. The changes would not take effect until the next
- * restart. If the data directory had changed, etcd would then be unable to find its data.
+ * Rejects changes to the etcd settings once any member has started. Such changes would stay dormant until the next
+ * restart and could then break the member, for example by pointing it at the wrong data directory.
  */
 function settingsChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   if (!nodes.some(hasData)) return [];

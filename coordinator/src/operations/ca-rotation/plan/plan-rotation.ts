@@ -107,8 +107,8 @@ function begin(request: RotationRequest, { authorities, startedAt }: RotationFac
     former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
     stolen: request.stolen || undefined,
   };
-  // When a compromised CA is rotated, the cross-signed chains are not tested. That is too risky if the old or new CA is
-  // user-supplied, so in that case start by making the members trust the new CA.
+  // Cross-signed chains are not tested against a compromised CA, so rely on them only if we generated both the old and
+  // the new CA. If either is user-supplied, make the members trust the new CA first.
   const involvesOwn = names.some(
     (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
   );

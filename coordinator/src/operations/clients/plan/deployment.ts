@@ -5,8 +5,8 @@ import type { Issued } from '../../../store/ca/issued.js';
 import { directories, type Program } from './settings.js';
 
 /**
- * Instructions for making each program load its new TLS files. If this step is skipped, the program keeps the previous
- * CA in memory and fails when it next reconnects, possibly days later.
+ * Instructions for making each program load its new TLS files. Without a reload or restart, the program keeps the
+ * previous CA in memory and fails when it next reconnects, possibly days later.
  */
 const activation: Readonly<Record<Program, string>> = {
   'kube-apiserver': 'restart every kube-apiserver, one at a time: it reads ca.pem only at startup',

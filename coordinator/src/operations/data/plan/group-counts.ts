@@ -4,7 +4,7 @@
  */
 
 /**
- * Maximum number of key groups, to bound memory use. Each group takes a few hundred bytes, and every key without a
+ * Maximum number of key groups, at a few hundred bytes of memory each. The limit is needed because every key without a
  * slash forms its own group.
  */
 const groupsMax = 10_000;
@@ -23,7 +23,7 @@ export function groupOf(key: Uint8Array, depth: number): Uint8Array {
   return key.subarray(0, at - 1);
 }
 
-/** Counts the path segments in a prefix. By default, `data list` groups keys one level below the prefix. */
+/** Counts the path segments in a prefix, so that `data list` can default to grouping keys one level below it. */
 export function segmentsIn(prefix: Uint8Array): number {
   return (
     prefix.filter((byte, at) => byte === slash && at > 0).length +

@@ -21,8 +21,8 @@ const pagesMax = 8;
 const timesAtFirst = 4n;
 
 /**
- * Estimates how wide a key range to request next. `former` is the previous estimate. It is undefined for the first
- * request, which covers the entire range.
+ * Estimates how wide a key range to request next. `former` is the previous estimate, or undefined if the last request
+ * covered the entire range, as the first one does.
  */
 export function nextStride(
   former: Stride | undefined,
@@ -37,8 +37,8 @@ export function nextStride(
     return { first, last, times: wasTooWide && former.times <= timesAtFirst ? 1n : timesAtFirst };
   }
   if (former === undefined || keys.length * 2 >= limit) return former;
-  // If the request returned no keys, widen the range quickly by squaring the multiplier. The gap to the next key can be
-  // arbitrarily large.
+  // If the request returned no keys, the next key may be arbitrarily far away, so widen the range quickly by squaring
+  // the multiplier.
   const times = keys.length === 0 ? former.times * former.times * 4n : former.times * 2n;
   return { ...former, times };
 }

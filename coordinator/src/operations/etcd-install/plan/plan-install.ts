@@ -1,6 +1,6 @@
 /**
- * Decides whether each node needs etcd installed. Compares the topology with the existing installation that the node's
- * agent reports. Performs no I/O.
+ * Decides whether each node needs etcd installed by comparing the topology with the installation that the node's agent
+ * reports. Performs no I/O.
  */
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';

@@ -10,7 +10,7 @@ import { compareVersions } from './versions.js';
 
 /** Minimum supported systemd version (the one shipped with RHEL 8). */
 const systemdMin = 239;
-/** Minimum supported glibc version (the one shipped with RHEL 8). The bundled Node.js runtime is linked against it. */
+/** Minimum glibc version required by the bundled Node.js runtime. RHEL 8 ships this version. */
 const glibcMin = '2.28';
 
 type Installer = 'apt' | 'dnf' | 'yum';
