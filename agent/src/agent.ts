@@ -96,7 +96,7 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
         identity = renewed;
         listener.showIdentity(renewed);
       },
-      // Suspend automatic healing until the coordinator disconnects. It disconnects when the bootstrap finishes or is
+      // Suspend automatic healing until the coordinator disconnects, which happens when the bootstrap finishes or is
       // interrupted.
       onFirstStart: () => caller.channel.onClose(reconciler.healer.rest()),
     };

@@ -147,8 +147,8 @@ async function usableToken(
   return token;
 }
 
-// Verifies that the client is the cluster's coordinator and has the join token. The client sends a CA certificate. That
-// CA must match the hash pinned in the token and must have signed the client's TLS certificate.
+// Verifies that the client is the cluster's coordinator and has the join token. The CA certificate sent by the client
+// must match the hash pinned in the token, and that CA must have signed the client's TLS certificate.
 async function checkCoordinator(
   host: AgentHost,
   channel: LinkChannel,
@@ -181,8 +181,8 @@ async function checkCoordinator(
 }
 
 /**
- * Returns the key and CSR for a join token, reusing them on retries. Once the coordinator has issued a certificate for
- * a token, it rejects any other key.
+ * Returns the key and CSR for a join token. Retries reuse them, because the coordinator rejects any other key once it
+ * has issued a certificate for the token.
  */
 async function pendingRequest(host: AgentHost, token: JoinToken): Promise<{ key: string; request: string }> {
   const [pending, identity] = await Promise.all([host.store.pendingEnrolment(), host.store.identity()]);

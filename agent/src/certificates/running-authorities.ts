@@ -1,6 +1,6 @@
 /**
- * Tracks which CA certificates the running etcd has loaded. etcd reads them only at startup. If a loaded certificate
- * expires, etcd rejects all new connections, even if a renewed one is already on disk.
+ * Tracks which CA certificates the running etcd has loaded. etcd reads them only at startup, so it rejects all new
+ * connections once a loaded certificate expires, even if the certificate on disk has been renewed.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';

@@ -25,8 +25,8 @@ export class BackgroundProbe {
   }
 
   /**
-   * Returns the failure reason if etcd is still unresponsive, or undefined if the caller should query etcd normally. If
-   * etcd responds to the probe after this call returns, the next poll uses the full timeout.
+   * Returns the failure reason if etcd is still unresponsive, or undefined if the caller should query etcd normally.
+   * Waits only briefly for the background probe. If the probe succeeds later, normal queries resume on the next poll.
    */
   async silence(admin: EtcdAdmin): Promise<string | undefined> {
     if (this.why === undefined) return undefined;

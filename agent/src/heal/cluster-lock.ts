@@ -74,8 +74,8 @@ export async function underLock(
   }
 
   /**
-   * Releases the lock, with retries. A release fails while etcd has no leader (for example, just after the leader was
-   * removed). If every attempt fails, the lock is freed when its lease expires.
+   * Releases the lock. Retries are needed because the request fails while etcd has no leader (for example, just after
+   * the leader was removed). If every attempt fails, the lock is freed when its lease expires.
    */
   async function giveBack(): Promise<void> {
     for (let tries = 0; release !== undefined && tries < releaseTriesMax; tries++) {

@@ -151,8 +151,8 @@ export function deriveClusterFacts(
   };
 }
 
-// Returns a key for comparing member lists. The key omits names and client URLs. A new member publishes those at
-// startup, which is not a membership change.
+// Returns a key for comparing member lists. The key omits names and client URLs, because they change when a new member
+// first starts, even though the membership stays the same.
 function key(list: readonly Member[]): string {
   return list
     .map(({ id, role, peerURLs }) => `${id} ${role} ${peerURLs.join()}`)

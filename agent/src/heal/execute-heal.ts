@@ -1,6 +1,6 @@
 /**
- * Executes healing steps. The type checker ensures that every kind of step has an executor. Executors make no
- * decisions. Before acting, they persist any state needed for crash recovery.
+ * Defines an executor for each kind of healing step. Executors only carry out the planner's decisions. Before acting,
+ * they persist any state needed for crash recovery.
  */
 import { join } from 'node:path';
 import type { EtcdAdmin, Member, MemberId } from '@etcd-agent/etcd';
@@ -362,8 +362,8 @@ function nameOf(spec: MemberSpec, peerURLs: readonly string[]): string | undefin
 }
 
 /**
- * Increments a counter on a best-effort basis. If the disk that holds the agent's state is full, etcd must still be
- * able to start, because etcd's data may be on another disk.
+ * Increments a counter on a best-effort basis. Write errors are only logged, because a full disk on the agent's side
+ * must not prevent etcd from starting. etcd's data may be on another disk.
  */
 async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
   await heal

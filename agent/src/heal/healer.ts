@@ -142,9 +142,9 @@ export class Healer {
   }
 
   /**
-   * Suspends cluster polling until the returned function is called. Used while an operator starts a new member, when
-   * there is nothing to heal yet. The first poll loads the etcd client and connects to every node, which would take CPU
-   * time away from etcd's first leader election.
+   * Suspends cluster polling until the returned function is called, so that polling does not compete for CPU with
+   * etcd's first leader election. (The first poll is expensive: it loads the etcd client and connects to every node.)
+   * Used while an operator starts a new member, when there is nothing to heal yet.
    */
   rest(): () => void {
     const untilMs = this.nowMs + restMsMax;
@@ -410,8 +410,8 @@ export class Healer {
       const { id } = await this.host.machine.fileSystemOf(dataDir);
       await this.host.heal.change((before) => ({ ...before, fileSystem: { dataDir, id } }));
     }
-    // Discard the member replacement request if it has expired. Use the stored request, because a new one may have
-    // arrived since the cluster was observed.
+    // Discard the member replacement request if it has expired. Check the stored request rather than the copy in the
+    // assessment, because a new request may have arrived in the meantime.
     if (
       memory.order !== undefined &&
       pendingReplaceRequest(memory, this.host.clock.now().getTime()) === undefined

@@ -152,9 +152,9 @@ export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefin
 export const noExits: ExitFacts = { corruptInARow: 0, code: '', text: '' };
 
 /**
- * Reads the entire etcd database file and returns the I/O error, if any. When etcd crashes with a memory fault while
- * accessing its database, the cause is either a failing disk or corrupt pages. This check distinguishes between the
- * two. It takes seconds per gigabyte, so it runs only once, after such a crash.
+ * Reads the entire etcd database file and returns the I/O error, if any. If etcd crashed with a memory fault while
+ * accessing the database, the result shows whether the cause was a failing disk or corrupt pages. Reading takes seconds
+ * per gigabyte, so it is done only once, after such a crash.
  */
 export async function findDatabaseReadError(
   files: Pick<Files, 'readRange'>,
@@ -174,8 +174,8 @@ export async function findDatabaseReadError(
 
 export interface LoggedExits extends ExitFacts {
   /**
-   * How many times in a row etcd has exited with a corruption error or an unrecognized error. The cause can be
-   * confirmed only by scanning the data files.
+   * How many times in a row etcd has exited with a corruption error or an unrecognized error. These exits count as
+   * unexplained because only a scan of the data files can confirm their cause.
    */
   readonly unexplained: number;
   /** A hash of the log tail, used to detect new output. */
@@ -213,8 +213,8 @@ function countWhile<T>(list: readonly T[], blocks: (one: T) => boolean): number 
 }
 
 /**
- * Returns the tail of the etcd log, starting at the last line that has a timestamp, or '' if no line has one. The tail
- * serves as a position marker. The timestamp makes it unique even if etcd logs the same corruption error repeatedly.
+ * Returns a marker for the current position in the etcd log. The marker is the text from the last timestamped line
+ * onward, or '' if there is no such line. The timestamp keeps it unique even if etcd logs the same error repeatedly.
  */
 export async function tailOfLog(host: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
   const words = await lastWords(host);
@@ -244,8 +244,8 @@ export async function findTempDatabaseFile(
 }
 
 /**
- * Returns true if a joining member has received a snapshot that already contains its own name. This makes etcd hang at
- * startup. etcd waits for the raft entry that publishes its name, but never receives that entry because the snapshot
+ * Returns true if a joining member has received a snapshot that already contains the member's name. In that case, etcd
+ * hangs at startup waiting for the raft entry that publishes the name. The entry never arrives, because the snapshot
  * already covers it.
  */
 export async function snapshotContainsOwnName(

@@ -1,6 +1,6 @@
 /**
- * Detects lost WAL entries while etcd is stopped. Compares the end of the WAL with the raft positions that the agents
- * previously recorded for this member.
+ * Detects lost WAL entries by comparing the end of the WAL with the raft positions that the agents previously recorded
+ * for this member. The check runs while etcd is stopped.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';

@@ -1,6 +1,6 @@
 /**
- * Sends a membership change to each healthy voter in turn until one accepts it. If the outcome of a request is unknown,
- * the request is not retried. The next poll of the cluster shows whether it took effect.
+ * Sends a membership change to each healthy voter in turn until one accepts it. A request with an unknown outcome is
+ * not retried, because the next poll of the cluster will show whether it took effect.
  */
 import { type EtcdAdmin, EtcdError, type Member, type MemberId, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { EndpointObservation } from './observe-cluster.js';

@@ -110,8 +110,8 @@ async function inTurnOrAtOnce<T, R>(
 type Endpoint = EndpointObservation & { readonly reads?: boolean };
 
 /**
- * Tries each of the node's URLs in turn. After an address change, etcd keeps listening on the old address until it is
- * restarted.
+ * Tries each of the node's URLs in turn, because after an address change etcd keeps listening on the old address until
+ * it is restarted.
  */
 async function observeAnyOf(
   node: string,

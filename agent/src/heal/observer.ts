@@ -114,9 +114,9 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
-    // If this node was removed from the cluster, close its etcd connections, which keep working even after its
-    // certificate is revoked. Otherwise, when the node is added back, the agent could add the member over an old
-    // connection before the local etcd is able to start.
+    // If this node was removed from the cluster, close the agent's etcd connections. Open connections survive
+    // certificate revocation, so if the node were added back, the agent could use one to add the member before the
+    // local etcd is able to start.
     if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;
     const observation = await this.askCluster(spec, identity, stored, mode);
@@ -290,9 +290,9 @@ export class Observer {
   }
 
   /**
-   * Checks for lost WAL entries while etcd is stopped, using the raft positions that the agents have recorded. The
-   * other etcd members are not queried. They may also be starting, and querying a member that has no leader would take
-   * 2 s.
+   * Checks for lost WAL entries while etcd is stopped. Uses the raft positions recorded by the agents instead of
+   * querying the other etcd members, because those members may also be starting, and a query to a member without a
+   * leader takes 2 s.
    */
   async compareDisk(spec: MemberSpec, identity: StoredIdentity): Promise<DiskCheck> {
     const [, peers] = await Promise.all([

@@ -11,9 +11,9 @@ import type { Observation } from './observe-cluster.js';
 import { binaryToJoinWith } from './plan/join-version.js';
 
 /**
- * Cancels a downgrade in progress or switches the etcd binary if the member could not otherwise join. Call this after
- * adding the member. etcd cannot raise the cluster version at that point, because the new member has not reported its
- * version yet.
+ * If necessary for the new member to join, cancels a downgrade in progress or switches the etcd binary. Call this after
+ * adding the member, so that the cluster version cannot increase in the meantime. (etcd does not raise it until the new
+ * member has reported its version.)
  */
 export async function prepareJoin(
   host: AgentHost,
@@ -54,7 +54,7 @@ export async function prepareJoin(
 
 /**
  * Cancels any etcd downgrade in progress, and returns true if there was one. During a downgrade, new members fail to
- * join with "incompatible with current running cluster". This affects both the current version and the target version.
+ * join with "incompatible with current running cluster", whether they run the current version or the target version.
  */
 async function cancelDowngrade(host: AgentHost, endpoint: string): Promise<boolean> {
   const credentials = await clientCredentials(host);

@@ -24,8 +24,9 @@ export class ReportedClaim {
 }
 
 /**
- * Tracks periods when the cluster lock was unavailable because etcd rejected writes. An alarm can clear during a
- * repair, so one agent may acquire the lock while another is still working without it.
+ * Tracks periods when the cluster lock was unavailable because etcd rejected writes. Right after such a period, the
+ * lock does not guarantee mutual exclusion, because another agent may still be running a repair that it started without
+ * the lock.
  */
 export class LockRefusals {
   private firstMs = Number.NEGATIVE_INFINITY;

@@ -39,7 +39,7 @@ export function peerView(node: string, healer: Healer): PeerView {
   }
   const { spec, observed, plan } = seen;
   const etcd = ownState(seen);
-  // If etcd is unhealthy, report how long it has been in that state. Its uptime may be much longer.
+  // If etcd is unhealthy, report how long it has been unhealthy rather than its uptime, which may be much longer.
   const sight = healer.observationHistory.of(node, healer.nowMs);
   const etcdForMs = etcd === 'unhealthy' && sight.etcd === etcd ? sight.etcdForMs : observed.service.upMs;
   return {

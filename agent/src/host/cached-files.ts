@@ -1,6 +1,6 @@
 /**
- * A read cache for files and directories that are polled every second but rarely change. An entry stays valid until the
- * file's metadata changes. A stat call costs about a tenth as much as a read.
+ * A read cache for files and directories that are polled every second but rarely change. Entries are revalidated with a
+ * stat call, which costs about a tenth as much as a read.
  */
 import type { Clock, FileStatus, Files } from '@etcd-agent/platform';
 
@@ -11,8 +11,8 @@ import type { Clock, FileStatus, Files } from '@etcd-agent/platform';
 const timestampPrecisionMs = 2_000;
 
 /**
- * Wraps `files` with a read cache. The cache stays small, because the agent polls only a few paths and range reads are
- * not cached.
+ * Wraps `files` with a read cache. No size limit is needed, because the agent polls only a few paths and range reads
+ * are not cached.
  */
 export function withReadCache(files: Files, clock: Pick<Clock, 'now'>): Files {
   const known = new Map<string, { readonly state: string; readonly value: unknown }>();

@@ -1,6 +1,6 @@
 /**
  * The agent's configuration. Flags override environment variables, which override the YAML file. etcd's own settings
- * are not configured here. They come from the member spec sent by the coordinator.
+ * come from the member spec sent by the coordinator, not from this configuration.
  */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';

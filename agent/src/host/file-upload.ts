@@ -1,6 +1,7 @@
 /**
- * Resumable file uploads. Chunks are appended to a file in a dedicated directory. The file name is the SHA-256 checksum
- * of the complete file. At most one chunk is lost if the connection drops or the agent crashes.
+ * Resumable file uploads. Each chunk is appended to a staging file as it arrives, so at most one chunk is lost if the
+ * connection drops or the agent crashes. The staging file is kept in a dedicated directory and named after the SHA-256
+ * checksum of the complete upload.
  */
 import { join } from 'node:path';
 import { appendAt, type Files } from '@etcd-agent/platform';

@@ -1,7 +1,7 @@
 /**
- * The repair journal lets the agent resume a repair after a restart. It records what cannot be reconstructed from the
- * cluster or the disk: the member being replaced, the directory to quarantine and the new member ID. The repair's
- * progress is mostly inferred from the current state of the cluster and the host.
+ * The repair journal lets the agent resume a repair after a restart. Most of the repair's progress can be inferred from
+ * the cluster and the disk. The journal records the rest: the member being replaced, the directory to quarantine and
+ * the new member ID.
  */
 import * as z from 'zod';
 

@@ -1,4 +1,4 @@
-/** Caches values computed from file contents. The agent reads some files every second, but they rarely change. */
+/** Caches values computed from file contents, so that files polled every second are processed only when they change. */
 
 /**
  * Maximum number of cache entries per memoized function. This is enough for the current and previous contents of every

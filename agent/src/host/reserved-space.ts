@@ -16,8 +16,8 @@ const reserveBytes = 256 * 1024;
 const freeBytesMin = 4 * reserveBytes;
 
 /**
- * Runs `write`, and releases the agent's reserved disk space if the disk is full. In the result, `spent` is true if the
- * space was released.
+ * Runs `write`. If the disk is full, releases the agent's reserved disk space and retries. In the result, `spent` is
+ * true if the space was released.
  */
 export async function withReserve<T>(
   files: Files,

@@ -1,7 +1,6 @@
 /**
- * Checks that the state directory is new, is empty or already belongs to the agent before its permissions are
- * restricted. Otherwise, passing `--state-dir /tmp` by mistake would lock other users out of /tmp. See store.ts for the
- * directory's contents.
+ * Before the agent restricts the state directory's permissions, checks that the directory is new, empty or already used
+ * by the agent. Without this check, passing `--state-dir /tmp` by mistake would lock other users out of /tmp.
  */
 import type { Files } from '@etcd-agent/platform';
 

@@ -8,8 +8,8 @@ const rest = ['--shell', '/usr/sbin/nologin', '--comment', 'etcd key-value store
 const accountMsMax = 60_000;
 
 /**
- * Creates the `etcd` user and group if they are missing, and throws a Fault on failure. If a different account is
- * configured, the operator must create it. The preflight checks verify that it exists.
+ * Creates the `etcd` user and group if they are missing, and throws a Fault on failure. A custom account must be
+ * created by the operator instead; the preflight checks report an error if it is missing.
  */
 export async function ensureAccount(host: AgentHost, transient: TransientUnits): Promise<void> {
   const account = await etcdAccount(host);

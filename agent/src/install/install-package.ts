@@ -1,10 +1,10 @@
 /**
  * Installs etcd by running the distribution's package manager in a transient systemd unit.
  *
- * The Debian package starts etcd immediately, using the same ports and unit name as the agent-managed etcd. On other
- * distributions, systemd presets may start etcd at the next boot. To prevent this, the agent masks the service during
- * installation, then disables and unmasks it. It writes a state file first, so that it can clean up after a power
- * failure.
+ * The package must not be allowed to start etcd, because it uses the same ports and unit name as the agent-managed
+ * etcd. The Debian package would start it immediately, and on other distributions, systemd presets may start it at the
+ * next boot. The agent therefore masks the service during installation, then disables and unmasks it. A state file,
+ * written beforehand, lets the agent finish these steps after a power failure.
  */
 import {
   runProgram,
@@ -59,7 +59,7 @@ export class PackageInstaller {
       programs: packagePrograms.filter((_path, index) => there[index]),
       systemd: services.kind === 'systemd',
     });
-    // The service cannot be masked while this unit file exists. Installing the package would then start etcd, either
+    // This unit file prevents the service from being masked, so installing the package would start etcd, either
     // immediately or at the next boot.
     if (choice.kind === 'available' && (await this.ownUnit()) === 'foreign') {
       const why = `${ownUnitFile} already exists and prevents masking the unit, so installing the package would start etcd before it is configured`;
@@ -143,7 +143,7 @@ export class PackageInstaller {
 
   /**
    * Determines whether the etcd unit file was written by the agent. Reads the file directly, because systemd may be
-   * unable to load it. A masked unit reads as an empty file.
+   * unable to load it. Returns 'none' if the file is missing or empty, which includes a masked unit.
    */
   private async ownUnit(): Promise<'none' | 'ours' | 'foreign'> {
     if (this.host.services.kind !== 'systemd') return 'none';
@@ -166,8 +166,8 @@ export class PackageInstaller {
         'run the same command again to complete the installation',
       );
     const { cause, next } = explainPackageFailure(end.tail);
-    // Unmask etcd.service unless the package is partially installed. Some failures, such as "package not found", leave
-    // nothing behind.
+    // Some failures, such as "package not found", install nothing, so it is safe to unmask etcd.service. Leave it
+    // masked only if the package is partially installed.
     await this.unmaskWhereComplete(manager).catch((error: unknown) =>
       log.error({ err: error }, 'cannot clean up the failed installation'),
     );
@@ -188,8 +188,8 @@ export class PackageInstaller {
 
   /**
    * Disables etcd.service and then unmasks it. This order ensures that etcd does not start if the host reboots between
-   * the two steps. If the host has joined a cluster since the installation began, the service is left enabled. In that
-   * case, the agent's drop-in prevents etcd from starting with an empty data directory.
+   * the two steps. If the host has joined a cluster since the installation began, the service is left enabled. That is
+   * safe because the agent's drop-in prevents etcd from starting with an empty data directory.
    */
   private async unmaskService(): Promise<void> {
     const record = await this.readRecord();
@@ -224,6 +224,6 @@ export class PackageInstaller {
 async function debianStatus(): Promise<string> {
   const result = await runProgram('dpkg-query', ['--status', 'etcd-server'], { timeoutMs: queryMsMax });
   if (result.kind !== 'exited') return 'unknown';
-  // Parses a line such as "Status: install ok installed". The query fails if the package was never installed.
+  // Parse a line such as "Status: install ok installed". There is no such line if the package was never installed.
   return /^Status: \S+ \S+ (\S+)$/m.exec(result.stdout)?.[1] ?? 'not-installed';
 }

@@ -28,9 +28,9 @@ export async function beginEtcdUpload(files: Files, etcds: string, file: Announc
 }
 
 /**
- * Makes the etcd binary accessible to the etcd user, even if its parent directory was created with a restrictive umask.
- * The agent's state directory keeps its permissions. The binary is stored there only if etcd and the agent run as the
- * same user.
+ * Makes the installation directory accessible to the etcd user, regardless of the umask. The parent directory is made
+ * accessible too, unless it is the agent's state directory. That one can stay private, because binaries are stored
+ * there only if etcd and the agent run as the same user.
  */
 async function makeReadable(files: Files, etcds: string): Promise<void> {
   if (etcds === sharedDirectory) await files.makeDirectory(dirname(etcds), { mode: 0o755 });

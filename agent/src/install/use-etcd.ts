@@ -33,9 +33,9 @@ export async function resolveEtcdChoice(
 }
 
 /**
- * Activates the etcd binary given by `program`, and updates etcd.conf and the systemd unit to match. If `program` is
- * undefined, only the two files are regenerated. This is needed after the package manager replaces the binary. If a
- * power failure interrupts the switch, the agent later rewrites etcd.conf to match the active binary.
+ * Activates the etcd binary given by `program`, and updates etcd.conf and the systemd unit to match. Pass undefined to
+ * update only those two files, for example after the package manager has replaced the binary. If a power failure
+ * interrupts the switch, the agent later rewrites etcd.conf to match the active binary.
  */
 export async function useEtcd(
   host: AgentHost,

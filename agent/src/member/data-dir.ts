@@ -11,8 +11,9 @@ import { memoizeByText } from '../host/memoize-by-text.js';
 import type { DataDirRecord } from '../host/store.js';
 
 /**
- * Used to decide whether a data directory belongs to this agent. `record` identifies the directory that the agent set
- * up. The spec provides the cluster ID, which is derived from a random cluster token.
+ * The information used to decide whether a data directory belongs to this agent. `record` identifies the directory that
+ * the agent set up. `spec` provides the expected cluster ID, which is unique because it is derived from a random
+ * cluster token.
  */
 export interface Ownership {
   readonly record: DataDirRecord | undefined;
@@ -37,8 +38,8 @@ export async function classifyDataDir(
   const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unseen);
   if (wal.kind === 'unknown') return wal;
   if (wal.kind === 'present') return judgeWal(wal, spec);
-  // If this is the directory that the agent set up, treat it as ours unless it is marked `retired` and is empty. That
-  // happens, for example, when the contents of a mount point have been moved aside.
+  // Treat the directory that the agent set up as ours. The exception is an empty directory marked `retired`, such as a
+  // mount point whose contents have been moved aside.
   if (recorded && (record.stage !== 'retired' || content.length > 0)) {
     return { kind: 'ours', bootstrapId: record.bootstrapId, wal };
   }

@@ -199,8 +199,8 @@ async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string
 }
 
 /**
- * Returns the etcd version to generate etcd.conf for. The installed version takes precedence over the one in the member
- * spec. The spec has only the cluster version from when the spec was generated, and hosts are upgraded one at a time.
+ * Returns the etcd version to generate etcd.conf for. Prefers the installed version, because hosts are upgraded one at
+ * a time, so the cluster version in the member spec may not match this host's binary.
  */
 async function versionToStart(host: AgentHost, spec: MemberSpec): Promise<EtcdVersion> {
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');

@@ -66,8 +66,8 @@ export async function versionAt(path: string): Promise<string | undefined> {
 }
 
 /**
- * Returns a cache key that changes when the binary is replaced. The key uses ctime, because a rebuilt or copied binary
- * can have the same mtime.
+ * Returns a cache key that changes when the binary is replaced. The key uses ctime rather than mtime, because a rebuilt
+ * or copied binary can have the same mtime.
  */
 async function identityOf(path: string): Promise<string | undefined> {
   const found = await stat(path).catch(() => undefined);

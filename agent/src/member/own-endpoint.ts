@@ -1,6 +1,6 @@
 /**
- * Finds the client endpoint of the running local etcd. The member spec may have a newer address, which does not take
- * effect until etcd restarts.
+ * Finds the client endpoint that the local etcd is currently listening on. This can differ from the address in the
+ * member spec, because an address change takes effect only when etcd restarts.
  */
 import { parseEnvFile } from '@etcd-agent/etcd';
 import { readStartedWith } from '@etcd-agent/platform';

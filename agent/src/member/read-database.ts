@@ -1,5 +1,5 @@
 /**
- * Reads etcd's backend database file. This works while etcd is running: if etcd commits during the read, the read is
+ * Reads etcd's backend database file. This is safe while etcd is running, because any read that overlaps a commit is
  * retried.
  */
 import { join } from 'node:path';

@@ -18,8 +18,8 @@ export async function refreshUnit(host: AgentHost): Promise<void> {
     const unit = await etcdUnit(host, spec);
     const { changed } = await services.install(unit);
     if (changed) log.info('updated the etcd unit without restarting etcd');
-    // Older agents did not record which settings etcd was started with, so record them now if needed. Those agents
-    // restarted etcd after every change, so the running etcd is using the current settings.
+    // Older agents did not record which settings etcd was started with. If the record is missing, create it from the
+    // current settings. These are accurate, because older agents restarted etcd after every change.
     const state = await services.observe();
     if (state.kind === 'active' && state.startedAt !== undefined && !(await files.exists(paths.startedWith)))
       await recordStart(files, unit, state.startedAt);

@@ -78,8 +78,8 @@ export async function readSignedLists(
   given: Readonly<Record<keyof Revocations, string>>,
 ): Promise<Revocations> {
   const lists = listsOf(host);
-  // Accept a signature from either the client CA or the peer CA. If one CA's key is managed externally, the other CA
-  // signs both CRLs. Also read the node's certificate chains to pick up any intermediate CAs.
+  // Accept a signature from either the client CA or the peer CA, because one CA signs both CRLs if the other's key is
+  // managed externally. Also read the node's certificate chains to pick up any intermediate CAs.
   const authorities = await Promise.all(
     Object.values(lists).flatMap(({ authority, signed }) => [
       host.files.readText(authority),
@@ -106,7 +106,7 @@ export async function installRevocationFiles(host: AgentHost): Promise<void> {
   );
 }
 
-/** Returns true if the client and peer CRLs both exist. Otherwise, etcd is configured without CRLs. */
+/** Returns true if the client and peer CRLs both exist. etcd is configured to use CRLs only in that case. */
 export async function hasRevocationLists(host: AgentHost): Promise<boolean> {
   const copies = await Promise.all(Object.values(listsOf(host)).map(({ copy }) => host.files.exists(copy)));
   return copies.every(Boolean);

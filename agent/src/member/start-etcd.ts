@@ -24,8 +24,8 @@ export async function startEtcd(
   host: AgentHost,
   bootstrapId: string,
   /**
-   * Callback that can veto starting etcd with the existing WAL by returning a reason. For example, the WAL may be
-   * behind the raft position that other agents recorded for this member.
+   * Callback that returns a reason not to start etcd with the existing WAL, or undefined to allow the start. One such
+   * reason is that the WAL is behind the raft position that other agents recorded for this member.
    */
   objection: () => Promise<string | undefined> = async () => undefined,
 ): Promise<{ started: boolean }> {

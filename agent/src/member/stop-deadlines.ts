@@ -1,7 +1,7 @@
 /**
- * Grace periods for stopping etcd before it is sent SIGKILL. During shutdown, in-flight requests finish within
- * milliseconds. However, etcd 3.5 and later also wait for clients to close their watches, which clients never do. etcd
- * gives up after 7 to 14 s (with a 1 s election timeout) and accepts no new clients in the meantime.
+ * Grace periods for stopping etcd before it is sent SIGKILL. They are short because in-flight requests finish within
+ * milliseconds. After that, etcd 3.5 and later only wait for clients to close their watches, which clients normally
+ * keep open. That wait lasts 7 to 14 s (with a 1 s election timeout), and etcd accepts no new clients in the meantime.
  *
  * SIGKILL does not lose acknowledged writes, because etcd syncs the WAL before responding and replays it at the next
  * start.

@@ -106,9 +106,10 @@ export class WalTracker {
     const cleared = await readDiskVerified(files, paths.diskVerified);
     if (cleared === undefined) return;
     if (cleared.mark !== undefined && !(await dataDirMatchesMark(files, { dataDir }, cleared.mark))) {
-      // The WAL no longer contains the recorded position. If etcd has restarted since the position was recorded, etcd
-      // truncated the WAL itself. (Versions up to 3.6 mistake some kinds of corruption for the end of the log.)
-      // Otherwise, the WAL was replaced while etcd was running, and it must be verified before the next start.
+      // The WAL no longer contains the recorded position. There are two possible causes:
+      // - If etcd has restarted since the position was recorded, it truncated the WAL at startup. Versions up to 3.6 do
+      //   this when they mistake corruption for the end of the log.
+      // - Otherwise, the WAL was replaced while etcd was running, and must be verified before the next start.
       const isNewRun = cleared.mark.pid !== undefined && cleared.mark.pid !== pid;
       if (isNewRun && cleared.mark.member === memberId) this.cutAtStart = memberId;
       return;
@@ -124,8 +125,8 @@ export class WalTracker {
     const end = await readWalMark(files, { dataDir }, memberId, cleared.mark, this.read.sum);
     if (end === undefined) return;
     const mark = { ...end, pid };
-    // If the marker file has no WAL position, the agent or an operator has just approved the current data. Any earlier
-    // truncation no longer matters.
+    // A marker file without a WAL position means that the agent or an operator has just approved the current data, so
+    // clear any record of an earlier truncation.
     if (cleared.mark === undefined) {
       this.cutAtStart = undefined;
       await files.remove(paths.observedLog);

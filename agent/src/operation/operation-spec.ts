@@ -1,4 +1,4 @@
-/** Helpers that check whether a cluster-wide operation, such as a restore, is in progress. The member spec records this. */
+/** Helpers that read the member spec to determine whether a cluster-wide operation, such as a restore, is in progress. */
 import { type ClusterOperation, Fault, type MemberSpec } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { effectiveSpec } from '../member/effective-spec.js';

@@ -73,7 +73,8 @@ export class Preflight {
       this.listen(params.peer, params.nonce, etcdRuns),
     ]);
     const dataDir = await classifyDataDir(files, params, { record, spec });
-    // The disk check writes a temporary file. If the data directory might not be ours, check its parent instead.
+    // The disk check writes a temporary file, so run it in the parent directory if the data directory might not be
+    // ours.
     const mayWrite = dataDir.kind !== 'foreign' && dataDir.kind !== 'unknown';
     const [etcd, unit, environment, disk, memory, account, snapshots] = await Promise.all([
       etcdFacts(host),
@@ -208,8 +209,8 @@ async function accountFacts(host: AgentHost, dataDir: string): Promise<Preflight
       return { kind: 'missing', name: account.name };
     case 'account': {
       const { name, owner } = account;
-      // Check only the parent directories. The agent sets the permissions of the data and configuration directories
-      // before starting etcd.
+      // Check only the parents of these paths. The data and configuration directories themselves need no check, because
+      // the agent sets their permissions before starting etcd.
       const needed = [dataDir, host.paths.etcdConfigDir, await realProgram(host)].map((path) =>
         dirname(path),
       );

@@ -71,8 +71,8 @@ async function probeAgent(identity: StoredIdentity, target: ProbeTarget): Promis
 }
 
 /**
- * Probes a port over plain TCP. If an agent's preflight listener is on the port, it sends a greeting. If etcd is on the
- * port, it sends nothing.
+ * Probes a port over plain TCP. The response shows what is listening: an agent's preflight listener sends a greeting,
+ * whereas etcd sends nothing.
  */
 function probePort(nonce: string, target: ProbeTarget): Promise<Outcome> {
   return new Promise((resolve) => {
@@ -89,8 +89,8 @@ function probePort(nonce: string, target: ProbeTarget): Promise<Outcome> {
     );
     socket.on('connect', () => {
       connected = true;
-      // The port is reachable, so wait only briefly for a greeting. If etcd is on this port, it sends nothing until it
-      // receives a TLS ClientHello.
+      // The port is reachable. Wait only briefly for a greeting, because the listener may be etcd, which sends nothing
+      // until it receives a TLS ClientHello.
       socket.setTimeout(500);
     });
     socket.on('data', (chunk) => {

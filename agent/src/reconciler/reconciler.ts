@@ -1,6 +1,6 @@
 /**
  * Runs the agent's two background loops. One maintains this node's files, and the other heals the local etcd member.
- * Neither depends on the agent's network listener. Stopping the agent never stops etcd.
+ * The loops run independently of the agent's network listener, and stopping them leaves etcd running.
  */
 import type { MemberId } from '@etcd-agent/etcd';
 import { Healer, type HealParts, healParts } from '../heal/healer.js';
@@ -131,7 +131,7 @@ export async function startReconciler(
     waiting = [...decided.waiting, ...(await trial.waiting())];
     await withdrawDiskVerified(view.service.kind);
     const { service, dataDir, spec } = view;
-    // Do not record the WAL position until etcd is serving requests. A successful start shows that the WAL is intact.
+    // Record the WAL position only once etcd is serving requests, because only then is the WAL known to be intact.
     if (service.pid !== undefined && service.pid === healer.servingPid && spec !== undefined)
       if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present')
         await followedLog.follow({
@@ -153,8 +153,8 @@ export async function startReconciler(
 }
 
 /**
- * If etcd is down when the agent starts, requires its data to be verified again. Either the host has rebooted or etcd
- * exited while the agent was not running. In both cases, the disk may have been rolled back to an earlier state.
+ * If etcd is down when the agent starts, marks its data as unverified. The disk may have been rolled back to an earlier
+ * state while the agent was not running, for example during a reboot.
  */
 async function noteUncheckedDisk({ services, files, paths }: AgentHost): Promise<void> {
   const { kind } = await services.observe();

@@ -14,7 +14,10 @@ const serveMsMax = 60_000;
 const callMsMax = 15_000;
 const pollMs = 15;
 const retryMs = 100;
-/** Number of times that etcd must reject a request before the test fails. The retries give a crashing etcd time to exit. */
+/**
+ * Number of times that etcd must reject a request before the test fails. Retrying gives a crashing etcd time to exit,
+ * so that the crash is reported rather than the rejected request.
+ */
 const rejectionsMax = 3;
 
 type Host = Pick<AgentHost, 'clock' | 'connectEtcd'>;

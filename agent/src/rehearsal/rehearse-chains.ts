@@ -1,7 +1,7 @@
 /**
  * Tests a node's new certificates with both OpenSSL and a throwaway etcd instance, because OpenSSL and Go build
- * certificate chains differently. The agent presents the certificates in every TLS handshake, so the test instance
- * never needs the node's private keys.
+ * certificate chains differently. The throwaway instance does not need the node's private keys, because it only
+ * verifies certificates that the agent presents.
  */
 import { isIPv6 } from 'node:net';
 import { EtcdError, parseEtcdVersion } from '@etcd-agent/etcd';
@@ -165,10 +165,7 @@ function accept({ name, cert, authority }: Chain, role: TlsRole, trust: TrustedC
   return `accept the ${name} certificate (issuer ${issuer}, trusted root ${root}) from a TLS ${role}`;
 }
 
-/**
- * Extracts the certificate verification error from etcd's log. The TLS alert that etcd sends says only "bad
- * certificate".
- */
+/** Extracts the certificate verification error from etcd's log, because the TLS alert says only "bad certificate". */
 function verifierMessage(log: string): string | undefined {
   return /x509: (?:[^"\\\n]|\\.)*/.exec(log)?.[0].replaceAll('\\', '');
 }

@@ -41,9 +41,9 @@ export async function rehearse(
 }
 
 /**
- * If mlock is enabled, checks that the locked memory limit exceeds the database quota. Running a test instance would
- * not reveal a limit that is too low, because its database is empty. In production, every member would crash once its
- * database outgrew the limit.
+ * If mlock is enabled, checks that the locked memory limit exceeds the database quota. With a lower limit, every member
+ * would crash once its database outgrew the limit. This needs an explicit check, because the test instance has an empty
+ * database and would run normally.
  */
 async function memoryLockProblem(
   etcd: ThrowawayEtcd,

@@ -32,8 +32,8 @@ export async function beginSettingsTrial(
 }
 
 /**
- * Preserves the last known good settings across a restore. A restore starts all members at once, and the members may
- * need to roll back to those settings. The URLs are taken from the new member spec, because they must match the
+ * Preserves the last known good settings across a restore, so that the member can still roll back to them if etcd fails
+ * to start afterward. The URLs in those settings are updated from the new member spec, because they must match the
  * restored member list.
  */
 async function carryTrial(store: AgentHost['store'], { cluster, etcd, hold }: MemberSpec): Promise<void> {

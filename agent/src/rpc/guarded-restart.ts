@@ -87,9 +87,10 @@ export async function guardedRestart(
 
 /**
  * Runs the safety checks for a restart. The cluster must keep quorum, the member must be a responsive follower, and no
- * other change may be in progress. If there are fewer than three voters, the operator can still restart etcd by
- * accepting downtime. The returned `voters` field holds the etcd clients for acquiring the cluster lock, or is
- * undefined if no lock is needed.
+ * other change may be in progress. A cluster with fewer than three voters cannot keep quorum, so the operator must
+ * accept downtime instead.
+ *
+ * In the result, `voters` holds the etcd clients for acquiring the cluster lock, or is undefined if no lock is needed.
  */
 async function judge(
   healer: Healer,

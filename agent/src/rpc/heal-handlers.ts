@@ -92,8 +92,8 @@ export const healHandlers: Handlers<HealMethods, CallContext> = {
     const { observed } = seen;
     if (observed.journal !== undefined) throw underWay(observed.journal);
     const guards = [...guardsToBegin(observed, myId(observed), false)];
-    // Record the refusal even for a dry run. The coordinator starts with a dry run and never sends the real request if
-    // a safety check fails.
+    // Record the refusal even for a dry run. Otherwise, it would never be logged, because the coordinator sends the
+    // real request only if the dry run passes.
     const what = dryRun ? 'would not be replaced' : 'not replaced';
     if (failing(guards).length > 0)
       await recordRefusal(healer.events, { rule: 'replaceMember', what, by, guards });

@@ -1,7 +1,7 @@
 /**
- * RPC handlers for maintenance tasks that briefly take a member out of service. Restarts must pass the same safety
- * checks as automatic healing. Before a defragmentation, the agent is notified so that it does not treat the
- * unresponsive etcd as hung.
+ * RPC handlers for restarts and defragmentation, both of which briefly take a member out of service. A restart must
+ * pass the same safety checks as automatic healing. A defragmentation is announced to the agent in advance, so that the
+ * agent does not mistake the unresponsive etcd for a hung one.
  */
 import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo } from '@etcd-agent/platform';

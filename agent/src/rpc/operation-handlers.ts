@@ -15,8 +15,8 @@ import type { CallContext } from './call-context.js';
 type OperationMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `operation.${string}`>>;
 
 /**
- * Restores in progress. A coordinator that retries after a crash or disconnect receives the result of the original
- * call.
+ * Tracks restores in progress, so that a coordinator that retries after a crash or disconnect gets the result of the
+ * original call instead of starting a second restore.
  */
 const restoresUnderWay = new WeakMap<
   AgentHost,

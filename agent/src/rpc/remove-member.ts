@@ -52,8 +52,8 @@ export async function removeMember(
       by,
       guards,
     });
-  // Record the refusal even for a dry run. The coordinator starts with a dry run and never sends the real request if a
-  // safety check fails.
+  // Record the refusal even for a dry run. Otherwise, it would never be logged, because the coordinator sends the real
+  // request only if the dry run passes.
   if (failing(first.guards).length > 0) await refused(first.guards);
   if (dryRun || failing(first.guards).length > 0) return { guards: first.guards, removed: false };
   const until = host.clock.monotonicMs() + unsettledMsMax;

@@ -1,10 +1,9 @@
 /**
  * Creates a snapshot from a member's quarantined data, in order to recover a cluster that has lost quorum.
  *
- * The database may lag behind the WAL, and no peers are available to confirm which entries were committed. However, in
- * any majority of members, the member with the most up-to-date log has every acknowledged write. Recovery therefore
- * treats all entries in that log as committed. A temporary single-member etcd replays them on a copy of the data,
- * leaving the original untouched.
+ * The database may lag behind the WAL, so a temporary single-member etcd replays the WAL on a copy of the data. All
+ * entries are treated as committed, because no peers are available to confirm which ones were. No acknowledged write is
+ * lost, provided that this member has the most up-to-date log among a majority of the members.
  */
 import { constants } from 'node:fs';
 import { cp, open } from 'node:fs/promises';

@@ -1,7 +1,7 @@
 /**
- * Rules for clusters with authentication enabled (`etcdctl auth enable`). etcd identifies the agent by the CN of its
- * client certificate. Without the root role, the agent can read the member list but not change it. These rules keep the
- * agent from starting a repair that it cannot finish.
+ * Rules that keep the agent from starting a repair that it lacks permission to finish. When authentication is enabled
+ * (`etcdctl auth enable`), etcd uses the CN of the agent's client certificate as the user name. Unless that user has
+ * the root role, the agent can read the member list but not change it.
  */
 import type { Guard } from './guard.js';
 import type { ObservedState } from './observed-state.js';
@@ -16,8 +16,8 @@ export function accessDenied({ access, me }: ObservedState): HealOutcome {
   return report(
     'accessDenied',
     `${refusal(access)}; members cannot be repaired, added, promoted or removed until that user has the root role`,
-    // The coordinator uses these values to suggest a fix. If etcd supports learners, it also supports passwordless
-    // users, because both were added in 3.4.
+    // The coordinator uses these values to suggest a fix. `passwordless` is inferred from learner support, because etcd
+    // 3.4 introduced both learners and passwordless users.
     { user: access.user, passwordless: me.learners },
   );
 }

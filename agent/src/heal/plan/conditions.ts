@@ -43,8 +43,8 @@ export function isIsolated({ peers, me }: Pick<ObservedState, 'peers' | 'me'>): 
 }
 
 /**
- * Returns the unreachable peers if there are enough of them to form a quorum with this node. Such a quorum may have
- * committed writes that the reachable peers never received. Otherwise, returns an empty list.
+ * Returns the unreachable peers if there are enough of them to form a quorum with this node, or an empty list
+ * otherwise. Such a quorum may have committed writes that the reachable peers never received.
  */
 export function unreachableQuorumPeers({
   peers,

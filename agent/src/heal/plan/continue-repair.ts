@@ -41,8 +41,8 @@ const leadingMsMax = 5_000;
  */
 const walMsMax = 60_000;
 /**
- * The agent restarts a joining member that does not respond within this time. The timer starts when the member's own
- * name appears in its database.
+ * How long to wait for a joining member to respond before restarting it. Measured from when the member's name appears
+ * in its own database, because etcd should start serving clients at that point.
  */
 const nameMsMax = 200;
 /** Initial delay before retrying a failed join. The delay doubles after each failure. */
@@ -106,9 +106,9 @@ function replacedByHand(
 }
 
 /**
- * Returns true if the data directory still holds the data that this repair marked for quarantine. Either the IDs in the
- * WAL or the directory's device and inode numbers must match. One match is enough, because device numbers can change
- * across reboots.
+ * Returns true if the data directory still holds the data that this repair marked for quarantine. The data is
+ * identified by the IDs in the WAL or by the directory's device and inode numbers. Requiring both to match would be too
+ * strict, because device numbers can change across reboots.
  */
 export function isMarkedForQuarantine(
   { data }: Pick<ObservedState, 'data'>,
@@ -227,9 +227,9 @@ function beforeAdd(
 }
 
 /**
- * Removes a leftover voter that has this node's peer URL but an unrecognized member ID. This can happen if the node
- * temporarily ran with a different disk. The voter must have started at some point and then been inactive for
- * `replaceMs`.
+ * Removes a leftover voter that has this node's peer URL but an unrecognized member ID. Such a voter can exist if the
+ * node temporarily ran with a different disk. It is removed only if it started at some point and has now been inactive
+ * for `replaceMs`.
  */
 function removeFormer(
   observed: ObservedState,
@@ -364,9 +364,9 @@ function startsLate(
 }
 
 /**
- * Rolls back a failed join by stopping and removing the new member. The other voters must have quorum without it. If
- * the member is a learner and disk space is low, its data is also deleted. The data is deleted before the member is
- * removed, while its learner status can still be verified.
+ * Rolls back a failed join by stopping and removing the new member, provided that the other voters have quorum without
+ * it. If the member is a learner and disk space is low, its data is also deleted. Deletion precedes removal, because
+ * afterward the agent could no longer verify that the member was a learner.
  */
 function takeBack(
   observed: ObservedState,
@@ -392,8 +392,8 @@ function takeBack(
 }
 
 /**
- * Starts the new member once it has replaced the old member in every reachable peer's member list. Starting earlier is
- * unsafe, because etcd gets its member ID from the first peer that responds.
+ * Starts the new member once it has replaced the old member in every reachable peer's member list. If etcd started
+ * earlier, it could pick up the old member ID, because it gets its ID from the first peer that responds.
  */
 function firstStart(
   observed: ObservedState,
@@ -466,8 +466,8 @@ function dataOf({ data, me }: ObservedState, id: MemberId): boolean {
 }
 
 /**
- * Decides whether to restart the stopped member while the repair is blocked. A member with intact data may be needed
- * for quorum. The restart is delayed so that any leader election in progress can finish first.
+ * Decides whether to restart the stopped member while the repair is blocked, since the cluster may need it for quorum.
+ * The member's data must be intact. The restart is delayed so that any leader election in progress can finish first.
  */
 function mayServe(observed: ObservedState, journal: Journal): boolean {
   const id = (journal.newId ?? journal.oldId) as MemberId;

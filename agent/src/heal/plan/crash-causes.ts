@@ -1,6 +1,6 @@
 /**
- * Maps etcd exit reasons to the cause codes reported to the operator. These failures require manual intervention. Data
- * corruption is handled separately.
+ * Maps etcd failures that require manual intervention to the cause codes reported to the operator. Data corruption is
+ * handled separately.
  */
 import type { OtherExitCause } from '@etcd-agent/etcd';
 import type { WaitCause } from '@etcd-agent/protocol';

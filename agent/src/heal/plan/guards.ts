@@ -58,9 +58,9 @@ export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Gu
 }
 
 /**
- * Checks that a member can be added safely. Adding a voter directly to a single-voter cluster would deadlock. The
- * cluster would have no quorum until the new voter starts, and the new voter cannot start without a quorum read of the
- * member list.
+ * Checks that a member can be added safely. In particular, adding a voter directly to a single-voter cluster would
+ * deadlock: the cluster has no quorum until the new voter starts, and the new voter cannot start without a quorum read
+ * of the member list.
  */
 export function guardAdd(
   cluster: KnownClusterFacts,
@@ -153,9 +153,9 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
 }
 
 /**
- * Checks free disk space before each join attempt, because data from failed attempts stays on the same disk. In etcd
- * 3.3 through 3.7, the leader sends its entire database file, including free pages. Space for one copy is enough,
- * because the received file is renamed into place.
+ * Checks that there is enough disk space to receive the leader's database. etcd 3.3 through 3.7 sends the entire file,
+ * including free pages, and renames it into place, so space for one copy is enough. The check runs before every join
+ * attempt, because data from failed attempts stays on the same disk.
  */
 export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: KnownClusterFacts): Guard {
   const room = leaderDbBytes + freeSpaceBytesMin;
@@ -204,8 +204,8 @@ export function guardForecast(
     return !(peer?.kind === 'up' && peer.view.intent !== 'none' && !peer.view.paused);
   });
   const names = obstacles.map(({ node, id }) => node || id).join(', ');
-  // Suggest a removal command for each member. The coordinator needs a node name, so suggest etcdctl if the member's
-  // node is unknown.
+  // Suggest a removal command for each member. Fall back to etcdctl if the member's node is unknown, because
+  // `coordinator member remove` requires a node name.
   const commands = obstacles.map(({ node, id }) =>
     node === ''
       ? `eval "$(coordinator env)"; etcdctl member remove ${id}`

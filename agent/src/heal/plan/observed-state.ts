@@ -54,7 +54,7 @@ export interface LocalNodeFacts {
   readonly former: readonly ClusterId[];
   /** The cluster-wide operation in progress, if any. Healing is suspended until it finishes. */
   readonly underOperation: { readonly operation: string; readonly command: string } | undefined;
-  /** The member ID stored by the agent. If the WAL has a different ID, that ID takes precedence. */
+  /** The member ID stored by the agent. If it differs from the ID in the WAL, the WAL takes precedence. */
   readonly memberId: MemberId;
   readonly peerURLs: readonly string[];
   readonly bootstrapId: string;
@@ -71,8 +71,8 @@ export interface LocalNodeFacts {
   readonly addressHere: boolean;
   readonly certificate: { readonly usable: boolean; readonly why: string };
   /**
-   * Free space on the file system that holds etcd's data directory. `stateBytes` is the equivalent for the agent's
-   * state directory.
+   * Free space on the file systems that hold etcd's data directory (`freeBytes`) and the agent's state directory
+   * (`stateBytes`).
    */
   readonly freeBytes: number;
   readonly stateBytes: number;

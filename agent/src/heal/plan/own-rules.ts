@@ -24,10 +24,10 @@ const comparedMsMax = 10_000;
  */
 const askMsMax = 5_000;
 /**
- * How long to wait for other agents to respond before starting etcd, if the cluster has no quorum. Those agents track
- * this member's raft position, so they can reveal that its disk is stale. A stale member could form a quorum with a
- * lagging member and lose committed writes. The timeout is long enough for hosts that boot minutes apart after a power
- * failure, without keeping the cluster down indefinitely.
+ * How long to wait for other agents to confirm that this member's data is not stale before starting etcd. Applies when
+ * the cluster has no quorum, because a stale member could then form a quorum with a lagging member and lose committed
+ * writes. The timeout allows for hosts that boot minutes apart after a power failure, without keeping the cluster down
+ * indefinitely.
  */
 const unaskedMsMax = 5 * 60_000;
 /**
@@ -62,9 +62,9 @@ export function foreignData({ data, me }: ObservedState): HealOutcome {
 }
 
 /**
- * Updates the stored member ID after an operator has replaced the member manually. The new ID comes from the WAL. A
- * linearizable read of the member list must show that ID with exactly this node's peer URLs. Checking the URLs rules
- * out a data directory copied from another node.
+ * Updates the stored member ID to match the WAL after an operator has replaced the member manually. To rule out a data
+ * directory copied from another node, a linearizable read of the member list must show the new ID with exactly this
+ * node's peer URLs.
  */
 export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
   if (data.wal.kind !== 'present' || data.wal.memberId === me.memberId) return nothing;
@@ -114,10 +114,11 @@ export function restoreFiles(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Starts etcd if it is down and no automatic restart is pending. The WAL must belong to this member and must not be
- * behind the raft position that any agent has recorded for it. To check this, the agent waits a limited time for enough
- * peers to respond. If the service was stopped manually, it is started after `stoppedMs`. A disabled or masked service
- * is never started.
+ * Starts etcd if it is down and no automatic restart is pending. A manually stopped service is started only after
+ * `stoppedMs`, and a disabled or masked service is never started.
+ *
+ * The WAL must belong to this member and must not be behind the raft position that any agent has recorded for the
+ * member. The agent therefore waits a limited time for enough peers to report that position.
  */
 export function startEtcd(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;
@@ -192,8 +193,8 @@ export function startChecked(rule: WaitRule, observed: ObservedState): HealOutco
 }
 
 /**
- * Before starting etcd, the agent waits for its peers to report this member's last known raft position. Returns the
- * remaining wait time and the reason, or undefined if there is no need to wait.
+ * Returns how much longer to delay starting etcd, and why, or undefined if it can start now. The delay gives the other
+ * agents time to report this member's last known raft position.
  */
 function asksOn(observed: ObservedState): { readonly forMs: number; readonly why: string } | undefined {
   const { cluster, durations } = observed;
@@ -278,8 +279,8 @@ export function unhang(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Reports repeated crashes, or a single crash with a known cause. Restarts are left to the service manager. Data
- * corruption has its own rule.
+ * Reports repeated etcd crashes, or a single crash with a known cause. This rule takes no action, because the service
+ * manager restarts etcd and a separate rule handles data corruption.
  */
 export function etcdCrashes(observed: ObservedState): HealOutcome {
   const { crashes, exits, own, service } = observed;

@@ -30,8 +30,8 @@ export interface OwnClaim {
 }
 
 /**
- * Used when an operator restarts a member. Such restarts are not announced to the other agents, so they have the lowest
- * priority.
+ * The claim used when an operator restarts a member. It has the lowest priority, because such restarts are not
+ * announced to the other agents.
  */
 export const noClaim: OwnClaim = { claim: 'none', forMs: 0 };
 

@@ -51,8 +51,8 @@ export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) 
 };
 
 /**
- * Triggers a rejoin if this node missed a cluster restore. etcd must be stopped, and its WAL must have one of the
- * previous cluster IDs listed in the member spec.
+ * Triggers a rejoin if this node missed a cluster restore, that is, if its WAL has one of the previous cluster IDs
+ * listed in the member spec. The rejoin starts only after etcd has stopped.
  */
 function rejoinFormer(observed: ObservedState): RejoinFinding {
   if (!hasPreviousClusterData(observed)) return nothing;
@@ -66,9 +66,8 @@ function rejoinFormer(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Detects that etcd joined this cluster by accident. This happens if etcd is started with an empty data directory to
- * join an earlier cluster, and that cluster is replaced during the join. etcd ends up with an existing member's ID but
- * none of that member's data.
+ * Detects that etcd joined this cluster by accident and has an existing member's ID but none of its data. This happens
+ * if etcd was joining the previous cluster with an empty data directory when that cluster was replaced.
  */
 function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
   const { wal } = data;
@@ -264,8 +263,8 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Returns true if the other agents have dropped this node from the topology. This node cannot detect that by querying
- * etcd, because its certificates are revoked when it is dropped.
+ * Returns true if the other agents report that this node has been dropped from the topology. The agent has to rely on
+ * them, because a dropped node's certificates are revoked and it can no longer query etcd.
  */
 function isDropped({ me, cluster, peers }: ObservedState): boolean {
   if (me.unwantedBy === undefined || cluster.kind !== 'unknown') return false;
@@ -279,14 +278,13 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
 
 /**
  * Detects that the local member's data has diverged. Its keyspace hash must differ from the majority's for at least
- * `evidenceMs`, and it must be the only member that differs. Hashes are compared continuously while a CORRUPT alarm is
- * active, and periodically otherwise.
+ * `evidenceMs`, and it must be the only member that differs.
  */
 function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
   const alarmed = hasCorruptAlarm(cluster);
-  // Report a mismatch even though the comparison of all voters was inconclusive. When no alarm is active, that
-  // comparison runs only after two members have already been found to differ.
+  // Without an alarm, all voters are compared only after two members have been found to differ. So report a mismatch
+  // even though the full comparison was inconclusive.
   if (hashes.kind === 'unclear' && !alarmed)
     return report('corruptAlarm', `the data differs between members; ${hashes.why}`);
   if (hashes.kind !== 'differ') return nothing;
@@ -322,8 +320,8 @@ function replaceMember(observed: ObservedState): RejoinFinding {
  * Returns the ID of the member that a repair should remove. This is normally this node's own member ID, even if it is
  * no longer in the member list.
  *
- * The exception is when a voter with a different ID has started with this node's peer URL. Its ID is returned if it is
- * the local etcd or has been inactive for `replaceMs`. Otherwise, the function returns undefined.
+ * If a voter with a different ID has started with this node's peer URL, that voter must be removed instead. In that
+ * case, the result is undefined unless the voter is the local etcd or has been inactive for `replaceMs`.
  */
 function memberToReplace(observed: ObservedState): MemberId | undefined {
   const id = myId(observed);

@@ -1,21 +1,22 @@
 /**
- * Repairs stale member records in the etcd 3.5 database. In 3.5, these records are only a copy of the authoritative
- * member list. Versions 3.5.1 through 3.5.19 do not update them when a learner is promoted, and a restore with 3.3 or
- * 3.4 leaves old records behind. etcd 3.6 treats the records as authoritative. It fails to start if they list two
- * learners, and leftover records cause removed members to reappear.
+ * Repairs stale member records in the etcd 3.5 database so that they do not break an upgrade to 3.6.
+ *
+ * Versions 3.5.1 through 3.5.19 do not update these records when a learner is promoted, and a restore with 3.3 or 3.4
+ * leaves old records behind. In 3.5, the records are only a copy of the member list, but 3.6 treats them as
+ * authoritative: it fails to start if they list two learners, and leftover records cause removed members to reappear.
  */
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
 /**
- * Member records in etcd's database are repaired only after they have been incorrect for this long. The delay is well
- * above etcd's 100 ms commit interval.
+ * How long the member records in etcd's database must be incorrect before they are repaired. This is well above etcd's
+ * 100 ms commit interval, so a pending write is not mistaken for a stale record.
  */
 const wrongMsMin = 3_000;
 
 /**
- * Repairs the member records in etcd's database once they have been incorrect for `wrongMsMin`. A no-op member update
- * on a voter makes etcd rewrite them.
+ * Repairs the member records in etcd's database once they have been incorrect for `wrongMsMin`. The fix is a no-op
+ * member update on a voter, which makes etcd rewrite the records.
  */
 export function memberRows({ rows, cluster, durations, journal }: ObservedState): HealOutcome {
   if (rows.kind !== 'wrong' || cluster.kind === 'unknown' || journal !== undefined) return nothing;

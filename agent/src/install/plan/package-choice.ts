@@ -13,7 +13,10 @@ export interface HostPackages {
 /** Package manager executables to look for. */
 export const packagePrograms = ['/usr/bin/apt-get', '/usr/bin/dnf', '/usr/bin/yum'] as const;
 
-/** etcd package names by package manager. Only Debian and its derivatives ship the server and etcdctl separately. */
+/**
+ * etcd package names by package manager. apt needs two packages, because Debian ships the server and etcdctl
+ * separately.
+ */
 const packagesOf = { apt: ['etcd-server', 'etcd-client'], dnf: ['etcd'], yum: ['etcd'] } as const;
 
 export function packageChoice({ osRelease, programs, systemd }: HostPackages): PackageChoice {

@@ -49,8 +49,9 @@ export function throwawayConf(
 }
 
 /**
- * Rewrites the metrics and tracing addresses to use loopback. JWT key paths in ETCD_AUTH_TOKEN are left unchanged, so
- * that the test detects a missing key file. This is safe because etcd never writes to those files.
+ * Isolates the test instance by rewriting its metrics and tracing addresses to use loopback. It still uses the real JWT
+ * key files in ETCD_AUTH_TOKEN, so that the test detects a missing key. Sharing those files is safe because etcd only
+ * reads them.
  */
 function isolatedOptions(real: Readonly<Record<string, string>>, ownPort: number): Record<string, string> {
   const options = { ...real };

@@ -1,9 +1,9 @@
 /**
  * Decides whether this agent should take a scheduled snapshot now. Performs no I/O.
  *
- * Agents take turns, so losing one host does not lose every snapshot. There is no election. Each agent works out its
- * own place in line from the status that the agents share. The further back it is, the longer it waits before taking an
- * overdue snapshot. A lock in etcd prevents concurrent snapshots.
+ * Agents take turns so that the snapshots are spread across hosts. Instead of holding an election, each agent computes
+ * its place in line from the status that the agents share. The further back it is, the longer it waits before taking an
+ * overdue snapshot. If two agents still try at the same time, a lock in etcd lets only one proceed.
  */
 import { type SnapshotPolicy, sizeText, timeText } from '@etcd-agent/protocol';
 
