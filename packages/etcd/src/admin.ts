@@ -12,9 +12,9 @@ export interface EtcdAdmin {
   /** The endpoint's URL, e.g. "https://10.0.0.1:2379". */
   readonly endpoint: string;
   /**
-   * Returns this member's status. The request is served locally, so it works without quorum. If authentication is
-   * enabled, recent 3.5 releases (such as 3.5.30) require the root role for this call, so it can fail with
-   * `permissionDenied` even on a healthy member.
+   * Returns this member's status. The request is served locally, so it works without quorum. It can fail with
+   * `permissionDenied` even on a healthy member, because recent 3.5 releases (such as 3.5.30) require the root role
+   * when authentication is enabled.
    */
   status(): Promise<MemberStatus>;
   /**
@@ -187,7 +187,10 @@ export class EtcdError extends Error {
   readonly endpoint: string;
   /** The message without the endpoint, for callers that already display the endpoint. */
   readonly reason: string;
-  /** Whether a retry may succeed without operator action. Re-read the state before retrying a write. */
+  /**
+   * Whether a retry may succeed without operator action. A failed write may still have been applied, so re-read the
+   * state before retrying it.
+   */
   readonly retryable: boolean;
 
   constructor(kind: EtcdErrorKind, endpoint: string, reason: string, cause?: unknown) {

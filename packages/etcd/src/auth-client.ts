@@ -17,8 +17,9 @@ export interface AuthSettings {
 
 /**
  * Creates a client for etcd's auth API. Connections are handled as in `connectEtcd`. Failed calls throw EtcdError.
- * @param oldest the oldest etcd version in the cluster. The client sends only requests that this version supports. Even
- * read-only auth requests go through the raft log, and an unsupported log entry makes a member panic on every start.
+ * @param oldest the oldest etcd version in the cluster. The client sends only requests that this version supports,
+ * because even read-only auth requests go through the raft log, where an unsupported entry makes a member panic on
+ * every start.
  */
 export async function connectAuthClient(
   connection: EtcdConnection,
@@ -38,8 +39,9 @@ export class EtcdAuthClient {
     return this.call(async () => {
       const { auth } = this.client;
       if (featuresOf(this.oldest).tellsAccess) return (await auth.authStatus()).enabled;
-      // Older versions have no auth status call, so attempt a login with a random password. The error shows whether
-      // authentication is enabled, and a failed login is never written to the raft log.
+      // Older etcd versions have no auth status call, so attempt a login with a random password. The error shows
+      // whether authentication is enabled. The attempt is harmless because a failed login is never written to the raft
+      // log.
       return auth.authenticate({ name: 'root', password: randomBytes(20).toString('hex') }).then(
         () => true,
         (error: Error) => {

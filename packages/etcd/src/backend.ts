@@ -2,7 +2,7 @@
  * Reads an etcd database (`member/snap/db` or a snapshot) without running etcd. Extracts the revision, consistent index
  * and members, and computes the checksum that `etcdctl snapshot status` prints. Supports etcd 3.3 through 3.6.
  *
- * A stopped member's database can be up to 100 ms behind its WAL.
+ * The results may not reflect a stopped member's last writes, because the database can lag the WAL by up to 100 ms.
  */
 import type { Alarm, Member } from './admin.js';
 import { type BoltBucket, BoltError, BoltFile, decodeBucket, lastTransaction, type ReadAt } from './bolt.js';

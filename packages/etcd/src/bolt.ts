@@ -181,8 +181,8 @@ export function decodeBucket({ value }: BoltEntry): BoltBucket {
 }
 
 /**
- * Returns the root page IDs of the buckets in a leaf page. Inline buckets have no root page, so they are validated
- * immediately.
+ * Returns the root page IDs of the buckets in a leaf page, for the caller to validate. Inline buckets have no root
+ * page, so they are validated here instead.
  */
 function rootsIn(page: Page): number[] {
   const roots: number[] = [];
@@ -302,7 +302,7 @@ export async function allocatedBytes(readAt: ReadAt): Promise<number> {
   return end * pageBytes;
 }
 
-/** Possible page sizes. Every platform uses a size between 1 KiB and 64 KiB. */
+/** Candidate page sizes, from 1 KiB to 64 KiB. */
 const pageSizes = [1, 2, 4, 8, 16, 32, 64].map((kib) => kib * 1024);
 
 function metaIn(bytes: Uint8Array): Meta | undefined {

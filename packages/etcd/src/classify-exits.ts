@@ -30,7 +30,7 @@ export function classifyExits(logTail: string): { readonly runs: readonly Proces
 interface Run {
   /** All messages logged by this etcd process. */
   readonly texts: string[];
-  /** The fatal messages in order; one panic often triggers another. */
+  /** The fatal messages, in order. There can be several because one panic often triggers another. */
   readonly lastWords: string[];
   stage: number;
   ended: boolean;

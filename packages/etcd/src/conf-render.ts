@@ -131,9 +131,9 @@ function loggingVariables(version: EtcdVersion): Variable[] {
 }
 
 /**
- * Enables the compaction hash check, which has no overhead and raises an alarm on a mismatch. The initial corruption
- * check is left disabled, because a single peer with inconsistent data would prevent even healthy members from
- * starting. Instead, the agents compare the members' data at runtime.
+ * Enables the compaction hash check, which is cheap and raises an alarm on a mismatch. The initial corruption check is
+ * left disabled, because a single peer with inconsistent data would prevent even healthy members from starting.
+ * Instead, the agents compare the members' data at runtime.
  */
 function integrityVariables(version: EtcdVersion, options: EtcdConfSettings['options'] = {}): Variable[] {
   if (!featuresOf(version).compactHashCheck) return [];

@@ -1,6 +1,6 @@
 /**
- * Defines and validates the settings of an etcd member. They are validated up front because etcd simply exits on an
- * invalid setting. conf-render.ts renders them as /etc/etcd/etcd.conf. Keep topology and host logic out of this module.
+ * Defines the etcd member settings that conf-render.ts renders as /etc/etcd/etcd.conf. The settings are validated up
+ * front, because etcd simply exits if one is invalid. Keep topology and host logic out of this module.
  */
 import { optionPattern, whyReserved } from './options.js';
 

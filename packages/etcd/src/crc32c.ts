@@ -1,7 +1,7 @@
 /**
- * Implements CRC-32C (Castagnoli), the checksum used by etcd's WAL. Node.js provides only the IEEE variant. For speed,
- * this implementation processes eight bytes at a time. The WAL is verified before every etcd start, so a 64 MiB segment
- * must take well under a second.
+ * Implements CRC-32C (Castagnoli), which etcd's WAL uses but Node.js does not provide. The WAL is verified before every
+ * etcd start, so checking a 64 MiB segment must take well under a second. To achieve that, the code processes eight
+ * bytes at a time.
  */
 
 /** Computes the CRC-32C of `bytes`. `seed` is the checksum of the preceding bytes, or 0 for the first chunk. */

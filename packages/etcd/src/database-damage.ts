@@ -5,7 +5,7 @@
  */
 import { BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 
-/** Read-ahead block size. Pages are 4 KiB, and adjacent pages are usually read in sequence. */
+/** Read-ahead block size. Reading ahead helps because the scan usually visits adjacent 4 KiB pages in order. */
 const blockBytes = 256 * 1024;
 const blocksMax = 64;
 

@@ -12,7 +12,7 @@ export interface DowngradeClient {
   state(): Promise<{ readonly writtenAs: string; readonly target: string | undefined }>;
   /**
    * Starts a downgrade to `minor`. Fails with `notReady` unless the cluster version is exactly one minor version above
-   * the target. After the members are upgraded, the cluster version takes a few seconds to update.
+   * the target. Expect this error right after an upgrade, because the cluster version takes a few seconds to update.
    */
   enable(minor: string): Promise<void>;
   /** Cancels the downgrade. If the cluster version was already lowered, it reverts to its original value. */

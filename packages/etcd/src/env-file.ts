@@ -69,9 +69,9 @@ export function replaceValues(text: string, values: Readonly<Record<string, stri
 }
 
 /**
- * Wraps a value in double quotes without escaping it. Throws RangeError if the value contains quotes, backslashes, `$`,
- * backticks or non-printing characters. No etcd setting needs these characters. They are also easy to misread, and
- * systemd and shells interpret them differently.
+ * Wraps a value in double quotes. Throws RangeError if it contains quotes, backslashes, `$`, backticks or non-printing
+ * characters. These are rejected rather than escaped because etcd settings do not need them, they are easy to misread,
+ * and systemd and shells interpret them differently.
  */
 export function quoteEnvValue(value: string): string {
   const bad = unwritable.exec(value);

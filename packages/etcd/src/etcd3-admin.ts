@@ -169,8 +169,8 @@ class Etcd3Admin implements EtcdAdmin {
         .commit();
       if (renewed.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
       await this.revoke(ID);
-      // Get the owner from the first transaction's response. That transaction atomically checked for the lock key and
-      // read its value.
+      // The first transaction read the lock key atomically when it found the lock taken, so its response contains the
+      // owner.
       return { kind: 'busy', owner: String(taken.responses[0]?.response_range.kvs[0]?.value) };
     });
   }

@@ -1,7 +1,7 @@
 /**
- * Classifies errors from the etcd3 library and the underlying gRPC channel. Errors wrapped by the library have no gRPC
- * status code field, but the code still appears at the start of the message. Like other etcd clients, this module
- * identifies server errors by their message text.
+ * Classifies errors from the etcd3 library and the underlying gRPC channel. The library drops the gRPC status field
+ * when it wraps an error, so the code is parsed from the start of the message. Server errors are also identified by
+ * their text, as in other etcd clients.
  */
 import type { EtcdErrorKind } from './admin.js';
 import { EtcdError } from './admin.js';
@@ -110,7 +110,7 @@ const serverReplies: readonly (readonly [RegExp, EtcdErrorKind])[] = [
 ];
 
 /**
- * Matches a gRPC timeout that occurred before a connection was established. Such messages have no `remote_addr`.
+ * Matches a gRPC timeout that occurred before a connection was established, recognizable by the missing `remote_addr`.
  * Server-side etcd timeouts use different wording and do not match.
  */
 const neverConnected = /Deadline exceeded after(?!.*remote_addr=)/;

@@ -209,8 +209,8 @@ export function describeExitCause(code: ExitCause): string {
 }
 
 /**
- * Whether an exit cause indicates corrupt data. A failing disk can also cause `boltFault`, so callers should rule out a
- * disk failure by reading the whole database file.
+ * Whether an exit cause indicates corrupt data. This includes `boltFault`, which a failing disk can also cause, so
+ * callers should first check that the whole database file is readable.
  */
 export function isCorruption(code: ExitCause): code is CorruptionCode {
   return Object.hasOwn(corruptions, code);

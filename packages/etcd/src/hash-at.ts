@@ -1,7 +1,8 @@
 /**
- * Hashes a member's keys at a given revision. Includes a workaround for idle clusters, where the latest revision may
- * equal the compaction revision. Older releases (3.3, 3.4 before 3.4.27, and 3.5 before 3.5.10) reject a HashKV request
- * for that revision. Newer releases may serve it from a cache, but the cache is lost on restart.
+ * Hashes a member's keys at a given revision. On an idle cluster, the latest revision may equal the compaction
+ * revision, and HashKV cannot reliably hash it by number. Older releases (3.3, 3.4 before 3.4.27, and 3.5 before
+ * 3.5.10) reject the request, and newer ones rely on a cache that is lost on restart. The workaround is to request
+ * revision 0 (latest) instead.
  */
 import type { EtcdAdmin, KeyHash } from './admin.js';
 

@@ -1,7 +1,7 @@
 /**
- * Parses etcd logs to find process starts and fatal messages. The messages are classified in exit-patterns.ts. Supports
- * zap JSON, Go runtime output and capnslog ("2026-01-02 03:04:05.678901 C | wal: …"). capnslog is the only logger in
- * etcd 3.3 and older, and the default in 3.4.
+ * Parses etcd logs to find process starts and fatal messages, which exit-patterns.ts then classifies. Supports zap
+ * JSON, Go runtime output and capnslog ("2026-01-02 03:04:05.678901 C | wal: …"), which etcd uses through 3.3 and by
+ * default in 3.4.
  */
 
 export interface LogLine {

@@ -112,7 +112,7 @@ const emptyRange = Uint8Array.from(
   [1, 2].flatMap((field) => [(field << 3) | 2, probeKey.length, ...probeKey]),
 );
 
-/** Decodes a StatusResponse. Fields with a zero value are omitted on the wire. */
+/** Decodes a StatusResponse. Fields default to their zero values, because protobuf omits those on the wire. */
 function statusIn(reply: Uint8Array): MemberStatus {
   let header: Header = { clusterId: '0', memberId: '0', revision: '0' };
   let version = '';
@@ -145,7 +145,10 @@ function statusIn(reply: Uint8Array): MemberStatus {
   };
 }
 
-/** Decodes a HashKVResponse. The header carries the member's latest revision, not the requested one. */
+/**
+ * Decodes a HashKVResponse. The caller passes in the `requested` revision because the response header carries only the
+ * member's latest revision.
+ */
 function hashIn(reply: Uint8Array, requested: string): KeyHash {
   const result = { hash: 0, revision: requested, compactRevision: '0' };
   for (const fields = new FieldReader(reply); fields.next(); ) {

@@ -1,6 +1,6 @@
 /**
- * Lists the reserved etcd options. Users can set any other option as an environment variable in the topology. etcd
- * itself validates option names and values: for example, `etcd --max-txn-ops=x --version` checks the flag without
+ * Lists the reserved etcd options. Users can set any other option as an environment variable in the topology.
+ * Validation of those options is left to etcd: for example, `etcd --max-txn-ops=x --version` checks the flag without
  * starting a server.
  */
 

@@ -2,7 +2,7 @@
  * Reconstructs the raft membership (voters and learners) that a stopped member will load when it next starts. Reads the
  * newest `member/snap/*.snap` file, then replays any later configuration changes from the WAL.
  *
- * The membership stored in the database is unreliable:
+ * This is necessary because the membership stored in the database is unreliable:
  * - etcd 3.5.1 to 3.5.19 never write learner promotions to the `members` bucket.
  * - In 3.3 and 3.4, `snapshot restore` leaves the source cluster's members in that bucket.
  * - After a restore, `confState` in the `meta` bucket still describes the source cluster. This affects every version
@@ -97,8 +97,8 @@ export function membersAfter(
 }
 
 /**
- * Whether etcd rejected a `member add` request (for example, because the peer URL was already in use). The database
- * lists every successfully added member until it is removed, so it can be used to infer a rejection.
+ * Whether etcd rejected a `member add` request (for example, because the peer URL was already in use). The raft log
+ * does not record this, so it is inferred from the database, which lists only members that were added successfully.
  */
 function wasRefused(
   { index, id, peerURLs }: ConfChange,

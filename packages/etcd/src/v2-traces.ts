@@ -1,7 +1,7 @@
 /**
- * Detects data that v2 API clients left on disk. etcd 3.6 and later exit at startup if they find any. There are two
- * kinds: keys in a `.snap` file's v2 store, and v2 requests written to the WAL after that snapshot. Such a request
- * blocks startup even if its key has since been deleted.
+ * Detects leftover v2 API data, which makes etcd 3.6 and later exit at startup. There are two kinds: keys in a `.snap`
+ * file's v2 store, and v2 requests written to the WAL after that snapshot. Such a request blocks startup even if its
+ * key has since been deleted.
  */
 import { FieldReader } from './wal-record.js';
 

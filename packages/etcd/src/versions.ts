@@ -54,7 +54,7 @@ export interface MinorFeatures {
   readonly passwordless: boolean;
   /** The AuthStatus RPC is supported. */
   readonly tellsAccess: boolean;
-  /** Whether the HashKV RPC is supported. The same data produces the same hash on all minor versions. */
+  /** Whether the HashKV RPC is supported. */
   readonly hashKV: boolean;
   /** Whether a keys-only range response includes each key's lease ID. */
   readonly keysOnlyTellLease: boolean;
@@ -176,10 +176,7 @@ export const upgradeFloors: Readonly<Record<string, `${number}.${number}.${numbe
   '3.6': '3.6.11',
 };
 
-/**
- * Returns the minor version, such as "3.4" for 3.4.23. The feature table is keyed by this value. All members of a
- * cluster must run the same minor version.
- */
+/** Returns the minor version, such as "3.4" for 3.4.23. The feature table is keyed by this value. */
 export function minorOf(version: EtcdVersion): string {
   return `${version.major}.${version.minor}`;
 }

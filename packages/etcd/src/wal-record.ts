@@ -167,8 +167,8 @@ export class FieldReader {
 }
 
 /**
- * Maximum length of a varint that a JavaScript number can hold without losing precision (7 bytes, or 49 bits). A uint64
- * needs up to 10 bytes.
+ * Maximum varint lengths. Up to 7 bytes (49 bits) fit in a JavaScript number without losing precision, whereas a full
+ * uint64 takes up to 10 bytes.
  */
 const exactVarintBytes = 7;
 const varintBytesMax = 10;

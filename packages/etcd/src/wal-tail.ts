@@ -1,10 +1,11 @@
 /**
  * Determines a member's raft position (last hard state and last entry) from its newest WAL segments.
  *
- * The reader accepts chunks of any size and does not retain them, so 64 MiB segments need little memory. It verifies
- * every checksum and classifies damage as etcd does. A final record that is truncated or has an unwritten sector is
- * `torn`, and etcd drops it at startup. Any other damage is `corrupt`, and etcd refuses to start. The caller finds and
- * reads the segment files.
+ * The caller reads the segment files and supplies them in chunks of any size. Chunks are not retained, so 64 MiB
+ * segments need little memory.
+ *
+ * The reader verifies every checksum and classifies damage as etcd does. A final record that is truncated or has an
+ * unwritten sector is `torn`, and etcd drops it at startup. Any other damage is `corrupt`, and etcd refuses to start.
  */
 import { crc32c } from './crc32c.js';
 import { isV2Request } from './v2-traces.js';
@@ -126,8 +127,8 @@ export class WalTailReader {
   }
 
   /**
-   * Builds a hard state record that marks the whole log as committed. Also returns the offset in the newest segment at
-   * which to write the record. Any existing data from that offset onward is left over from an incomplete write. Returns
+   * Returns a hard state record that marks the whole log as committed, and the offset in the newest segment at which to
+   * write it. Any data from that offset onward is left over from an incomplete write and can be overwritten. Returns
    * undefined if the log is unreadable. Call after `end`.
    */
   commitOfAll(): { readonly offset: number; readonly bytes: Uint8Array } | undefined {
@@ -154,8 +155,8 @@ export class WalTailReader {
       }
       const { length, padding } = head;
       if (length > walRecordBytesMax) {
-        // Treat an oversized record as a torn write, because etcd 3.5 and later truncate the log at that point. Older
-        // versions refuse to start.
+        // Treat an oversized record as a torn write. This matches etcd 3.5 and later, which truncate the log at that
+        // point (older versions refuse to start instead).
         this.stopped = {
           torn: true,
           why: `the record at byte ${this.offset + at} has an invalid length of ${length} bytes`,

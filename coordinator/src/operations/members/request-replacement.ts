@@ -34,8 +34,8 @@ interface Requested {
 const wantedStep = 'allow the removed node to rejoin';
 
 /**
- * Builds the operation that replaces a member. The plan is the list of failed safety checks. The operation only starts
- * the repair, so call `followRepair` to wait for completion.
+ * Builds the operation that replaces a member. Its plan consists of the safety checks that failed. The operation only
+ * starts the replacement, so call `followRepair` to wait for it to finish.
  */
 export function replaceChange(
   { stateDir }: CommandContext,
@@ -100,8 +100,8 @@ function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObse
 }
 
 /**
- * Allows a removed node to rejoin. This is the only step that writes to the state directory, so it acquires the lock
- * itself.
+ * Allows a removed node to rejoin. Locks the state directory here because no other step of the replacement writes to
+ * it.
  */
 async function markWanted(stateDir: string, node: string, operation: Steps): Promise<void> {
   const state = await StateDir.open(stateDir);

@@ -54,7 +54,7 @@ export async function observeDisks({
   return { ...seen, givenUp: options.giveUp, from: options.from };
 }
 
-/** Saves a snapshot of every survivor. `file` is the snapshot of the chosen survivor. */
+/** Saves a snapshot of every surviving member. The returned `file` is the snapshot to restore from. */
 export async function saveSurvivors(
   work: RecoveryContext,
   plan: Recovery,

@@ -1,7 +1,7 @@
 /**
  * Backs up each surviving member to this host before any data is moved. Stopped members are started first so that they
  * apply their remaining log entries. This is safe because a member that starts without quorum does not serve clients.
- * For the same reason, the snapshot API is unavailable, so the agent copies the database file instead.
+ * Such a member does not serve the snapshot API either, so its agent copies the database file instead.
  */
 import { join } from 'node:path';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
@@ -18,8 +18,8 @@ import { backendOf } from '../snapshots/snapshot-file.js';
 import type { Survivor } from './plan/survivors.js';
 
 /**
- * How long to wait for etcd to start. A large database can take longer to load, but a short timeout avoids a long wait
- * for a member that has crashed.
+ * How long to wait for etcd to start. A large database may need longer, but the timeout is kept short so that a crashed
+ * member does not stall the recovery.
  */
 const startMsMax = 30_000;
 const againMs = 250;

@@ -75,8 +75,9 @@ export async function rehearse(
 }
 
 /**
- * Validates the settings locally and throws if a value is unsafe. If the cluster already uses that value, returns the
- * problem instead of throwing. Earlier releases accepted such values, and rejecting them now could block a repair.
+ * Validates the settings locally and throws if a value is unsafe. An unsafe value that the cluster already uses is
+ * returned as a warning instead, because earlier releases accepted such values and rejecting them now could block a
+ * repair.
  */
 export async function refuseHarmfulSettings(
   stateDir: string,

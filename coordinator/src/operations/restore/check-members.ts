@@ -71,8 +71,8 @@ export async function checkMembers({
 }
 
 /**
- * Builds the cluster record that the restored cluster is verified against. The record contains only the restored
- * members. Their IDs are derived from the new cluster token.
+ * Builds the cluster record that the restored cluster is expected to match. It lists only the restored members, whose
+ * IDs are derived from the new cluster token.
  */
 function expected(record: ClusterRecord, nodes: readonly string[]): ClusterRecord {
   const { completedAt: _, ...first } = record;

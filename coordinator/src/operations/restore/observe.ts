@@ -1,4 +1,4 @@
-/** Collects the data directory state and revision of each member. These are needed to plan a restore or to undo one. */
+/** Collects each member's revision and data directory state, which are needed to plan or undo a restore. */
 import { randomUUID } from 'node:crypto';
 import {
   connectEtcd,

@@ -16,9 +16,9 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 type Undigested = Omit<ClusterRecord, 'generation' | 'specsSha256' | 'settingsSha256'>;
 
 /**
- * Builds the cluster record for a restore, which creates a new cluster at the same addresses. A new cluster token
- * ensures that cluster and member IDs are never reused. `operation.nodes` lists the initial members; other nodes join
- * later. The operation ID is used as the bootstrap ID.
+ * Builds the cluster record for a restore, which creates a new cluster at the same addresses. The new cluster uses the
+ * operation ID as its bootstrap ID and gets a new token, so cluster and member IDs are never reused. It starts with the
+ * members in `operation.nodes`, and other nodes join later.
  */
 export function buildRestoreRecord(
   before: ClusterRecord,

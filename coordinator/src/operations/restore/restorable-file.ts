@@ -2,7 +2,10 @@
 import { checkSnapshotFile, type SnapshotFile } from '../snapshots/snapshot-file.js';
 
 export interface RestorableFile extends SnapshotFile {
-  /** Whether the snapshot contains Kubernetes or OpenShift keys. These systems assume that revisions only increase. */
+  /**
+   * Whether the snapshot contains Kubernetes or OpenShift keys. This matters because those systems assume that
+   * revisions only increase.
+   */
   readonly isKubernetes: boolean;
 }
 

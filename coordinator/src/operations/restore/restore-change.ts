@@ -161,8 +161,8 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
 }
 
 /**
- * Reads the cluster record. Throws Failure if another operation is in progress. Address changes are exempt, because a
- * restore is the only way to recover from an address change that is stuck without usable data.
+ * Reads the cluster record. Throws Failure if an operation other than an address change is in progress. An address
+ * change can get stuck with no usable data, and a restore must remain possible in that case.
  */
 export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);

@@ -1,6 +1,6 @@
 /**
  * Runs or resumes `restore` or `restore undo` across the cluster. Every step is idempotent, and agents skip work they
- * have already done. Only the cluster record is persisted between runs.
+ * have already done, so resuming needs no saved state beyond the cluster record.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { type ClusterOperation, Fault } from '@etcd-agent/protocol';
@@ -140,8 +140,8 @@ export async function runOperation(
       await all('Put the previous data back', async (link) => {
         await link.call('operation.putBack', id, stepMsMax);
         const { dataDir } = await link.call('operation.look', { operation: operation.of });
-        // Start etcd only on nodes that have pre-restore data. Nodes added since the restore rejoin once it has been
-        // undone.
+        // Start etcd only on nodes that have pre-restore data. Nodes added after the restore have none, so they join
+        // later.
         if (dataDir.kind === 'ours' && dataDir.wal.kind === 'present') dataNodes.push(link);
       });
       if (switchTo !== undefined) await switchEtcd(switchTo);
@@ -166,8 +166,9 @@ export async function runOperation(
 }
 
 /**
- * Starts the members after a restore is undone. If an agent refuses to start etcd because the pre-restore data is
- * damaged, its member is repaired automatically later. Throws Failure if the remaining members cannot form a quorum.
+ * Starts the members after a restore is undone. An agent may refuse to start etcd because its pre-restore data is
+ * damaged. That member is repaired automatically later, so a refusal is fatal only if the remaining members cannot form
+ * a quorum.
  */
 async function startQuorum(
   links: readonly NodeLink[],
@@ -199,8 +200,8 @@ function linksTo(
 }
 
 /**
- * Whether the operation can be undone. Only a regular restore qualifies. Undoing a recovery would bring back a cluster
- * that had already lost quorum.
+ * Whether the operation can be undone. Only a regular restore can be. A recovery cannot, because undoing it would bring
+ * back a cluster that had already lost quorum.
  */
 export function canUndoOperation(
   { kind, command }: ClusterOperation,

@@ -1,7 +1,7 @@
 /**
  * Disarms stale alarms after a restore. A snapshot includes any alarms that were active when it was taken. These alarms
- * would block writes indefinitely, even though the members that raised them no longer exist. If the cause persists,
- * etcd raises a new alarm.
+ * would block writes indefinitely, even though the members that raised them no longer exist. Disarming them is safe
+ * because etcd raises a new alarm if the cause persists.
  */
 import { type Alarm, connectEtcd, EtcdError } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';

@@ -1,6 +1,7 @@
 /**
- * Undoes a restore by taking a snapshot of the pre-restore data and running a regular restore from it. The revision is
- * bumped past the highest one that clients have seen. Nothing in the cluster changes until the members are stopped.
+ * Undoes a restore by taking a snapshot of the pre-restore data and running a regular restore from it. Unlike moving
+ * the data back, this allows the revision to be bumped past any that clients have seen. The running cluster is
+ * unaffected until the restore stops its members.
  */
 import type { EtcdVersion } from '@etcd-agent/etcd';
 import type { KnownAuth } from '../../cluster/core/plan/authentication.js';

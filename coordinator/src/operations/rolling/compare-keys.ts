@@ -17,8 +17,8 @@ const comparisonsMax = 5;
 const againMs = 1_000;
 
 /**
- * After a routine restart, the hash check is skipped for databases larger than this. Hashing takes 1 to 2 s per
- * gigabyte, so this limit keeps the write delay to about 0.1 s.
+ * After a routine restart, the hash check is skipped for databases larger than this. Hashing can delay writes by 1 to 2
+ * s per gigabyte, so this limit keeps the delay to about 0.1 s.
  */
 export const quickHashBytesMax = 64 * 1024 ** 2;
 

@@ -9,7 +9,10 @@ import { type RestartMember, requestMemberRestart, waitUntilServing } from './re
 
 /** How long to wait for the host to come back. Physical servers can spend minutes on memory tests before booting. */
 const bootMsMax = 20 * 60_000;
-/** How long to wait for the host to shut down. systemd waits up to 90 seconds for a process that does not exit. */
+/**
+ * How long to wait for the host to shut down. Allows for the 90 seconds that systemd may spend waiting for a hung
+ * process.
+ */
 const downMsMax = 3 * 60_000;
 const againMs = 2_000;
 

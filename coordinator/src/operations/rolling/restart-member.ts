@@ -82,8 +82,8 @@ export async function requestMemberRestart(
       });
       return { ...answer, against: answer.guards.filter(({ ok }) => !ok) };
     },
-    // Retry while the cluster lock is held. If the agent holding the lock has crashed, the lock is not released until
-    // the lease expires.
+    // Retry while the cluster lock is held. Even if the holder has crashed, the lock is released when its lease
+    // expires.
     (answer) =>
       answer.restarted ||
       !answer.against.every(

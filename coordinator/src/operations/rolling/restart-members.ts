@@ -132,8 +132,8 @@ class Rollout {
         this.refuseNewAlarms(before);
         const after = await this.takeTurn(members, before);
         this.refuseNewAlarms(after);
-        // Compare large databases only during a version change, when members might interpret the data differently.
-        // Otherwise, rely on the agents' own consistency check.
+        // Compare the KV hashes of large databases only during a version change, when members might interpret the data
+        // differently. At other times, the agents' own consistency check is enough.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
         const bytesMax = versions.size > 1 ? comparedBytesMax : quickHashBytesMax;
         await requireConsistentData(after, this.stored.credentials, systemClock, bytesMax);
@@ -162,9 +162,8 @@ class Rollout {
       await this.reload();
       return after!;
     } catch (error) {
-      // Roll back only if the change was rejected and the member was healthy beforehand. A slow start or quorum loss
-      // does not prove that the change is bad. A member that was already down has no working configuration to roll back
-      // to.
+      // Roll back only if the change was rejected, because a slow start or quorum loss does not prove that it is bad.
+      // The member must also have been healthy beforehand, or there is no working configuration to roll back to.
       const isRejected = !isRequested || error instanceof RestartRejected;
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
       // Do not roll back if the agent is unreachable, because it may already have the new spec. Its member would then
@@ -199,8 +198,8 @@ class Rollout {
     };
     if (hosts === true) return rebootHost(cluster, order);
     if ((await agentLevel(link)) >= 3) return restartMember({ ...order, repair: !member.healthy });
-    // Older agents do not support rollback, so the coordinator handles it. These agents start a stopped member
-    // automatically, so request a restart only if the member is healthy.
+    // Older agents start a stopped member automatically, so a configuration change needs a restart request only if the
+    // member is healthy. They also cannot roll back a failed binary switch, so the coordinator does it for them.
     if (program === undefined) return member.healthy ? restartMember(order) : waitUntilServing(order);
     return restartMember(order).catch((error: unknown) =>
       revertProgram(error, { ...order, program: program.former.get(member.node) }),

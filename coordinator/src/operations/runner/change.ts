@@ -1,4 +1,4 @@
-/** Defines the interface for commands that modify a cluster. The change runner executes these commands. */
+/** Defines the interface between the change runner and the commands that modify a cluster. */
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import type { Reached } from '../../cluster/link/connect.js';
 import type { Operation, OperationPlan } from '../../store/audit/operation.js';

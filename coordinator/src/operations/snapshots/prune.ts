@@ -1,6 +1,6 @@
 /**
- * Deletes superseded snapshots that this coordinator saved locally or uploaded to agents. Each agent prunes its own
- * scheduled snapshots.
+ * Deletes superseded snapshots that this coordinator saved locally or uploaded to agents. Scheduled snapshots are left
+ * alone, because each agent prunes its own.
  */
 import { unlink } from 'node:fs/promises';
 import { type StoredSnapshot, snapshotsToPrune } from '@etcd-agent/protocol';

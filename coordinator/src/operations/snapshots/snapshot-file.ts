@@ -93,8 +93,8 @@ export function isFromCluster({ members }: Backend, nodeAddresses: readonly Node
 }
 
 /**
- * Throws Failure if the snapshot was written by a newer etcd minor version. An older etcd might start successfully but
- * misinterpret the data.
+ * Throws Failure if the snapshot was written by a newer etcd minor version, because an older etcd might load it without
+ * error but misinterpret the data.
  */
 export function refuseNewerSnapshot(
   { path, backend }: Pick<SnapshotFile, 'path' | 'backend'>,

@@ -16,7 +16,10 @@ import { openLocalFile } from '../../cluster/link/local-file.js';
 import { sendFile } from '../../cluster/link/send-file.js';
 import { checkSnapshotFile, isTooOldFor, refuseNewerSnapshot, type SnapshotFile } from './snapshot-file.js';
 
-/** Time allowed per GiB for a test restore, excluding the upload. On a typical disk, the test takes only seconds. */
+/**
+ * Time allowed per GiB for a test restore, excluding the upload. This is generous, since a typical disk needs only
+ * seconds.
+ */
 const testRestoreMsPerGb = 10 * 60_000;
 const testRestoreMsMin = 10 * 60_000;
 const percentStep = 10;

@@ -79,8 +79,8 @@ async function convert({ observe, credentials }: Maintenance, minor: string): Pr
     await withClient(endpoint, credentials, async (member) => {
       const { target } = await member.state();
       if (target === minor) return;
-      // Cancel any previous downgrade first. Downgrade mode stays enabled for a few seconds after a downgrade
-      // completes.
+      // Cancel the previous downgrade first, because downgrade mode stays enabled for a few seconds even after a
+      // downgrade completes.
       if (target !== undefined) await member.cancel();
       await member.enable(minor);
     });

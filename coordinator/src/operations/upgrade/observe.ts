@@ -87,8 +87,8 @@ export async function readMembers({
 }
 
 /**
- * Determines the etcd version to upgrade to. If the new etcd comes from an archive, the only way to find its version is
- * to run the binary. The archive is therefore unpacked on the hosts first, alongside the active etcd.
+ * Determines the etcd version to upgrade to. The version in an archive can only be found by running the binary, so an
+ * archive is first unpacked on the hosts, alongside the active etcd.
  */
 async function findTarget(
   { progress }: CommandContext,

@@ -18,7 +18,10 @@ import { inParallel } from '../install/in-parallel.js';
 /** The default value of `--snapshot-count` in etcd 3.5 and earlier. */
 const snapshotCountDefault = 100_000;
 const writesAtOnce = 200;
-/** Number of writes between checks for remaining v2 requests. Each check requires the agents to read their raft logs. */
+/**
+ * Number of writes between checks for remaining v2 requests. Checks are infrequent because each one makes the agents
+ * read their raft logs.
+ */
 const writesARound = 10_000;
 const key = `${ownKeyPrefix}upgrade`;
 

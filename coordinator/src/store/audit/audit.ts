@@ -1,6 +1,6 @@
 /**
- * Writes single-step actions to the append-only audit log. Each entry is one line of JSON that records the action, who
- * ran it and the outcome. Entries are synced to disk. Multi-step commands write to the same log through operation.ts.
+ * Writes single-step actions to the append-only audit log (see operation.ts for multi-step commands). Each entry is one
+ * line of JSON, synced to disk, that records the action, who ran it and the outcome.
  */
 import { userInfo } from 'node:os';
 import { Failure } from '../../base/failure.js';

@@ -1,7 +1,6 @@
 /**
  * Writes a multi-step command's plan, step outcomes and final result to the audit log. Each line is synced to disk
- * before the command continues, so an interrupted operation has a start entry but no end entry. The log is parsed in
- * audit-log.ts.
+ * before the command continues, so the log shows how far an interrupted command got. See audit-log.ts for the parser.
  */
 import { randomUUID } from 'node:crypto';
 import { commandToStore } from '../../base/advice/coordinator.js';

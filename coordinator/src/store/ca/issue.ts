@@ -88,8 +88,8 @@ export function operatorSubject({ names }: Pick<PkiSettings['leaf'], 'names'>): 
 export interface ClientIssueRequest {
   readonly name: string;
   /**
-   * Whether to include a common name (CN). etcd uses the CN as the user name. With authentication enabled, etcd's JSON
-   * gateway rejects certificates that have a CN.
+   * Whether to include a common name (CN), which etcd uses as the user name. Clients of etcd's JSON gateway must omit
+   * it, because the gateway rejects certificates with a CN when authentication is enabled.
    */
   readonly hasCN: boolean;
   readonly request: string;

@@ -1,7 +1,6 @@
 /**
  * Finds addresses that were removed from the topology but are still assigned to the host. The node may still use them
- * as source addresses, so they must stay in its certificate or peers would reject its connections. This module has no
- * side effects.
+ * as source addresses, so they must stay in its certificate or peers would reject its connections.
  */
 import type { Certificate } from '@etcd-agent/pki';
 import type { NodeAddress } from '../topology/node-addresses.js';

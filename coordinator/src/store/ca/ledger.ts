@@ -119,9 +119,8 @@ export async function revokeRecorded(
 }
 
 /**
- * Returns the serial numbers in use by the nodes or the operator. These must not be revoked. etcd checks each
- * certificate in a chain for revocation by serial number alone, so a revocation also blocks certificates from other CAs
- * that have the same serial number.
+ * Returns the serial numbers in use by the nodes or the operator. These must never be revoked, even for a certificate
+ * from another CA, because etcd ignores the issuer and rejects any chain that contains a revoked serial number.
  */
 export async function clusterSerials(
   state: StateDir,

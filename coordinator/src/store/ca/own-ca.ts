@@ -51,9 +51,9 @@ export function haveSameRoot(one: string, other: string): boolean {
 }
 
 /**
- * Updates the certificate, key and signer of each user-provided CA to match the topology. A CA is updated only if it
- * still chains to the root that the members trust. Certificate changes are deferred during a CA rotation. Returns the
- * CAs that changed.
+ * Updates the certificate, key and signer of each user-provided CA to match the topology, and returns the CAs that
+ * changed. Skips a CA if it no longer chains to the root that the members trust. During a CA rotation, certificate
+ * changes are deferred.
  */
 export async function syncOwnCas(state: StateDraft, all: OwnCas = {}): Promise<AuthorityName[]> {
   const changed: AuthorityName[] = [];

@@ -110,8 +110,8 @@ async function fromDirectory(
 }
 
 /**
- * Reads a manually signed certificate from `file`. Returns the certificate or the reason for rejecting it. These files
- * are kept after use, so any reason other than `invalid` may just indicate a stale file from an earlier CSR.
+ * Reads a manually signed certificate from `file` and returns it, or the reason for rejecting it. The file is not
+ * deleted after use, so any rejection other than `invalid` may just mean that it was signed for an earlier CSR.
  */
 async function storedAnswer(
   file: string,

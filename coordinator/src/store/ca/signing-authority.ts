@@ -1,6 +1,6 @@
 /**
- * Stores each CA's certificate and key. Keys have mode 0600 and are never sent to other hosts. During a rotation, a
- * third file holds the cross-certificate.
+ * Stores each CA as a certificate file and a key file, plus a cross-certificate file during a rotation. Key files have
+ * mode 0600 and are never sent to other hosts.
  */
 import { X509Certificate } from 'node:crypto';
 import {
@@ -125,8 +125,8 @@ export async function readAuthority(
     const path = pathToRoot(known);
     const rotation = await readRotation(state);
     const isAlone = rotation !== undefined && stageOf(rotation) === 'dropping';
-    // Ignore a cross-certificate that is left over from a retired key. Compare it with every key in the current chain,
-    // because state format 2 cross-signed the signing CA rather than the root.
+    // Ignore a leftover cross-certificate for a retired key. A match with any key in the current chain counts as
+    // current, because state format 2 cross-signed the signing CA rather than the root.
     const cross = chain !== '' && path.map(keyId).includes(keyId(chain)) ? chain : '';
     return {
       ...{ certificate, key: key ?? '', known },

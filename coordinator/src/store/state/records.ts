@@ -60,9 +60,9 @@ const tuningSchema = etcdSettingsSchema.omit({
 export type Tuning = z.infer<typeof tuningSchema>;
 
 /**
- * The cluster record, which is saved before any node receives its member spec. Member and cluster IDs are known in
- * advance, because etcd derives them from the cluster token and peer URLs. This lets us verify the IDs on every node,
- * including after resuming an interrupted command.
+ * The cluster record. It is saved before any node receives its member spec, yet already contains the member and cluster
+ * IDs, because these can be computed from the cluster token and peer URLs. The IDs can therefore be verified on every
+ * node, even after an interrupted command is resumed.
  */
 export const clusterRecordSchema = z.strictObject({
   bootstrapId: z.uuid(),
@@ -107,7 +107,7 @@ export const clusterRecordSchema = z.strictObject({
        * single write.
        */
       topology: z.string(),
-      /** The voting members whose data is intact. Any `quorum` of these members together hold every acknowledged write. */
+      /** The voting members whose data is intact. Any subset of size `quorum` holds every acknowledged write. */
       sources: z.array(nameSchema),
       quorum: z.int().min(1),
     })
@@ -145,10 +145,7 @@ export const rotationRecordSchema = z.strictObject({
     .optional(),
   /** Set if the key of a CA being replaced is compromised. */
   stolen: z.literal(true).optional(),
-  /**
-   * Legacy progress flags. Version 2 of the state format used these instead of `stage`, and they still appear in
-   * `status -o json`.
-   */
+  /** Progress flags that version 2 of the state format used instead of `stage`. They still appear in `status -o json`. */
   exchanged: z.literal(true).optional(),
   finishing: z.literal(true).optional(),
 });

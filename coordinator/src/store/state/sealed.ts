@@ -12,8 +12,8 @@ import { apiVersion } from '../../base/view.js';
 const work = { N: 2 ** 17, r: 8, p: 1 } as const;
 const scryptBytesMax = 256 * 1024 ** 2;
 /**
- * The minimum passphrase length. A single word is too weak, because an attacker who obtains the exported file can try
- * thousands of passphrases per hour.
+ * The minimum passphrase length. A single word is too weak, because anyone who obtains the exported file can run an
+ * offline dictionary attack.
  */
 export const passphraseCharsMin = 12;
 

@@ -28,8 +28,8 @@ const decidedFrom = { files: ['cluster.yaml', 'bootstrap.json'], directories: ['
 
 export interface StateLock extends FileLock {
   /**
-   * Releases the state lock while prompting the operator, then reacquires it. If another command has changed the state
-   * or now holds the lock, the confirmed plan may be stale, so this throws Failure.
+   * Releases the state lock while prompting the operator, then reacquires it. Throws Failure if another command has
+   * since changed the state or now holds the lock, because the confirmed plan may be stale.
    */
   whileAsking<T>(ask: () => Promise<T>): Promise<T>;
 }
@@ -67,9 +67,9 @@ export class StateDir {
   }
 
   /**
-   * Creates and locks a state directory. `purpose` describes why the lock is held. The caller must release the lock.
-   * Files left by an interrupted `init` are moved aside. This is safe because no join token can be issued until `init`
-   * completes.
+   * Creates and locks a state directory. `purpose` describes why the lock is held, and the caller must release it.
+   * Files left by an interrupted `init` are moved aside. No node can depend on them, because join tokens are issued
+   * only after `init` completes.
    *
    * Throws Failure without changing anything if the directory is already initialized, is being initialized by another
    * coordinator, or contains unrelated files.

@@ -1,4 +1,4 @@
-/** Compares two topologies key by key. This module has no side effects. */
+/** Pure functions that compare two topologies key by key. */
 import { dotted, type Path } from '@etcd-agent/strict-yaml';
 import type { Topology } from './read.js';
 

@@ -62,8 +62,8 @@ export function deviatingSettings(topology: TopologyFile, newest: MemberSpec, sp
 }
 
 /**
- * Chooses the cluster-wide etcd settings, which also serve as the rollback target if nodes have different settings.
- * Prefers the stored settings if any node still uses them. Otherwise, picks the settings used by the most nodes.
+ * Chooses the cluster-wide etcd settings. If the nodes disagree, these settings become the rollback target, so the
+ * stored ones are preferred as long as any node still uses them. Failing that, the most common settings win.
  */
 function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   const all = currentSettings(newest, specs).map(({ settings }) => settings);

@@ -1,4 +1,4 @@
-/** Handles changes to node addresses, ports and DNS names in a running cluster. This module has no side effects. */
+/** Pure functions for planning changes to node addresses, ports and DNS names in a running cluster. */
 import { isDeepStrictEqual } from 'node:util';
 import { parseDocument } from 'yaml';
 import type { NodeAddress } from './node-addresses.js';

@@ -1,7 +1,4 @@
-/**
- * Resolves each node's addresses from the topology defaults and overrides. URLs use etcd's format. This module has no
- * side effects.
- */
+/** Pure functions that resolve each node's addresses and etcd URLs from the topology's defaults and per-node overrides. */
 import { isIPv6 } from 'node:net';
 import { bootstrapMemberId, clusterIdOf } from '@etcd-agent/etcd';
 import { canonicalAddress } from './addresses.js';

@@ -1,6 +1,6 @@
 /**
- * Selects the signing profile from a cfssl configuration. Most configurations set the expiry in `default` and the
- * usages in a named profile, selected with `cfssl gencert -profile`. This module has no side effects.
+ * Selects the signing profile from a cfssl configuration. The `default` profile is often not enough: most
+ * configurations set only the expiry there and put the usages in a named profile for `cfssl gencert -profile`.
  */
 import type { ConfigJson, SigningProfile } from '@etcd-agent/pki';
 import type { Path } from '@etcd-agent/strict-yaml';
@@ -37,8 +37,8 @@ export function chooseProfile(config: ConfigJson | undefined, name: string | und
     return why === undefined
       ? { kind: 'profile', profile: config.default }
       : problem('config', `default profile ${why}`);
-  // If there is no default profile and no obvious alternative, warn and use cfssl's defaults. This must not be an
-  // error, because existing clusters with such a configuration could no longer load their topology.
+  // If there is no default profile and no obvious alternative, warn and use cfssl's defaults. An error here would
+  // prevent existing clusters with such a configuration from loading their topology.
   if (!config.hasDefault && (more.length > 0 || unfit(only[1]) !== undefined)) {
     const { expiry } = config.default;
     const note = `certificates use cfssl's default lifetime of ${expiry} because pki.config has no default profile; set pki.profile to choose a profile`;

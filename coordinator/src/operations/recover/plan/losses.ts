@@ -23,7 +23,7 @@ export interface Losses {
   readonly missing:
     | { readonly entries: string; readonly memberId: string; readonly index: string; readonly by: string }
     | undefined;
-  /** The number of entries past the survivor's commit index, as a decimal string. These entries are discarded. */
+  /** The number of log entries past the survivor's commit index, as a decimal string. Recovery discards these entries. */
   readonly unconfirmed: string;
 }
 

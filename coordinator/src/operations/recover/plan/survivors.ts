@@ -116,7 +116,7 @@ function survivorIn(
 /**
  * Treats every member listed in the database as a voter, because the stored learner flags are unreliable and learners
  * are short-lived. This errs on the safe side: wrongly assuming that a majority survived only costs a failed start,
- * whereas the opposite mistake causes data loss.
+ * whereas an unnecessary rebuild can lose data.
  */
 function membersIn({
   members,

@@ -11,7 +11,7 @@ import { Failure } from '../../../base/failure.js';
 
 import { changesSince, type Revisions, requiredRevisionBump, watchingClients } from './revisions.js';
 
-/** A node's state before a restore. For an unreachable node, `why` includes the node name. */
+/** A node's state before a restore. If the node is unreachable, `why` is an error message that already names the node. */
 export type NodeFacts = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
@@ -73,7 +73,7 @@ export function combineRefusals(refusals: readonly Refusal[]) {
   };
 }
 
-/** Plans the restore. Throws a Failure listing any unmet preconditions. `what` is the first line of the error message. */
+/** Plans the restore. If any preconditions are not met, throws a Failure that lists them under the heading `what`. */
 export function requireRestorable(facts: RestoreFacts, what: string): RestorePlan {
   const plan = planRestore(facts);
   if (plan.kind === 'restore') return plan;

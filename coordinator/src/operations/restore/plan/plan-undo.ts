@@ -21,7 +21,8 @@ export type UndoNode = { readonly name: string } & (
       /** The cluster ID in the current data directory, or null if it is missing or unreadable. */
       readonly data: string | null;
       /**
-       * Whether this member was being repaired when the restore began. If so, it may have data without being a voter.
+       * Whether this member was being repaired when the restore began. If so, it may not have been a voter, even if it
+       * has data.
        */
       readonly repairing: boolean;
       readonly fileSystem: 'same' | 'other' | 'neverSeen';
@@ -45,11 +46,11 @@ export interface UndoFacts {
   /** Whether the installed etcd version supports bumping the revision during a restore. */
   readonly canBump: boolean;
   /**
-   * The etcd version to switch back to, if the restore downgraded etcd. The downgraded version cannot open the old
-   * data.
+   * The etcd version to switch back to if the restore downgraded etcd. The switch is needed because the older version
+   * cannot open the pre-restore data.
    */
   readonly switchesTo?: string | undefined;
-  /** Whether any peer URL has changed. If so, the member list in the pre-restore data is unusable. */
+  /** Whether any peer URL has changed. If so, the pre-restore data still lists members at their old addresses. */
   readonly moved?: boolean;
 }
 
@@ -61,9 +62,9 @@ export type UndoPlan =
       readonly nodes: readonly string[];
       readonly dataNodes: readonly string[];
       /**
-       * The node whose pre-restore data is restored to all nodes, with a revision bump. If undefined, each node moves
-       * its own data back instead. That happens when clients never used the restored cluster or etcd does not support
-       * revision bumps.
+       * The node whose pre-restore data is restored to all nodes with a revision bump. If undefined, each node moves
+       * its own data back instead, for example because clients never used the restored cluster or because etcd does
+       * not support revision bumps.
        */
       readonly source: string | undefined;
       /**

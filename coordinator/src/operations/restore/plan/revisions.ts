@@ -1,7 +1,7 @@
 /**
  * Tracks revisions across restores. Clients that watch or cache keys assume that revisions only increase. For example,
- * a client at revision 900 requests only later changes and would not notice if the earlier history were replaced. A
- * restore therefore bumps the revision past the highest one that any member has reached.
+ * a client at revision 900 requests only later changes, so it would miss writes if the cluster went back to revision
+ * 500. A restore therefore bumps the revision past the highest one that any member has reached.
  */
 import { bumpRevisionMax } from '@etcd-agent/protocol';
 
@@ -20,8 +20,8 @@ export interface Revisions {
   /** Whether the last restore reused revision numbers that clients had already seen. */
   readonly repeated?: boolean;
   /**
-   * Whether the cluster was restored before bumps were tracked. Each of those restores either bumped the revision by
-   * one billion or left it unchanged.
+   * Whether the cluster has had restores whose revision bumps were not recorded. Each such restore either bumped the
+   * revision by one billion or left it unchanged.
    */
   readonly unnoted?: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * Selects the certificates for `certs revoke`. Throws Failure if revoking them would lock out another client or have no
- * effect.
+ * Selects the certificates for `certs revoke`. Throws Failure if revoking them would have no effect or would lock out
+ * another client.
  */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';

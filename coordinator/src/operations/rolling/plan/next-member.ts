@@ -31,7 +31,7 @@ export function blockers({ members, listed, alarms }: ClusterState): string[] {
 
 /**
  * Returns the cluster state without the given nodes, so that the rest of the cluster can be checked while they are
- * down. Also filters them out of the member list, including any unstarted members.
+ * down. Their member list entries are also omitted, even if those members never started.
  */
 export function withoutNodes(
   { members, listed, alarms }: ClusterState,

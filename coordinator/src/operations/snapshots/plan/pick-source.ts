@@ -13,7 +13,7 @@ export interface Source {
   readonly version: string;
 }
 
-/** Display names for the roles. The role values themselves appear in JSON output and must not change. */
+/** Display names for the roles. Kept separate from the role values, which appear in JSON output and must not change. */
 export const sourceRoleLabels: Readonly<Record<Source['role'], string>> = {
   follower: 'follower',
   leader: 'leader',

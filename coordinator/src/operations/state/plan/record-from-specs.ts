@@ -5,8 +5,8 @@ import { deviatingSettings } from '../../../store/topology/from-specs.js';
 import type { Topology } from '../../../store/topology/read.js';
 
 /**
- * A placeholder that never matches a real digest. It forces the next cluster change to send new member specs to the
- * agents. Until that happens, `state refresh` can be rerun.
+ * A placeholder that never matches a real digest, so the next cluster change sends new member specs to the agents. It
+ * also keeps `state refresh` from skipping the cluster record as already up to date.
  */
 export const unknownDigest = '0'.repeat(64);
 
@@ -19,7 +19,10 @@ export interface SpecFacts {
   readonly specs: readonly MemberSpec[];
   /** Nodes whose current certificate is not in the state directory and could not be fetched from the agent. */
   readonly unidentified: readonly string[];
-  /** Whether any node has data. If so, bootstrap is marked complete to prevent members from starting without data. */
+  /**
+   * Whether any node has etcd data. If so, bootstrap is marked complete, so that rerunning `bootstrap` cannot mistake a
+   * member that lost its data for a new one and start it with an empty data directory.
+   */
   readonly hasData: boolean;
   readonly now: string;
 }
@@ -36,8 +39,8 @@ export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
     const spec = specs.find(({ node, cluster }) => node === name && cluster.bootstrapId === bootstrapId);
     if (spec !== undefined)
       return spec.replaces === undefined ? [] : [{ node: name, memberId: spec.replaces }];
-    // Treat a node whose certificate is unknown as still joining. Otherwise, the missing certificate would block
-    // sending member specs to any agent.
+    // Treat a node whose certificate is unknown as still joining, so that the missing certificate does not prevent
+    // member specs from being sent to the other agents.
     if (unidentified.includes(name) && !newest.unwanted.includes(name)) return [{ node: name, memberId }];
     return same?.replaces.filter(({ node }) => node === name) ?? [];
   });

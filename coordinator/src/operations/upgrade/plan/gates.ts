@@ -1,7 +1,6 @@
 /**
- * Checks the preconditions for changing the etcd version. etcd enforces only a few of these itself. If a precondition
- * cannot be verified, the upgrade is blocked. The checks are based on etcd's upgrade guides and on testing against each
- * etcd version.
+ * Checks the preconditions for changing the etcd version, since etcd itself enforces only a few of them. They come from
+ * etcd's upgrade guides and from testing each version. A precondition that cannot be verified blocks the upgrade.
  */
 import {
   authFixedIn,

@@ -122,8 +122,8 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
 }
 
 /**
- * Returns the members that are down during a partially completed upgrade. These members are exempt from the health
- * check, because they may be crashing on data written by a different etcd version.
+ * Returns the members that are down during a partially completed upgrade. They are exempt from the health check because
+ * switching versions may fix them: they may be crashing on data written by another etcd version.
  */
 function strandedMembers(
   { members, state, target }: UpgradeFacts,

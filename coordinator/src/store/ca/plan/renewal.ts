@@ -1,6 +1,6 @@
 /**
  * Decides which certificates to renew. Renewing a CA requires member restarts, so a CA is renewed only if a newly
- * issued certificate would outlive it. This module has no side effects.
+ * issued certificate would outlive it.
  */
 import { type CertificateLifetime, isDueForRenewal } from '@etcd-agent/pki';
 
@@ -97,7 +97,7 @@ export function planRenewal(
       !isFollowed(node.etcd, authorities.etcd) ||
       !isFollowed(node.peer, authorities.peer) ||
       // Also select members that still have an expired CA certificate loaded, because they reject new connections.
-      // Reinstalling the CAs causes these members to restart.
+      // Reinstalling the CAs fixes this by triggering a restart.
       node.inUse.some((life) => endOf(life) <= now.getTime()),
   );
   const isShort = ({ life, signsForMs }: AuthorityFacts) =>
