@@ -7,7 +7,7 @@
  */
 import type { ClusterId, MemberId } from './ids.js';
 
-/** A client for one etcd endpoint. Every call has a deadline, is never retried, and throws only {@link EtcdError}. */
+/** A client for one etcd endpoint. Calls have a deadline, are not retried, and throw only {@link EtcdError}. */
 export interface EtcdAdmin {
   /** The endpoint's URL, e.g. "https://10.0.0.1:2379". */
   readonly endpoint: string;

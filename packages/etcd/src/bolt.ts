@@ -280,8 +280,8 @@ class Page {
 }
 
 /**
- * Reads the most recent valid meta page. Locating the second meta page requires the page size, which varies by platform
- * and is stored in the first. If the first meta page is invalid, all possible page sizes are tried.
+ * Reads the most recent valid meta page. The offset of the second meta page is the page size, which varies by platform
+ * and is recorded in the first meta page. If the first is invalid, every supported page size is tried.
  */
 async function readMeta(readAt: ReadAt): Promise<Meta> {
   const first = metaIn(await readAt(0, pageHeadBytes + metaBytes));

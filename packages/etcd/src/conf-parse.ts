@@ -1,6 +1,6 @@
 /**
- * Parses a generated or hand-written /etc/etcd/etcd.conf into settings. It also accepts values that we would never
- * write, such as a plaintext port; validation is left to checkSettings in conf-settings.ts.
+ * Parses a generated or hand-written /etc/etcd/etcd.conf into settings. The parser accepts values that the agent would
+ * never write, such as a non-TLS listener; validation is left to checkSettings in conf-settings.ts.
  */
 import type { EtcdConfSettings, InitialClusterState, InitialMember, TlsFiles } from './conf-settings.js';
 import { parseEnvFile } from './env-file.js';

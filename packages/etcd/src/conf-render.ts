@@ -75,8 +75,8 @@ function memberVariables(settings: EtcdConfSettings, version: EtcdVersion): Vari
     ['ETCD_HEARTBEAT_INTERVAL', String(settings.heartbeatInterval)],
     ['ETCD_ELECTION_TIMEOUT', String(settings.electionTimeout)],
   );
-  // Pre-vote prevents a partitioned member from forcing an election when it reconnects. Enable it explicitly on
-  // versions before 3.5, where it is off by default.
+  // Pre-vote prevents a partitioned member from forcing an election when it reconnects. It is off by default in etcd
+  // 3.4.
   if (featuresOf(version).preVote === 'offByDefault') variables.push(['ETCD_PRE_VOTE', 'true']);
   return [...variables, ...limitVariables(settings)];
 }

@@ -1,7 +1,7 @@
 /**
  * Checks a member's database for corruption after etcd exits with an unrecognized error. Only internal inconsistencies
- * are reported. Invalid meta pages are ignored, because etcd already reports them and they may just indicate a
- * different file format.
+ * are reported. A file with no valid meta page is skipped, because etcd reports that problem itself and the file may
+ * just have a different format.
  */
 import { BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 

@@ -169,8 +169,8 @@ class Etcd3Admin implements EtcdAdmin {
         .commit();
       if (renewed.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
       await this.revoke(ID);
-      // The first transaction read the lock key atomically when it found the lock taken, so its response contains the
-      // owner.
+      // Another owner holds the lock. Take its name from the first transaction, whose `else` branch read the key
+      // atomically.
       return { kind: 'busy', owner: String(taken.responses[0]?.response_range.kvs[0]?.value) };
     });
   }

@@ -72,7 +72,7 @@ export async function openEtcd3(
   }
 }
 
-/** Disables etcd3's retries and circuit breaker. Each request is sent once, and the caller handles failures. */
+/** An etcd3 retry or circuit breaker policy. `sendOnce` disables both, leaving failures to the caller. */
 type FaultPolicy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>;
 const sendOnce = {
   execute: async (call: (context: { signal: AbortSignal }) => unknown, signal?: AbortSignal) =>

@@ -65,8 +65,8 @@ const all = ['3.3', '3.4', '3.5'] as const;
 const untilNow = [...all, '3.6', '3.7'] as const;
 
 export const exitPatterns: readonly ExitPattern[] = [
-  // Disk and host problems. I/O errors count even when logged as warnings, because they may be the root cause of a
-  // later fatal error.
+  // Disk and host problems. I/O errors are matched even in warnings, because they may be the root cause of a later
+  // fatal error.
   { code: 'ioError', pattern: /input\/output error/, where: 'any', seen: [] },
   { code: 'noSpace', pattern: /no space left on device|disk quota exceeded/, where: 'last', seen: all },
   { code: 'readOnly', pattern: /read-only file system/, where: 'last', seen: all },
@@ -112,8 +112,8 @@ export const exitPatterns: readonly ExitPattern[] = [
   // This message shows that the members' data differs, but not which member has the correct data.
   { code: 'inconsistent', pattern: /found data inconsistency with peers/, where: 'last', seen: [] },
 
-  // Data corruption. Decoding errors that name an object type are attributed to the database, and all others to the
-  // WAL.
+  // Data corruption. A failure to decode a key, lease, event or auth record is attributed to the database. Other
+  // decoding failures are attributed to the WAL.
   {
     code: 'bolt',
     pattern: new RegExp(

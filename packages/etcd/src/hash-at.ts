@@ -1,8 +1,8 @@
 /**
- * Hashes a member's keys at a given revision. On an idle cluster, the latest revision may equal the compaction
- * revision, and HashKV cannot reliably hash it by number. Older releases (3.3, 3.4 before 3.4.27, and 3.5 before
- * 3.5.10) reject the request, and newer ones rely on a cache that is lost on restart. The workaround is to request
- * revision 0 (latest) instead.
+ * Hashes a member's keys at a given revision. HashKV is unreliable if the requested revision equals the compaction
+ * revision, as the latest revision often does on an idle cluster. Older releases (3.3, 3.4 before 3.4.27, and 3.5
+ * before 3.5.10) reject the request, and newer ones rely on a cache that is lost on restart. The workaround is to
+ * request revision 0 (latest) instead.
  */
 import type { EtcdAdmin, KeyHash } from './admin.js';
 

@@ -5,7 +5,7 @@
 import type { KeyRange } from './key-range.js';
 
 /**
- * A client for the keys on a single etcd endpoint. Every call has a deadline, is never retried, and throws EtcdError on
+ * A key-value client for a single etcd endpoint. Calls have a deadline, are not retried, and throw EtcdError on
  * failure.
  */
 export interface KeyClient {

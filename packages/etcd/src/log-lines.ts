@@ -1,5 +1,5 @@
 /**
- * Parses etcd logs to find process starts and fatal messages, which exit-patterns.ts then classifies. Supports zap
+ * Parses etcd logs to find startup messages and fatal errors; exit-patterns.ts classifies the errors. Supports zap
  * JSON, Go runtime output and capnslog ("2026-01-02 03:04:05.678901 C | wal: …"), which etcd uses through 3.3 and by
  * default in 3.4.
  */

@@ -4,7 +4,7 @@
  */
 
 /**
- * A maintenance client for a single etcd endpoint. Every call has a deadline, is never retried, and throws EtcdError on
+ * A maintenance client for a single etcd endpoint. Calls have a deadline, are not retried, and throw EtcdError on
  * failure.
  */
 export interface MaintenanceClient {

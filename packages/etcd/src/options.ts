@@ -1,7 +1,7 @@
 /**
- * Lists the reserved etcd options. Users can set any other option as an environment variable in the topology.
- * Validation of those options is left to etcd: for example, `etcd --max-txn-ops=x --version` checks the flag without
- * starting a server.
+ * Lists the reserved etcd options. Users can set any other option as an environment variable in the topology. Option
+ * values are validated by etcd itself: for example, `etcd --max-txn-ops=x --version` checks the flag without starting a
+ * server.
  */
 
 /** Reserved options, grouped by reason. Names omit `ETCD_`, and a trailing `*` matches any suffix. */
@@ -50,7 +50,7 @@ export function whyReserved(variable: string, value = ''): string | undefined {
   return reserved.find(([, names]) => names.split(' ').some(isNamed))?.[0];
 }
 
-/** Converts a variable to a flag, e.g. `ETCD_MAX_TXN_OPS` to `--max-txn-ops=100`. */
+/** Converts a variable to a flag, e.g. `ETCD_MAX_TXN_OPS=100` to `--max-txn-ops=100`. */
 export function flagOf(variable: string, value: string): string {
   return `--${variable.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-')}=${value}`;
 }

@@ -8,7 +8,7 @@ import { type EtcdVersion, isAtLeast } from './versions.js';
 type Options = Readonly<Record<string, string>>;
 
 interface Rename {
-  /** The first version that no longer accepts the old name. */
+  /** The first etcd version for which the new name must be used. */
   readonly since: `${number}.${number}.${number}`;
   /** The feature gate that replaces the option. If unset, the new name is the old one without `EXPERIMENTAL_`. */
   readonly gate?: string;

@@ -1,6 +1,5 @@
 /** The interface for taking a snapshot of one etcd member. Implemented in etcd3-snapshots.ts. */
 
-/** Consecutive pieces of a snapshot. */
 export interface SnapshotChunk {
   readonly pieces: readonly Uint8Array[];
   /** Database bytes remaining after this chunk, excluding the trailing 32-byte checksum. */

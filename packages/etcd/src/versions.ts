@@ -24,15 +24,15 @@ export interface MinorFeatures {
   readonly preVote: 'absent' | 'offByDefault' | 'onByDefault';
   /** Which loggers are available through `ETCD_LOGGER`, and which is the default. */
   readonly logger: 'capnslogOnly' | 'capnslogByDefault' | 'zapOnly';
-  /** `ETCD_LOG_OUTPUTS` is supported. */
+  /** Whether `ETCD_LOG_OUTPUTS` is supported. */
   readonly logOutputs: boolean;
   /** Availability of the v2 API. etcd-agent never enables it. */
   readonly v2Api: 'onByDefault' | 'offByDefault' | 'removed';
   /** Whether etcd can detect corruption by comparing the members' compaction hashes. */
   readonly compactHashCheck: boolean;
-  /** `ETCD_EXPERIMENTAL_*` variables are supported. */
+  /** Whether `ETCD_EXPERIMENTAL_*` variables are supported. */
   readonly experimentalPrefix: boolean;
-  /** `ETCD_LISTEN_METRICS_URLS` is supported. */
+  /** Whether `ETCD_LISTEN_METRICS_URLS` is supported. */
   readonly listenMetricsURLs: boolean;
   /**
    * Whether `ETCD_STRICT_RECONFIG_CHECK` is on by default. True for all versions so far, so the variable is never
@@ -52,7 +52,7 @@ export interface MinorFeatures {
   readonly memberListLinearizable: boolean;
   /** Whether etcd supports passwordless users, who authenticate with a client certificate. */
   readonly passwordless: boolean;
-  /** The AuthStatus RPC is supported. */
+  /** Whether the AuthStatus RPC is supported. */
   readonly tellsAccess: boolean;
   /** Whether the HashKV RPC is supported. */
   readonly hashKV: boolean;
@@ -135,7 +135,7 @@ const features: Readonly<Record<EtcdMinor, MinorFeatures>> = {
   '3.7': since37,
 };
 
-/** Versions newer than any in the table are treated as this minor version. */
+/** The newest minor version in the feature table. Later versions are assumed to have the same features. */
 const newestMinor: EtcdMinor = '3.7';
 
 /**

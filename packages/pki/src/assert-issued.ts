@@ -21,10 +21,7 @@ export interface IssuedExpectation {
   readonly isCA: boolean;
 }
 
-/**
- * Checks that the certificate `pem` has the requested properties and returns it. Throws PkiError `selfCheckFailed` on a
- * mismatch.
- */
+/** Returns `pem` if the certificate has the requested properties. Otherwise throws PkiError `selfCheckFailed`. */
 export function assertIssued(pem: string, asked: IssuedExpectation): string {
   const made = parseCertificate(pem, 'the new certificate');
   const { x509, extensions } = made;

@@ -84,10 +84,10 @@ export async function renewAuthority(authority: Authority, expiry: string, now: 
 }
 
 /**
- * Uses `authority` to cross-sign the CA certificate `other`, so that clients that trust `authority` also accept
- * certificates issued by `other`. The result has the same subject, key identifier and constraints as `other`, and the
- * earlier of the two expiry dates. Throws the same errors as `openAuthority`, plus PkiError `authorityUnusable` if
- * `authority` has a path length limit of 0.
+ * Cross-signs the CA certificate `other`, so that clients that trust `authority` also accept certificates issued by
+ * `other`. The result has the same subject, key identifier and constraints as `other`, and expires as soon as either CA
+ * does. Throws the same errors as `openAuthority`, plus PkiError `authorityUnusable` if `authority` has a path length
+ * limit of 0.
  */
 export async function crossCertify(authority: Authority, other: string, now: Date): Promise<string> {
   const { certificate: issuer, key, notAfter } = openAuthority(authority, now);

@@ -13,7 +13,7 @@ export interface CertificateExtensions {
   readonly usages: X509Usages;
   readonly pathLength: number | undefined;
   readonly subjectKeyId: Buffer | undefined;
-  /** The DER-encoded subject. When this CA signs a certificate, these bytes are copied into the issuer field. */
+  /** The DER-encoded subject. A CA copies these bytes into the issuer field of each certificate that it signs. */
   readonly subjectName: Buffer;
   readonly issuerName: Buffer;
   readonly publicKeyInfo: Buffer;

@@ -30,8 +30,8 @@ export interface CsrJson extends Subject {
 }
 
 /**
- * A cfssl signing profile. The `default` profile may omit `usages`, in which case it cannot be used to issue
- * certificates.
+ * A cfssl signing profile. Only the `default` profile may omit `usages`. A profile without usages cannot be used to
+ * issue certificates.
  */
 export interface SigningProfile {
   readonly usages: readonly Usage[];

@@ -28,8 +28,8 @@ export interface IssueInput {
 }
 
 /**
- * Issues a leaf certificate, verifies it and returns it as PEM. If it would outlive the CA, NotAfter is silently capped
- * at the CA's expiry, because the two are often configured with the same lifetime.
+ * Issues a leaf certificate, verifies it and returns it as PEM. NotAfter is silently capped at the CA's expiry, because
+ * leaf and CA certificates are often configured with the same lifetime.
  * Throws PkiError `keyMismatch`, `authorityUnusable` or `selfCheckFailed`, or a `bad...` code for invalid input.
  */
 export async function issue(input: IssueInput): Promise<string> {

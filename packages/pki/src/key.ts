@@ -5,8 +5,8 @@ import { PkiError } from './pki-error.js';
 import { signatureAlgorithmFor, signingKinds } from './signature-algorithm.js';
 
 /**
- * cfssl's `key` object; `size` is in bits. These are the only key types supported for new keys and certificates. A
- * user-supplied CA may use a different key type.
+ * The key types supported for new keys and certificates, in the format of cfssl's `key` object. `size` is in bits. A
+ * user-supplied CA may use other key types.
  */
 export type KeyRequest =
   | { readonly algo: 'rsa'; readonly size: 2048 | 3072 | 4096 }

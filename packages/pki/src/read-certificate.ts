@@ -70,7 +70,6 @@ export function displayName({ x509 }: ParsedCertificate, field: 'subject' | 'iss
   return JSON.stringify(CN || (x509[field] ?? '').replaceAll('\n', ', '));
 }
 
-/** A node:crypto certificate with its parsed extensions. */
 export interface ParsedCertificate {
   readonly x509: crypto.X509Certificate;
   readonly extensions: CertificateExtensions;

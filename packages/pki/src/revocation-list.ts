@@ -66,7 +66,7 @@ function magnitude(hex: string): string {
 
 function isSignedBy(publicKey: crypto.KeyObject, der: Uint8Array): boolean {
   const algorithm = signatureAlgorithmFor(publicKey);
-  // Skip a CA whose key type is unsupported, as with some corporate roots. We cannot have signed a CRL with such a key.
+  // Skip a CA with an unsupported key type (some corporate roots have one), because it cannot have signed our CRL.
   if (algorithm === undefined) return false;
   try {
     const [body, , signature] = children(readSingleTlv(Buffer.from(der), tags.sequence));

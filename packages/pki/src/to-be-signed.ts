@@ -1,6 +1,6 @@
 /**
- * Encodes and signs certificates and CSRs, with the same field order and encodings as cfssl. No other module in this
- * package signs anything. Signing uses node:crypto and does not block the event loop.
+ * Encodes and signs certificates, CSRs and CRLs. Certificates and CSRs use the same field order and encodings as cfssl.
+ * No other module in this package signs anything. Signing uses node:crypto and does not block the event loop.
  */
 import crypto from 'node:crypto';
 import type { Extension } from './certificate-extensions.js';

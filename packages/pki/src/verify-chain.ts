@@ -70,9 +70,9 @@ export function isIssuedBy(leaf: string, authorities: string): boolean {
 }
 
 /**
- * Returns the chain from the first certificate in `bundle` up to a self-signed root. In the bundle, each certificate
- * must come before its issuer. Throws PkiError `badCertificate` if the chain is incomplete or if any certificate in it,
- * including the first, is not a CA.
+ * Returns the chain from the first certificate in `bundle` up to a self-signed root. The rest of the bundle may be in
+ * any order. Throws PkiError `badCertificate` if the chain is incomplete or if any certificate in it, including the
+ * first, is not a CA.
  */
 export function pathToRoot(bundle: string): string[] {
   const path = issuerPath(bundle);

@@ -256,8 +256,8 @@ export const agentMethods = defineMethods({
       /** The CSR for the agent's own etcd client certificate. */
       client: pemSchema.optional(),
       /**
-       * The current peer certificate and the host's addresses. They let the coordinator copy addresses from this
-       * certificate to the new one if the host still has them.
+       * The current peer certificate and the host's addresses. The coordinator carries an address over to the new
+       * certificate if the host still has that address.
        */
       present: z
         .strictObject({ peer: pemSchema, addresses: z.array(z.string().max(64)).max(256) })
@@ -299,8 +299,8 @@ export const agentMethods = defineMethods({
     result: rehearsalResultSchema,
   },
   /**
-   * Checks that the local etcd member accepts its own peer certificate. Returns an error message if it is rejected, or
-   * null if it is accepted or the member is down.
+   * Checks that the local etcd member accepts its own peer certificate. Returns an error message if the certificate is
+   * rejected, or null if it is accepted or the member is down.
    */
   'pki.peerError': {
     roles: ['coordinator'],
@@ -475,8 +475,9 @@ export const agentMethods = defineMethods({
     result: operationViewSchema,
   },
   /**
-   * Stops etcd and quarantines its data. The data must belong to one of the previous clusters listed in the spec. This
-   * method and the `operation.*` methods below are idempotent, and accept only the operation named in this node's spec.
+   * Stops etcd and quarantines its data. The data's cluster ID must be listed in the spec as a previous cluster ID.
+   * This method and the `operation.*` methods below are idempotent, and accept only the operation named in this node's
+   * spec.
    */
   'operation.quarantine': {
     roles: ['coordinator'],
@@ -553,7 +554,7 @@ export const agentMethods = defineMethods({
     }),
   },
   /**
-   * Returns the end of a log for inclusion in a bug report. Private keys and applications' etcd keys are redacted
+   * Returns the end of a log for inclusion in a bug report. Private keys and the contents of etcd requests are redacted
    * before the log leaves the host.
    */
   'logs.read': {

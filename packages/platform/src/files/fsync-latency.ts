@@ -1,6 +1,6 @@
 /**
- * Measures fsync latency, the disk property that matters most to etcd. The test file is not unlinked until afterward,
- * because some file systems skip the journal for unlinked files, which would skew the result.
+ * Measures fsync latency, the disk property that matters most to etcd. The test file is unlinked only after the
+ * measurement, because some file systems skip the journal for unlinked files, which would skew the result.
  */
 import { open, unlink } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Streams a large file to `NAME.part` and renames it only when it is complete and synced. Disk writes run in the
- * background while more data arrives, and memory use is bounded.
+ * Streams a large file to `NAME.part` and moves it into place only when it is complete and synced. Disk writes run in
+ * the background while more data arrives, and memory use is bounded.
  */
 import { constants } from 'node:fs';
 import { type FileHandle, link, lstat, open, unlink } from 'node:fs/promises';

@@ -21,7 +21,7 @@ export function temporaryPath(path: string): string {
 }
 
 /**
- * Removes each temporary file for `path` whose writer has exited. Errors are ignored because leftover files are
+ * Removes stale temporary files left by earlier writes to `path`. Errors are ignored because leftover files are
  * harmless.
  */
 export async function removeStaleTemporaries(path: string): Promise<void> {

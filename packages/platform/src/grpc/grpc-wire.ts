@@ -39,7 +39,7 @@ export function watchSessionFailure(session: ClientHttp2Session): Promise<never>
   return lost;
 }
 
-/** Resolves with the trailers, or with the headers if the response has no trailers. */
+/** Resolves with the response headers, merged with the trailers if there are any. */
 export function readTrailers(stream: ClientHttp2Stream): Promise<IncomingHttpHeaders> {
   let status: IncomingHttpHeaders = {};
   stream.once('response', (headers) => {

@@ -22,8 +22,8 @@ const tryMsMax = 15_000;
  */
 const firstCode = 100;
 /**
- * Maximum number of directories to check. The script reports a directory's index in its exit code, which must be below
- * 256.
+ * Maximum number of directories to check. The limit exists because the script encodes a directory's index in its exit
+ * code, which must be below 256.
  */
 const directoriesMax = 100;
 const script = `n=${firstCode}; for each; do cd -- "$each" || exit $n; n=$((n + 1)); done`;

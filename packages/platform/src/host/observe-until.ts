@@ -1,4 +1,4 @@
-/** A polling helper for conditions that cannot be watched. */
+/** Polls until a condition is met, for state that offers no change notifications. */
 import type { Clock } from './clock.js';
 
 export interface PollSchedule {

@@ -24,7 +24,7 @@ export interface RunOptions {
   readonly owner?: Owner;
   /** Text to write to the program's stdin, which is then closed. Defaults to an empty string. */
   readonly input?: string;
-  /** If aborted, the program and its children are killed and the result has kind `signalled`. */
+  /** Aborting this signal kills the program and its children. The result then has kind `signalled`. */
   readonly signal?: AbortSignal;
 }
 

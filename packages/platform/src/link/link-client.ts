@@ -76,8 +76,8 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
       key: options.key,
       ...(trust.kind === 'ca' ? { ca: trust.ca } : {}),
       rejectUnauthorized: trust.kind === 'ca' && trust.mayBeExpired !== true,
-      // Skip host name verification. The server is identified by a URI SAN instead, and `accept` checks it below. The
-      // cast is needed because the typings for `ws` require a boolean return value, but Node.js expects undefined.
+      // Skip host name verification. Instead, `accept` identifies the server by its URI SAN (see below). The cast is
+      // needed because the typings for `ws` require a boolean return value, but Node.js expects undefined.
       checkServerIdentity: (() => undefined) as never,
     });
     let socket: TLSSocket | undefined;

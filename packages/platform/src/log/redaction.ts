@@ -10,7 +10,7 @@ const entriesMax = 200;
 
 /**
  * Names of the log fields to redact, lowercased and without `_` or `-`. A field named `key` is redacted because it may
- * hold a private key or a key stored in etcd.
+ * hold a private key or application data.
  */
 const secretNames = new Set([
   'key',

@@ -1,6 +1,6 @@
 /**
- * Sanitizes logs for bug reports by removing private keys and request contents. When etcd logs a slow request, it
- * includes the contents, which can reveal an application's etcd keys.
+ * Sanitizes logs for bug reports by removing private keys and request contents. etcd logs the contents of slow
+ * requests, which can reveal application data.
  */
 import { redactText } from './redaction.js';
 

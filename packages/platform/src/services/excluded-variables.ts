@@ -15,8 +15,8 @@ export const proxyVariables: readonly string[] = [
 ].flatMap((name) => [name, name.toUpperCase()]);
 
 /**
- * Variables that would make etcd read another configuration, join another cluster or write its WAL elsewhere. Our
- * etcd.conf never uses them, so they are safe to unset.
+ * Variables that would make etcd read another configuration file, join or create another cluster, or run as a proxy.
+ * Our etcd.conf never uses them, so they are safe to unset.
  */
 export const conflictingVariables: readonly string[] = [
   'ETCD_CONFIG_FILE',

@@ -20,13 +20,13 @@ export interface EtcdUnit {
   /** Path of a marker file that allows etcd to start with an empty data directory. */
   readonly firstStartPermitFile: string;
   /**
-   * Path of a marker file that must exist before etcd can start (see `diskVerifiedText`). The agent writes it after
-   * checking the local data against this member's last raft position, as recorded by its peers. The file becomes
+   * Path of a marker file that must exist before etcd can start (see `diskVerifiedText`). The agent writes the file
+   * after checking the local data against the last raft position that peers recorded for this member. The file becomes
    * invalid after a reboot, or if etcd exits while unsupervised. If the file contains a WAL position, the WAL must also
    * be intact up to that position.
    *
-   * systemd cannot tell whether the file predates a reboot, so under systemd it must be in /run, which is cleared at
-   * boot.
+   * Under systemd, the file must be in /run, which is cleared at boot, because systemd cannot tell whether a file
+   * predates a reboot.
    */
   readonly diskVerifiedFile?: string;
   /**
@@ -71,8 +71,8 @@ export type ServiceState =
   /** The unit was masked with `systemctl mask` and cannot start (systemd only). */
   | { readonly kind: 'masked' }
   /**
-   * etcd is running. Under systemd, etcd has also joined the cluster and reported readiness. The built-in process
-   * manager reports this state even before etcd joins.
+   * etcd is running. systemd reports this state only after etcd has joined the cluster and signaled readiness. The
+   * built-in process manager reports it as soon as the process starts.
    */
   | { readonly kind: 'active'; readonly pid: number; readonly startedAt?: Date }
   /** etcd has started but is not ready yet. systemd reports this state until etcd has joined the cluster. */
@@ -107,10 +107,7 @@ export type ServiceState =
       /** Whether the unit starts at boot. Set only under systemd. */
       readonly enabled?: 'yes' | 'no' | 'unknown';
     }
-  /**
-   * The last start attempt was blocked by an unmet condition: either one defined in start-condition.ts or another one
-   * in the systemd unit.
-   */
+  /** The last start attempt was blocked by an unmet condition in start-condition.ts or in the systemd unit. */
   | { readonly kind: 'conditionFailed'; readonly why: string }
   /** The service manager did not respond. */
   | { readonly kind: 'unknown'; readonly why: string };

@@ -1,7 +1,7 @@
 /**
- * Pre-start checks for etcd on hosts without systemd. (Under systemd, the unit runs the same checks.) If the data
- * directory is empty, the first-start permit file must exist, because etcd would start as a new member. The agent must
- * also have verified the data on disk, because etcd cannot detect that its data was rolled back.
+ * Pre-start checks for etcd on hosts without systemd. (Under systemd, the unit runs the same checks.) An empty data
+ * directory makes etcd start as a new member, so it is allowed only if the first-start permit file exists. The agent
+ * must also have verified the data on disk, because etcd cannot detect that its data was rolled back.
  */
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';

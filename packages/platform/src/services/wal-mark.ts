@@ -36,8 +36,8 @@ type WalLocation = Pick<EtcdUnit, 'dataDir' | 'walDir'>;
  */
 const markBytesMax = 16;
 /**
- * Page size for the search for the end of the WAL. An all-zero page is assumed to be unwritten. If that is wrong, the
- * search merely stops short of the true end.
+ * Page size used when searching for the end of the WAL. An all-zero page is assumed to be unwritten. If that assumption
+ * is wrong, the search merely stops short of the true end.
  */
 const pageBytes = 64 * 1024;
 

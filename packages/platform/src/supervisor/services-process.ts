@@ -3,9 +3,9 @@
  * agent exits. A restarted agent finds etcd by its saved PID and start time. If the agent crashed before saving them,
  * it searches for a unique marker in etcd's environment instead, so it never starts a second etcd.
  *
- * etcd is restarted automatically only if it exits while the agent is running. If it exits unsupervised, its data may
- * have been rolled back since, so the agent first checks the data against this member's last raft position, as recorded
- * by its peers.
+ * etcd is restarted automatically only if it exits while the agent is running. Otherwise its data may have been rolled
+ * back in the meantime, so the agent first checks the data against the last raft position that peers recorded for this
+ * member.
  *
  * Only one manager may use a state file at a time, so the caller must hold the exclusive lock on the file's directory.
  */
@@ -60,8 +60,8 @@ export interface ProcessServicesOptions {
 }
 
 /**
- * Delay before searching again for an etcd process that the previous agent was spawning when it died. The first search
- * can miss the process, because the environment variable that identifies it is not visible until it calls exec.
+ * Delay before a second search for an etcd process that was still being spawned when the previous agent died. The first
+ * search can miss the process, because its environment marker is not visible until after exec.
  */
 const execGraceMs = 250;
 /**
@@ -93,9 +93,9 @@ type Phase =
   | { readonly kind: 'refused'; readonly why: string };
 
 /**
- * Creates the process manager. If the etcd process in the state file is still running, resumes supervising it. Never
- * starts etcd: if etcd should be running but is not, its state is `inactive` with `enabled: 'yes'` until `start` or
- * `stop` is called. Throws a ServiceError if the state file is unusable.
+ * Creates the process manager and resumes supervising the etcd process listed in the state file, if it is still
+ * running. Never starts etcd. If etcd should be running but is not, the manager reports `inactive` with `enabled:
+ * 'yes'` until `start` or `stop` is called. Throws a ServiceError if the state file is unusable.
  */
 export async function openProcessServices(options: ProcessServicesOptions): Promise<ServiceManager> {
   const files = options.files ?? linuxFiles;

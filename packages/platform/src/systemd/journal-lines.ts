@@ -1,10 +1,10 @@
 /**
  * Parses `journalctl -o json` output and groups a unit's entries by run (systemd invocation).
  *
- * Grouping is needed because journald stores entries in arrival order, and its sources can lag behind each other by a
- * few milliseconds. etcd's last line can therefore appear after "Main process exited" or among the lines of the next
- * run. The sources are systemd's messages about the service, the service's output, and messages that the service sends
- * directly to journald. etcd 3.4 logs through both of the last two.
+ * Entries come from three sources: systemd itself, the service's stdout and stderr, and the native journal API (etcd
+ * 3.4 uses both the output streams and the API). journald stores entries in arrival order, and one source can lag
+ * behind another by a few milliseconds. Without grouping, etcd's last line could appear after "Main process exited" or
+ * among the lines of the next run.
  */
 
 export interface JournalEntry {

@@ -114,9 +114,9 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function enable(): Promise<void> {
-    // Skip `systemctl enable` if the unit is already enabled, because it triggers a daemon-reload. The agent must start
-    // etcd within a time limit after deciding that it is safe to do so. On a busy host, the reload would make every
-    // attempt miss that deadline.
+    // `systemctl enable` triggers a daemon-reload, so skip it if the unit is already enabled. Once the agent decides
+    // that etcd is safe to start, it has limited time to start it. On a busy host, the reload would make every attempt
+    // miss that deadline.
     const shown = await systemctl.show(['UnitFileState']);
     if (typeof shown !== 'string' && shown.get('UnitFileState') === 'enabled') return;
     await act('enable', ['enable', '--no-ask-password', name], reloadTimeoutMs);

@@ -1,6 +1,6 @@
 /**
  * Implements the checks in start-condition.ts as shell scripts for systemd. Unit conditions are not enough: they cannot
- * verify a WAL, and since version 254, systemd skips them on automatic restarts. The scripts need a POSIX shell and
+ * verify a WAL, and systemd 254 and later skip them on automatic restarts. The scripts need a POSIX shell and
  * coreutils. unit-file.ts defines when they run.
  *
  * Paths are double-quoted, so the caller must reject characters that are special inside double quotes.

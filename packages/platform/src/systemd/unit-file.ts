@@ -145,8 +145,8 @@ function run(script: string): string {
 }
 
 /**
- * Renders the unit condition that requires `diskVerifiedFile` to exist. The condition is mandatory, so it omits the `|`
- * prefix, which would make systemd OR it with the other `|` conditions.
+ * Renders the unit condition that requires `diskVerifiedFile` to exist. It has no `|` prefix, because systemd requires
+ * only one of the `|` conditions to hold and this condition is mandatory.
  */
 function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
   return diskVerifiedFile === undefined

@@ -8,7 +8,6 @@ import { withoutGoStacks } from '../log/go-stacks.js';
 import { textTail } from '../log/text-tail.js';
 import { type JournalEntry, orderByRun, readJournal } from './journal-lines.js';
 
-/** Runs journalctl with these arguments. */
 export type Journalctl = (args: readonly string[], timeoutMs: number) => Promise<ProgramResult>;
 
 const callTimeoutMs = 10_000;

@@ -1,7 +1,6 @@
 /**
- * Renders the sandbox settings for etcd.service. They go in a separate drop-in that sorts early, so that operators can
- * override them. The main drop-in (unit-file.ts) would not allow that, because it sorts after the operator's drop-ins
- * to enforce the start conditions.
+ * Renders the sandbox settings for etcd.service. They go in a separate drop-in that sorts first, so that operators can
+ * override them. By contrast, the main drop-in (unit-file.ts) sorts last, so that its start conditions always apply.
  */
 import { isWithin } from '../host/mounts.js';
 import type { EtcdUnit } from '../services/service-manager.js';

@@ -151,8 +151,8 @@ export function serveRpc<T extends MethodTable, Context>(
     void serve(message);
   });
 
-  // Handles one request. All code that can throw is inside the try block, so that a request cannot crash the process.
-  // That includes encoding the result, which throws if the result is too large.
+  // Handles one request. To keep a request from crashing the process, the try block covers everything that can throw,
+  // including result encoding (which fails if the result is too large).
   async function serve({ id, method, params }: Request): Promise<void> {
     inFlight += 1;
     try {

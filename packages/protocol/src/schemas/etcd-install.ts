@@ -29,7 +29,7 @@ export type InstalledFile = z.infer<typeof installedFileSchema>;
 
 const installationSchema = z.strictObject({
   etcd: etcdProgramSchema,
-  /** The file that this etcd was installed from, or null if the agent did not install it from a file. */
+  /** The uploaded file that etcd was installed from, or null if etcd was installed some other way. */
   installed: installedFileSchema.nullable(),
   /**
    * The directory where uploaded etcd releases are installed. Null if agent.yaml pins an etcd binary, because the agent

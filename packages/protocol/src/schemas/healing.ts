@@ -109,8 +109,8 @@ export const peerViewSchema = z.strictObject({
 export type PeerView = z.infer<typeof peerViewSchema>;
 
 /**
- * The largest database for which members' hashes are compared automatically. At this size, hashing blocks a member's
- * writes for about a second.
+ * Maximum database size for automatic hash comparison between members. At this size, hashing blocks a member's writes
+ * for about a second.
  */
 export const comparedBytesMax = 1024 ** 3;
 

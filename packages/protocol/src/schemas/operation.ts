@@ -10,8 +10,8 @@ import { hexIdSchema, sha256Schema } from './ids.js';
 import { dataDirSchema } from './node-observation.js';
 
 /**
- * The IDs that this cluster had before a restore. A restore or undo may quarantine a data directory only if it belongs
- * to one of these previous clusters.
+ * The bootstrap ID and cluster ID that the cluster had before a restore. A restore or undo uses these IDs to decide
+ * whether it may quarantine a data directory.
  */
 export const previousClusterSchema = z.strictObject({ bootstrapId: z.uuid(), clusterId: hexIdSchema });
 export type PreviousCluster = z.infer<typeof previousClusterSchema>;
@@ -78,8 +78,8 @@ export const operationViewSchema = z.strictObject({
     })
     .nullable(),
   /**
-   * The bootstrap ID of the cluster in which this node has an unfinished repair, or null if there is no such repair.
-   * The node must not vote in that cluster using data from before the repair.
+   * If this node has an unfinished repair, the bootstrap ID of the affected cluster; otherwise null. The node must not
+   * vote in that cluster using data from before the repair.
    */
   repairOf: z.uuid().nullable(),
   /** Whether the data directory is on the same file system as when it last contained etcd data. */

@@ -52,7 +52,7 @@ export const preflightFactsSchema = z.strictObject({
        * directly.
        */
       proxies: z.array(z.string()).max(64),
-      /** Settings that the operator defined in a drop-in, but that etcd.conf or the agent's drop-in overrides. */
+      /** Settings in the operator's drop-ins that are overridden by etcd.conf or the agent's drop-in. */
       overridden: z.array(z.strictObject({ name: z.string(), file: z.string() })).max(256),
     })
     .optional(),
