@@ -1,4 +1,4 @@
-/** Implements `coordinator apply`. `quota set` reuses it with an edited copy of the stored topology. */
+/** Implements `coordinator apply`. Also used by `quota set`, which applies an edited copy of the stored topology. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
 import { refuseDuringRestore } from '../../cluster/core/finished-record.js';
@@ -35,7 +35,7 @@ export interface ApplyObserved extends ApplyFacts {
   readonly reached: Reached;
   /** The etcd archive to install. Set only if the new topology changes the archive. */
   readonly etcdFile: Awaited<ReturnType<typeof checkEtcdFile>> | undefined;
-  /** Messages that show the operator the new endpoints and which clients are still using the old ones. */
+  /** Messages listing the new endpoints and the clients that still use the old ones. */
   readonly clientNotes: readonly string[];
   /** Warnings shown if some of a removed node's certificates cannot be revoked. */
   readonly revocationNotes?: readonly string[];

@@ -1,7 +1,7 @@
 /**
- * Queries etcd to find out whether the cluster has quorum and which members have run before. Bootstrap must never start
- * one of those members with an empty data directory. A member has run before if it has client URLs, because it
- * publishes them when it first serves requests.
+ * Asks etcd whether the cluster has quorum and which members have run before. Bootstrap must never start such a member
+ * with an empty data directory. Members publish their client URLs when they first serve requests, so any member that
+ * has client URLs has run before.
  */
 import { hasQuorum } from '@etcd-agent/etcd';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -28,7 +28,7 @@ export async function everStarted(
     credentials,
     answerMsMax,
   );
-  // Identify started members by their client URLs, because initial members have a name even before they start.
+  // Check the client URLs rather than the name, because initial members have a name even before they start.
   return (members ?? []).filter(({ clientURLs }) => clientURLs.length > 0).map(({ name }) => name);
 }
 

@@ -20,8 +20,8 @@ export class BootstrapLinks {
   constructor(private readonly cluster: Cluster) {}
 
   /**
-   * Connects to every enrolled node, and enrols the others if `mayEnrol` is set. Throws Failure if a required node is
-   * unreachable.
+   * Connects to every enrolled node. If `mayEnrol` is set, also enrols the nodes that have a join token. Throws Failure
+   * if a required node is unreachable.
    */
   async connect(record: ClusterRecord | undefined, mayEnrol: boolean): Promise<void> {
     const { state, topology, nodeAddresses } = this.cluster;

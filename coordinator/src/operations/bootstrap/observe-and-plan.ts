@@ -46,7 +46,7 @@ export async function observeNodes(observed: Connected): Promise<Observed> {
   return { ...observed, situation };
 }
 
-/** Throws a Failure that lists every reason why the bootstrap cannot proceed. */
+/** Returns the bootstrap steps. If the bootstrap cannot proceed, throws a Failure that lists every reason. */
 export function stepsFor({ situation }: Observed): readonly BootstrapStep[] {
   const plan = planBootstrap(situation);
   if (plan.kind === 'steps') return plan.steps;
@@ -76,9 +76,8 @@ async function situations({ cluster, links, record }: Connected): Promise<NodeSi
 }
 
 /**
- * Returns the nodes that need etcd installed. Nodes that already have an etcd member (`held`) are included only during
- * a reset. This is safe because the reset stops etcd and quarantines its data, and each node is rechecked before
- * installation.
+ * Returns the nodes that need etcd installed. Nodes that already have a member (`held`) are included only during a
+ * reset, which first stops etcd and quarantines its data. Each node is rechecked before installation.
  */
 async function nodesToInstall({ cluster, links, reset }: Connected): Promise<readonly string[] | undefined> {
   const source = cluster.topology.etcd.install;

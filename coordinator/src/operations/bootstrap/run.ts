@@ -98,7 +98,7 @@ async function execute(
   const { state, nodeAddresses } = observed.cluster;
   const { left, notes } = await removeLeaving(parts.context, operation);
   const staying = nodeAddresses.filter(({ name }) => !left.includes(name));
-  // Every plan ends with a verification. Reuse its result unless members were removed afterwards.
+  // Every plan ends with a verification. Reuse its result unless members were removed afterward.
   const seen =
     left.length === 0 ? execution.seen! : await viewCluster(staying, await readAdminCredentials(state));
   return { record: execution.record!, findings: execution.warnings, seen, left, notes };

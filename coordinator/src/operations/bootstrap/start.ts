@@ -1,12 +1,12 @@
 /**
  * Starts the initial members in an order that avoids startup delays.
  *
- * When etcd starts without data, it asks its peers whether it has already been bootstrapped. It tries them in URL order
- * until one responds. A peer that is still running the same check accepts the connection but does not respond, so the
- * request times out after one second. If all members started together, they would wait for each other.
+ * A member that starts without data checks with its peers that it has not already been bootstrapped, trying them in URL
+ * order until one responds. A peer that is still running the same check accepts the connection but does not respond, so
+ * the request times out after one second. If all members started together, they would wait for each other.
  *
- * To avoid this, we start one member first. That member's requests fail immediately, because no peer is listening yet.
- * Once it has created its WAL, it can respond to the others.
+ * To avoid this, we start one member first. Its requests fail immediately, because no peer is listening yet. Once it
+ * has created its WAL, it can respond to the others.
  */
 import { loadEtcdClient } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';

@@ -69,8 +69,8 @@ interface MemberClient {
 export async function verify(options: VerifyOptions): Promise<ClusterView> {
   const { nodeAddresses, links, record, credentials } = options;
   const untilMs = systemClock.monotonicMs() + options.timeoutMs;
-  // Wait for the agents to set the initial cluster state to `existing` in etcd.conf. This wait can overlap the health
-  // checks, because the agents make the change as soon as a WAL exists, long before a leader is elected.
+  // Wait for the agents to set the initial cluster state to `existing` in etcd.conf. They do so as soon as a WAL
+  // exists, long before a leader is elected, so this can run in parallel with the health checks.
   const flips = Promise.allSettled(links.map((link) => waitFlipped(link, untilMs)));
   const clients = await Promise.all(
     nodeAddresses.map(async (nodeAddress): Promise<MemberClient> => {
@@ -144,7 +144,7 @@ async function waitHealthy(
   if (failure !== undefined) throw failure;
 }
 
-/** Runs `call` and returns undefined if it succeeds. Retryable errors are returned, and all other errors are rethrown. */
+/** Runs `call`. Returns undefined on success, returns the error if it is retryable, and throws otherwise. */
 async function retryableFailureOf(call: () => Promise<void>): Promise<EtcdError | undefined> {
   try {
     await call();

@@ -29,7 +29,7 @@ import { replaceLinkKey, replaceOperatorKey, syncLocalCertificates } from '../ce
 
 type Draft = Pick<Cluster, 'topology'> & { readonly state: StateDraft };
 
-/** Updates the CAs and the rotation record. Call `reissueLocalCertificates` afterwards. */
+/** Updates the CAs and the rotation record. Call `reissueLocalCertificates` afterward. */
 export async function enterStage(draft: Draft, record: RotationRecord, stage: RotationStage): Promise<void> {
   const { state } = draft;
   const standby = await readStandby(state);

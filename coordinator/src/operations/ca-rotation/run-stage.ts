@@ -1,4 +1,4 @@
-/** Runs one stage of a CA rotation. The changes are prepared in memory and tested, then saved and applied to the nodes. */
+/** Runs one stage of a CA rotation. Prepares and tests the changes in memory, then saves and applies them. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';

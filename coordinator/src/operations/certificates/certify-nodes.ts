@@ -54,8 +54,7 @@ export async function issue(
       const { key } = pkiSettings.leaf;
       const first = await link.call('pki.request', { key }, keysMsMax);
       const node = withKept(nodeAddress, nodeAddresses, first.present, peerCa.known);
-      // When using an external CA, ask the agent to include the subject and SANs in its CSRs, because that CA copies
-      // them from the CSR.
+      // An external CA copies the subject and SANs from the CSR, so ask the agent to include them.
       const isElsewhere = etcdCa.signer !== undefined || peerCa.signer !== undefined;
       const { etcd, peer, client } = isElsewhere
         ? await link.call('pki.request', { key, names: memberCertificateNames(pkiSettings, node) }, keysMsMax)
@@ -88,7 +87,7 @@ export async function issue(
   return Promise.all(nodes);
 }
 
-/** Waits for all certificate requests to settle, so that a single error can list every CSR that needs manual signing. */
+/** Waits for all requests to settle, so that a single error can list every CSR that needs manual signing. */
 export async function awaitAllIssued<T>(issuing: readonly (Promise<T> | T)[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(issuing);
   const failures = outcomes.flatMap((each) => (each.status === 'rejected' ? [each.reason as unknown] : []));

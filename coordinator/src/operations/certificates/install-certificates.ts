@@ -24,8 +24,8 @@ export async function rehearseAndInstall(
 }
 
 /**
- * Installs certificates on one node at a time, checking after each node that a running member still works. Stops and
- * throws Failure at the first error. If `rollBack` is true, restores the previous certificate files on the failed node.
+ * Installs certificates on one node at a time. If the node's member is running, checks that it still works before
+ * moving on. Throws Failure at the first error. If `rollBack` is true, the failed node reverts to its previous files.
  */
 export async function installSequentially(
   state: StateDir,

@@ -25,7 +25,7 @@ type Installed = { readonly list: ListName; readonly pem: string }[];
 
 const handshakeMsMax = 3_000;
 
-/** Returns true if the certificate ledger lists both the node's server certificate and its agent's client certificate. */
+/** Whether the ledger lists both the node's server certificate and its agent's client certificate. */
 export function isRecorded({ certificates }: LedgerRecord, name: string): boolean {
   const entries = certificates.filter(({ node, list }) => node === name && list === 'etcd');
   return new Set(entries.map(({ publicKeySha256 }) => publicKeySha256)).size >= 2;

@@ -63,10 +63,7 @@ export async function rehearseOnNodes(
   return { warnings: answered.flatMap(({ value }) => value), rejected: silent };
 }
 
-/**
- * Tests the new certificates and returns any warnings. Throws a Failure for the first node that rejects the
- * certificates.
- */
+/** Tests the new certificates and returns any warnings. Throws a Failure for the first node that rejects one. */
 export async function requireAccepted(...request: Parameters<typeof rehearseOnNodes>): Promise<string[]> {
   const { warnings, rejected } = await rehearseOnNodes(...request);
   if (rejected[0] !== undefined) throw rejected[0].failure;

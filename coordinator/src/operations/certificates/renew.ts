@@ -59,7 +59,7 @@ interface Rehearsed {
 
 export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
   readonly action = 'certs renew';
-  /** Capture the time once, so that recomputing the plan selects the same certificates for renewal. */
+  /** Captured once, so that recomputing the plan selects the same certificates for renewal. */
   private readonly now = new Date();
   private rehearsed!: Rehearsed;
 
@@ -188,8 +188,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       certificates.push(...renewed.answered.flatMap(({ value }) => value));
       missed.push(...renewed.silent);
     }
-    // Renew the operator certificate last, and only if renewal succeeded on every node. Other commands check this
-    // certificate to decide whether renewal is due, so leaving it unchanged makes them retry.
+    // Renew the operator certificate last, because other commands check it to decide whether renewal is due. If a `due`
+    // run missed any node, leave the certificate unchanged so that those commands retry, unless it is about to expire.
     if (
       plan.operator &&
       (!due || missed.length === 0 || classifyExpiry(observed.operator, this.now) !== 'good')

@@ -1,6 +1,6 @@
 /**
- * Syncs the list of revoked certificates between the state directory and the agents. Each side gains the entries that
- * it lacks, and no entry is ever removed.
+ * Syncs the list of revoked certificates between the state directory and the agents. Entries are merged in both
+ * directions and never removed.
  */
 import type { Revocations } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -67,9 +67,7 @@ async function learnRevocations(state: StateDir, links: readonly NodeLink[]) {
   };
 }
 
-/**
- * Like `syncRevocations`, but also reports members that need a restart because etcd started without revocation lists.
- */
+/** Like `syncRevocations`, but also reports members that need a restart because they started without CRLs. */
 export async function enforceRevocations(
   state: StateDir,
   links: readonly NodeLink[],

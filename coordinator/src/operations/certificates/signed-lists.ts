@@ -37,10 +37,7 @@ export async function sendSignedLists(
   return silent;
 }
 
-/**
- * Returns the reason why this state directory cannot be used to update the CRLs on older agents, or undefined if it
- * can.
- */
+/** Returns the reason this state directory cannot be used to update the CRLs on older agents, if there is one. */
 export async function signedListsObstacle(state: StateDir): Promise<string | undefined> {
   if ((await localAuthorities(state)).length === 0)
     return 'the state directory has no CA key to sign the revocation list';

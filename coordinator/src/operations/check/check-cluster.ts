@@ -34,14 +34,11 @@ import {
   type Source,
 } from '../etcd-install/plan/plan-install.js';
 
-/**
- * The name under which check results for the coordinator host are listed. That host appears in the results only if it
- * has a problem.
- */
+/** The coordinator host's label in the check results. The host is listed only if it has a problem. */
 const own = 'coordinator';
 
 interface CheckResult {
-  /** The check results, sorted by node. */
+  /** The check results, grouped by node. */
   readonly findings: readonly Finding[];
   readonly exit: ExitName;
   /** Whether bootstrap has finished and every agent has received its member spec. */

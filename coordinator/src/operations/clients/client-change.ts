@@ -1,4 +1,4 @@
-/** Issues or renews the client certificate of an application. */
+/** Issues or renews an application's client certificate. */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { createRequest, generateKey, PkiError, readCertificate, readRequest, toPkcs8 } from '@etcd-agent/pki';

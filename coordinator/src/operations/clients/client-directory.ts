@@ -6,9 +6,9 @@ import type { Issued } from '../../store/ca/issued.js';
 import { fileNames } from './plan/settings.js';
 
 /**
- * Reads an application's private key from `path` and checks that the directory belongs to that application. The
- * directory's certificate must be one of those in `issued`. If the certificate is missing because a run was
- * interrupted, the CA file must match `ca` instead.
+ * Reads an application's private key from the directory at `path`, and checks that the directory belongs to that
+ * application. The certificate there must have the same public key as one in `issued`. If an interrupted run left no
+ * certificate, the CA file must match `ca` instead.
  */
 export async function readClientDirectory(
   path: string,

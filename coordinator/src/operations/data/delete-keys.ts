@@ -93,8 +93,8 @@ async function* deleteRange(
   const call = reach.call.bind(reach);
   for await (const { keys } of walkKeys({ range, limit: () => pace.keys, revision: '0', call })) {
     const began = clock.monotonicMs();
-    // Delete everything from the first to the last key on this page. As with a single large range delete, this includes
-    // any keys written to the range since the page was read.
+    // Delete from the first key on this page through the last, including any keys written between them since the page
+    // was read. A single large range delete would remove those too.
     const page = { from: keys[0]!.key, end: keyAfter(keys.at(-1)!.key) };
     await call((client) => client.deleteRange(page));
     const tookMs = clock.monotonicMs() - began;

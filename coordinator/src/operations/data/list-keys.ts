@@ -18,7 +18,7 @@ import { pageBytesMax, walkKeys } from './walk-keys.js';
 /** Maximum number of keys per page, kept small so that etcd can serve each request quickly. */
 const pageKeysMax = 2_000;
 
-/** Number of path segments to group keys by when no prefix is given. This yields groups such as `/kubernetes.io/pods`. */
+/** Default grouping depth, in path segments, when no prefix is given. Yields groups such as `/kubernetes.io/pods`. */
 const depthDefault = 2;
 
 export interface KeyListing {

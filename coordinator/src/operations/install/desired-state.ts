@@ -1,4 +1,4 @@
-/** Uses the state directory to provide the settings and join token needed to install a node's agent. */
+/** Provides the settings and join token for installing a node's agent, based on the state directory. */
 import { encodeToken } from '@etcd-agent/protocol';
 import { createJoinToken, readToken } from '../../cluster/link/join-tokens.js';
 import { readNode } from '../../cluster/link/node-records.js';

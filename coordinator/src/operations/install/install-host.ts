@@ -149,7 +149,7 @@ class Work {
         return;
       case 'install': {
         const directory = await this.createUploadDir(calls);
-        // From here on, the install script removes the upload directory, even if the ssh connection drops.
+        // The install script now owns the upload directory, and removes it even if the ssh connection drops.
         this.uploadDir = undefined;
         await call(target, context, calls.install(step, directory), 'failed to install the package');
         return;

@@ -1,15 +1,13 @@
 /**
- * Runs the ssh and scp found on the PATH, using the operator's configuration (keys, ssh-agent, jump hosts, known
- * hosts). Adds only the options needed for unattended, parallel use. Password authentication is not supported, and host
- * keys are always verified.
+ * Runs ssh and scp from the PATH, using the operator's configuration (keys, ssh-agent, jump hosts, known hosts). Adds
+ * only the options needed for unattended, parallel use. Password authentication is not supported, and host keys are
+ * always verified.
  */
 import { type ProgramResult, runProgram } from '@etcd-agent/platform';
 import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
 
 export interface SshSettings {
-  /**
-   * Extra `-o` options for ssh and scp. They are passed before the defaults, because ssh uses the first value given.
-   */
+  /** Extra `-o` options for ssh and scp. Passed before the defaults, because ssh uses the first value given. */
   readonly options: readonly string[];
   readonly configFile: string | undefined;
   readonly user: string | undefined;
@@ -22,10 +20,7 @@ export type SshHost = string;
 export interface Call {
   readonly program: 'ssh' | 'scp';
   readonly args: readonly string[];
-  /**
-   * The input to send on stdin. If the input is a join token, its value is supplied only when the command runs and is
-   * never displayed.
-   */
+  /** The data to send on stdin. A join token is filled in only when the command runs, so it is never displayed. */
   readonly input:
     | { readonly kind: 'none' }
     | { readonly kind: 'script'; readonly text: string }
@@ -128,10 +123,7 @@ export function manualSshCommand(host: SshHost, { options, configFile, user }: S
   return ['ssh', ...given, host].map(quoteForDisplay).join(' ');
 }
 
-/**
- * Formats an ssh or scp invocation so that it can be pasted into a shell. If the invocation runs a script, the script
- * is included as a here-document.
- */
+/** Formats an ssh or scp invocation for pasting into a shell. Any script is included as a here-document. */
 export function formatSshCall({ program, args, input }: Call): string {
   const line = [program, ...args].map(quoteForDisplay).join(' ');
   if (input.kind === 'script') return `${line} <<'SCRIPT'\n${input.text}SCRIPT`;

@@ -101,8 +101,8 @@ async function observeNodes(
 }
 
 /**
- * Defragments one member. etcd is unresponsive during defragmentation, so the member's agent is first told not to
- * restart it.
+ * Defragments one member. First tells the member's agent not to restart etcd, which is unresponsive during
+ * defragmentation.
  */
 async function defragOne(
   { progress }: CommandContext,

@@ -42,7 +42,7 @@ export function applicationsIn(
   });
 }
 
-/** Formats notes that list the connected clients and the endpoints they should switch to. `after` is the new membership. */
+/** Lists the connected clients and the endpoints they should switch to. `after` is the new membership. */
 export function clientNotes(clients: readonly MemberClient[], after: readonly NodeAddress[]): string[] {
   const hosts = after.map(({ clientURL }) => new URL(clientURL).host);
   return [

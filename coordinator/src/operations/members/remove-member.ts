@@ -31,9 +31,7 @@ export interface Removal {
   readonly cluster: Cluster;
   readonly node: string;
   readonly record: ClusterRecord;
-  /**
-   * Reads the current cluster state. Call it again after any delay, because a repair may have changed the member ID.
-   */
+  /** Reads the current cluster state. Call again after any delay, because a repair may have changed the member ID. */
   readonly observe: () => Promise<ClusterView>;
 }
 
@@ -134,7 +132,7 @@ async function removeListed(removal: Removal, reached: Reached, confirmed: Remov
     if (!(error instanceof Failure)) throw error;
     const { exit, what } = error.parts;
     const guards = [...facts.guards, { guard: 'agent', ok: false, reason: what }];
-    // If the connection dropped, the agent may still be removing the member.
+    // If the connection was lost, the agent may still be removing the member.
     const listed = wasAsked && exit !== 'refused' ? 'unknown' : 'stillThere';
     return { kind: await recheck(removal, listed), facts: { ...facts, guards } };
   }
@@ -184,7 +182,7 @@ async function remove(voter: NodeLink, memberId: string, dryRun: boolean) {
 }
 
 function noVoter({ failures }: Reached, { endpoints }: ClusterView): Failure {
-  // If quorum is lost, use the exit code for quorum loss even if agents are also unreachable.
+  // Quorum loss takes precedence over unreachable agents when choosing the exit code.
   const hasQuorum = endpoints.some(({ health }) => health.kind === 'healthy');
   return new Failure({
     exit: hasQuorum && failures.length > 0 ? 'unreachable' : 'noQuorum',

@@ -100,8 +100,8 @@ function refuseIncompatibleEtcd(node: string, { etcd, pendingRestart }: NodeObse
 }
 
 /**
- * Allows a removed node to rejoin. Locks the state directory here because no other step of the replacement writes to
- * it.
+ * Allows a removed node to rejoin. This is the only step of a replacement that writes to the state directory, so the
+ * lock is taken here.
  */
 async function markWanted(stateDir: string, node: string, operation: Steps): Promise<void> {
   const state = await StateDir.open(stateDir);

@@ -63,7 +63,7 @@ export function readdressChange(
         question: `${name} has no quorum. This stops all members and rebuilds the cluster at the new addresses.`,
       },
     }),
-    // Set `replacesData` to skip the quota check, because a full database cannot be compacted without a quorum.
+    // `replacesData` skips the quota check, because a full database cannot be compacted without a quorum.
     rehearse: ({ nodes }, { reached }) => rehearse(context, { reached, nodes, topology, replacesData: true }),
     async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
       // Issue certificates for both the old and new addresses, so that the old cluster is still usable if the command

@@ -54,7 +54,7 @@ export async function observeDisks({
   return { ...seen, givenUp: options.giveUp, from: options.from };
 }
 
-/** Saves a snapshot of every surviving member. The returned `file` is the snapshot to restore from. */
+/** Saves a snapshot of each survivor that is running or can be started. Returns the one to restore as `file`. */
 export async function saveSurvivors(
   work: RecoveryContext,
   plan: Recovery,
@@ -133,7 +133,7 @@ export async function restoreFrom(
   );
 }
 
-/** Plans the restore that completes the recovery. Throws Failure if its preconditions are not met. */
+/** Plans the restore that completes the recovery. Throws Failure if a precondition is not met. */
 export function planRecoveryRestore({ givenUp }: Recovery, facts: RestoreFacts) {
   const plan = requireRestorable(
     { ...facts, without: givenUp, leaveOut: '--give-up' },

@@ -54,10 +54,7 @@ export async function startSurvivors(
   );
 }
 
-/**
- * Waits until etcd responds. If there is no quorum, waits instead until etcd has applied its log and the database has
- * stopped changing.
- */
+/** Waits until etcd responds or, without a quorum, until it has applied its log and its database stops changing. */
 async function settlesInTime(link: NodeLink): Promise<boolean> {
   let same = 0;
   let before = '';
@@ -74,7 +71,7 @@ async function settlesInTime(link: NodeLink): Promise<boolean> {
   );
 }
 
-/** Saves a snapshot of one surviving member to `directory`. Throws Failure if the snapshot cannot be saved. */
+/** Saves a snapshot of one surviving member to `directory`, or throws Failure. */
 export async function saveSurvivor(
   { state, nodeAddresses }: Cluster,
   { node, etcd }: Survivor,

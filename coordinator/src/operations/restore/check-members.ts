@@ -113,8 +113,8 @@ interface Hashed {
 }
 
 /**
- * Whether all members on the same etcd minor version have the same hash. Hashes are not compared across versions,
- * because different versions may hash the same keys differently.
+ * Whether the members' hashes match. Only members on the same etcd minor version are compared, because different
+ * versions may hash the same keys differently.
  */
 function areEqual(hashes: readonly Hashed[]): boolean {
   const minors = new Set(hashes.map(({ minor }) => minor));

@@ -84,7 +84,6 @@ function pinsOf({ pinsKeys }: ClusterRecord): Pick<ClusterRecord, 'pinsKeys'> {
   return pinsKeys === undefined ? {} : { pinsKeys };
 }
 
-/** Returns a copy of the cluster record with the in-progress operation cleared. */
 export function withOperationCleared({
   underWay: _,
   switchTo: __,

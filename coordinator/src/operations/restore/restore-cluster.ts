@@ -15,7 +15,7 @@ export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdr
   readonly before: ClusterRecord;
   /** The restore to run. `id` is its ID in the audit log, and `nodes` are the initial members of the new cluster. */
   readonly operation: Extract<ClusterOperation, { kind: 'restore' }>;
-  /** The etcd version installed on the participating nodes. */
+  /** The oldest etcd version that any participating node will run. */
   readonly etcdVersion: string;
   /** The revision history to store in the new cluster record. */
   readonly revisions: Revisions;
@@ -24,8 +24,8 @@ export interface RestoreRequest extends Pick<ClusterRecord, 'switchTo' | 'readdr
 }
 
 /**
- * Writes the new cluster record and runs the restore. If a step fails, throws a Failure that suggests `restore
- * --resume`.
+ * Writes the new cluster record and runs the restore.
+ * If a step fails, throws a Failure that tells the operator how to resume.
  */
 export async function restoreCluster(
   context: OperationContext,
@@ -63,8 +63,8 @@ export async function undoRestore(
 }
 
 /**
- * Saves the authentication settings before a restore is run or undone. This lets us report changes to the settings even
- * if the operation is interrupted and resumed.
+ * Saves the authentication settings before a restore is run or undone, so that any change to them can be reported even
+ * after an interruption.
  */
 export async function recordAuth(
   { state }: OperationContext['cluster'],

@@ -29,9 +29,7 @@ import { withOperationCleared } from './record.js';
 export const restoreCommand = 'coordinator restore --resume';
 export const recoverCommand = 'coordinator recover --resume';
 
-/**
- * Timeout for one step on an agent. The agent may have to finish a health check and then wait 10 s for etcd to exit.
- */
+/** Timeout for one step on an agent, which may have to finish a health check and then wait 10 s for etcd to exit. */
 const stepMsMax = 60_000;
 /**
  * Timeout for restoring the snapshot on a node. Restoring a few gigabytes typically takes about a minute, but can take
@@ -166,9 +164,8 @@ export async function runOperation(
 }
 
 /**
- * Starts the members after a restore is undone. An agent may refuse to start etcd because its pre-restore data is
- * damaged. That member is repaired automatically later, so a refusal is fatal only if the remaining members cannot form
- * a quorum.
+ * Starts the members after a restore is undone. An agent may refuse to start a member whose pre-restore data is
+ * damaged. That member is repaired automatically later, so a refusal is fatal only if the rest cannot form a quorum.
  */
 async function startQuorum(
   links: readonly NodeLink[],
@@ -199,10 +196,7 @@ function linksTo(
   return links.filter(({ nodeAddress }) => nodes.includes(nodeAddress.name));
 }
 
-/**
- * Whether the operation can be undone. Only a regular restore can be. A recovery cannot, because undoing it would bring
- * back a cluster that had already lost quorum.
- */
+/** Only a regular restore can be undone. Undoing a recovery would bring back a cluster that had lost quorum. */
 export function canUndoOperation(
   { kind, command }: ClusterOperation,
   { undoes }: Pick<ClusterRecord, 'undoes'>,

@@ -108,8 +108,8 @@ async function observe(scope: Scope, stateDir: string, without: readonly string[
 }
 
 /**
- * Returns the ID of the restore that created, or is creating, the current cluster. Relies on the fact that a restored
- * cluster uses that ID as its bootstrap ID.
+ * Returns the ID of the restore that created, or is creating, the current cluster. A restored cluster uses that ID as
+ * its bootstrap ID.
  */
 async function restoreOf(state: StateDir, record: ClusterRecord): Promise<string> {
   const { bootstrapId, underWay, undoes } = record;

@@ -22,10 +22,7 @@ interface Observed extends RevokeFacts {
   readonly reached: Reached;
 }
 
-/**
- * Builds the operation that revokes certificates. The operation returns any members that still accept the revoked
- * certificates.
- */
+/** Builds the `certs revoke` operation, which returns any members that still accept the revoked certificates. */
 export function revokeChange(
   { stateDir }: CommandContext,
   target: RevokeTarget,

@@ -18,13 +18,11 @@ const againMs = 1_000;
 
 /**
  * After a routine restart, the hash check is skipped for databases larger than this. Hashing can delay writes by 1 to 2
- * s per gigabyte, so this limit keeps the delay to about 0.1 s.
+ * seconds per gigabyte, so this limit keeps the delay to about 100 ms.
  */
 export const quickHashBytesMax = 64 * 1024 ** 2;
 
-/**
- * Throws Failure if the members have different keys. The check is skipped if any database is larger than `bytesMax`.
- */
+/** Throws Failure if the members' data differs. Skips the check if any database is larger than `bytesMax`. */
 export async function requireConsistentData(
   { members }: ClusterState,
   credentials: AdminCredentials,

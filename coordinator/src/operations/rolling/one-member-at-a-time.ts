@@ -12,7 +12,7 @@ import { blockers, nextMember } from './plan/next-member.js';
 import { RestartRejected } from './restart-member.js';
 import { type Connect, transferLeadership } from './transfer-leadership.js';
 
-/** How long to wait for a member to become healthy again before moving on to the next. */
+/** How long to wait for the cluster to become healthy again after each member. On timeout, the operation fails. */
 const settleMsMax = 60_000;
 const againMs = 500;
 
@@ -33,9 +33,7 @@ export interface RollingChange {
   readonly resume: (remaining: readonly string[]) => string;
 }
 
-/**
- * Applies the change to each member in turn. Throws Failure at the first problem, leaving the remaining members as is.
- */
+/** Changes each member in turn. Throws Failure at the first problem, leaving the remaining members untouched. */
 export async function oneMemberAtATime(parts: RollingChange): Promise<void> {
   const { operation, connect, observe, clock, verb, changeMember } = parts;
   let remaining = [...parts.nodes];

@@ -162,7 +162,7 @@ class Rollout {
       await this.reload();
       return after!;
     } catch (error) {
-      // Roll back only if the change was rejected, because a slow start or quorum loss does not prove that it is bad.
+      // Roll back only if the change was rejected. A slow start or quorum loss does not prove that the change is bad.
       // The member must also have been healthy beforehand, or there is no working configuration to roll back to.
       const isRejected = !isRequested || error instanceof RestartRejected;
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;

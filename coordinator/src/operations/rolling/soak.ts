@@ -1,4 +1,4 @@
-/** Monitors the cluster after the canary member is updated, to catch a bad change before it reaches the other members. */
+/** Monitors the cluster after the canary is updated, to catch a bad change before it reaches the other members. */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -10,9 +10,7 @@ const everyMs = 2_000;
 /** How long a problem must persist before the canary is considered to have failed. This allows for brief slowdowns. */
 const troubleMsMax = 10_000;
 
-/**
- * Returns a health check to run during the soak period. It reports a canary crash even if etcd restarts immediately.
- */
+/** Returns a health check for the soak period. The check reports a canary crash even if etcd restarts at once. */
 export async function watchCanary(
   link: NodeLink,
   observe: () => Promise<ClusterState>,

@@ -38,8 +38,7 @@ export async function transferLeadership({
   try {
     await admin.moveLeader(memberId(to.memberId ?? ''));
   } catch (error) {
-    // Despite the error, leadership may have moved through the transfer or an election, so check the cluster state
-    // before failing.
+    // The transfer may have succeeded anyway, or a new leader may have been elected, so check before failing.
     if (!(error instanceof EtcdError)) throw error;
     why = error.message;
   } finally {

@@ -22,8 +22,8 @@ export interface Change<Observed, Plan, Result> {
   /** Summarizes the plan for the prompt and the audit log. Must be pure. */
   outline(plan: Plan, observed: Observed): Outline;
   /**
-   * Tests the plan without modifying any member. Called exactly once, including for dry runs. Returns warnings, or
-   * undefined if there is nothing to test.
+   * Tests the plan without modifying any member. Called once if the plan has steps, even in a dry run. Returns
+   * warnings, or undefined if there is nothing to test.
    */
   rehearse?(plan: Plan, observed: Observed): Promise<readonly string[]> | undefined;
   /**
@@ -44,9 +44,7 @@ export type Steps = Pick<Operation, 'id' | 'step'>;
 
 /** Resources that the runner releases when the command finishes. */
 export interface Scope {
-  /**
-   * Connects to the agents on these nodes. Set `mayBeExpired` to accept expired agent certificates when renewing them.
-   */
+  /** Connects to the agents on these nodes. During renewal, set `mayBeExpired` to accept expired certificates. */
   agents(cluster: Cluster, nodeAddresses: readonly NodeAddress[], mayBeExpired?: boolean): Promise<Reached>;
   defer(release: () => void): void;
 }
@@ -85,10 +83,7 @@ export type Outcome<Observed, Plan, Result> = {
   readonly observed: Observed;
   readonly plan: Plan;
   readonly steps: readonly string[];
-  /**
-   * Messages to print to stderr if the change was not executed. These are any preflight warnings and the "nothing was
-   * changed" notice.
-   */
+  /** Messages for stderr if the change was not executed: any warnings, and the "nothing was changed" notice. */
   readonly notes: readonly string[];
 } & (
   | { readonly kind: 'planned' }

@@ -1,7 +1,7 @@
 /**
  * Runs every cluster change through the same phases: observe, plan, rehearse, confirm, replan, execute, verify and
- * audit. A dry run stops before the confirmation. A real run holds the state lock throughout, except while waiting at
- * the prompt.
+ * audit. A dry run stops before the confirmation. A real run holds the state lock except while waiting at the prompt.
+ * Changes marked `urgent` do not take the lock.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { refusals } from '../../base/advice/refusals.js';

@@ -9,8 +9,8 @@ import { readAdminCredentials } from '../../store/ca/authority.js';
 import { pickSource, type Source } from './plan/pick-source.js';
 
 /**
- * Returns the member to take the snapshot from. Uses the node named by `from`, or calls `pickSource` if `from` is
- * undefined. Throws Failure if no member is available.
+ * Returns the member to snapshot: the one named by `from`, or else the best candidate. Throws Failure if no member is
+ * available.
  */
 export async function findSource(cluster: Cluster, from: string | undefined): Promise<Source> {
   const credentials = await readAdminCredentials(cluster.state);

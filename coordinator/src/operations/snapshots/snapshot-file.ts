@@ -1,4 +1,4 @@
-/** Inspects a local snapshot file: its integrity, its revision and the cluster it came from. */
+/** Checks a local snapshot file's integrity, and reads its revision and source cluster. */
 import { open, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import {
@@ -109,7 +109,7 @@ export function refuseNewerSnapshot(
   });
 }
 
-/** Whether `ours` is an older minor version than the snapshot's cluster version. */
+/** Whether the snapshot was written by a newer etcd minor version than `ours`. */
 export function isTooOldFor({ clusterVersion }: Backend, ours: EtcdVersion): boolean {
   const theirs = parseEtcdVersion(clusterVersion ?? '');
   return theirs !== undefined && isNewerMinor(theirs, ours);

@@ -95,7 +95,7 @@ export async function snapshotTarget(
     path === undefined ? undefined : statusOf(path),
     statusOf(path === undefined ? directory : dirname(path)),
   ]);
-  // If the path is a directory, generate a file name inside it.
+  // If the path is a directory, save the snapshot there under a generated name.
   if (path !== undefined && at?.isDirectory() === true)
     return { directory: path, nameOf: named(topology.name) };
   if (at !== undefined)

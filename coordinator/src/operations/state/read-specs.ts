@@ -28,8 +28,8 @@ export interface AgentSpecs {
 }
 
 /**
- * Reads each agent's member spec, starting with the agents whose keys are in the state directory. Any other agent must
- * present a certificate that is signed by the agent CA and pinned in the newest spec.
+ * Reads each agent's member spec, starting with the agents whose public keys are in the state directory. Any other
+ * agent must present a certificate that is signed by the agent CA and pinned in the newest spec.
  */
 export async function readSpecs(cluster: Cluster, start: readonly NodeAddress[]): Promise<AgentSpecs> {
   const credentials = await credentialsOf(cluster);

@@ -91,8 +91,7 @@ async function observe(stateDir: string, file: string | undefined) {
   const stored = await readClusterRecord(cluster.state);
   const start = file === undefined ? cluster.nodeAddresses : nodeAddressesOf(readTopology(file).topology);
   const agents = await readSpecs(cluster, start);
-  // `addRevocations` also migrates revocations from state format 2, so pass it an in-memory draft to avoid writing to
-  // disk.
+  // Use an in-memory draft, because `addRevocations` would otherwise write to disk when migrating from state format 2.
   const known = await addRevocations(cluster.state.draft());
   const missing = (list: ListName) =>
     [...agents.answers.values()]

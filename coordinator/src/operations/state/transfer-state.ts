@@ -67,9 +67,7 @@ async function collect(state: StateDir): Promise<StateFiles> {
   return files;
 }
 
-/**
- * Writes the imported files. The topology is written last, because its presence marks the state directory as complete.
- */
+/** Writes the imported files. The topology goes last, because its presence marks the state directory as complete. */
 async function restore(state: StateDir, files: StateFiles): Promise<void> {
   const names = Object.keys(files).sort(
     (a, b) => Number(a === 'cluster.yaml') - Number(b === 'cluster.yaml'),

@@ -73,14 +73,12 @@ export async function enableDowngrade(
 async function convert({ observe, credentials }: Maintenance, minor: string): Promise<string[]> {
   const state = await observe();
   const [endpoint] = capableEndpoints(state);
-  // Do not enable downgrade mode if a member already runs the older version. In that case, the cluster version has
-  // already been lowered.
+  // Skip this if a member already runs the older version, because the cluster version has already been lowered.
   if (endpoint !== undefined && !runningVersions(state.members).map(minorOf).includes(minor))
     await withClient(endpoint, credentials, async (member) => {
       const { target } = await member.state();
       if (target === minor) return;
-      // Cancel the previous downgrade first, because downgrade mode stays enabled for a few seconds even after a
-      // downgrade completes.
+      // Downgrade mode stays enabled for a few seconds after a downgrade completes, so cancel the previous one first.
       if (target !== undefined) await member.cancel();
       await member.enable(minor);
     });

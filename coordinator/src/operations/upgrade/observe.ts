@@ -87,8 +87,8 @@ export async function readMembers({
 }
 
 /**
- * Determines the etcd version to upgrade to. The version in an archive can only be found by running the binary, so an
- * archive is first unpacked on the hosts, alongside the active etcd.
+ * Determines the etcd version to upgrade to. An archive is first unpacked on the hosts, alongside the active etcd,
+ * because the only way to get its version is to run the binary.
  */
 async function findTarget(
   { progress }: CommandContext,

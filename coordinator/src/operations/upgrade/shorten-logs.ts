@@ -37,7 +37,7 @@ export async function shortenLogs(
   { maintenance, reached, operation, resume }: ShortenLogs,
 ): Promise<void> {
   const { cluster, credentials, observe } = maintenance;
-  // If a snapshot was just taken, up to twice `snapshotCount` writes may be needed.
+  // If a raft snapshot was just taken, up to 2 * `snapshotCount` writes may be needed.
   const writesMax = 2 * (cluster.topology.etcd.snapshotCount ?? snapshotCountDefault) + writesARound;
   const title = 'Truncate the raft logs';
   await operation.step(title, () =>

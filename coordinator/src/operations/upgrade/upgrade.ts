@@ -68,7 +68,7 @@ export function upgradeChange(
     },
     async execute({ members, steps }, observed, operation) {
       const { downgradeTarget, target } = observed;
-      // Cancel any leftover downgrade. The plan omits this step because etcd may leave downgrade mode on its own at any
+      // Cancel any leftover downgrade. The plan omits this step because etcd may exit downgrade mode by itself at any
       // time.
       if (members.length > 0 && downgradeTarget !== undefined && downgradeTarget !== minorOf(target.version))
         await executeStep(context, request, observed, operation, { kind: 'cancelDowngrade' });

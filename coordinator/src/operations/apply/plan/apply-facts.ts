@@ -55,9 +55,9 @@ export interface LivePlan {
   readonly certify: readonly Move[];
   /** Members that need a restart to pick up the target configuration. */
   readonly waiting: readonly string[];
-  /** The members to restart in this run. A subset of `waiting`, which lists all members that need a restart. */
+  /** The members to restart in this run (a subset of `waiting`). */
   readonly restarts: readonly string[];
-  /** Members that will be restarted and are currently down. */
+  /** The members in `restarts` that are currently down. */
   readonly repairs: readonly string[];
   readonly removeLast: readonly string[];
   /** Nodes whose host was rebuilt and now has a different address. */

@@ -44,8 +44,8 @@ export function wantedNodes({
 }
 
 /**
- * Returns true if the node's host was reinstalled and has no etcd data. Bootstrap must not start etcd there, because
- * the agent adds the node back to the cluster automatically.
+ * Whether the node is a new or reinstalled host that has not joined yet. Bootstrap must not start etcd there, because
+ * the agent joins the node to the cluster automatically.
  */
 export function isAwaitingRejoin(node: NodeSituation, record: ClusterRecord): boolean {
   return (

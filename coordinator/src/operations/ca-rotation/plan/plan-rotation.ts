@@ -19,7 +19,7 @@ export interface CurrentAuthority {
   readonly isOwn: boolean;
   readonly isRoot: boolean;
   readonly hasKey: boolean;
-  /** If this CA cannot cross-sign its replacement, explains why. */
+  /** The reason this CA cannot cross-sign its replacement, if any. */
   readonly obstacle: string | undefined;
   /**
    * How the CA specified in the topology relates to the current CA. The value is `generated` if the topology does not
@@ -107,8 +107,8 @@ function begin(request: RotationRequest, { authorities, startedAt }: RotationFac
     former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
     stolen: request.stolen || undefined,
   };
-  // Cross-signed chains are not tested against a compromised CA, so rely on them only if we generated both the old and
-  // the new CA. If either is user-supplied, make the members trust the new CA first.
+  // When a CA is compromised, rely on cross-signing only if we generated both the old and the new CA, because the
+  // cross-signed chain is not tested first. If either CA is user-supplied, make the members trust the new one up front.
   const involvesOwn = names.some(
     (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
   );

@@ -25,7 +25,7 @@ export interface ClientFacts {
   readonly directory: string;
   /** Whether the output directory contains files that do not belong to this application. */
   readonly isForeign: boolean;
-  /** The public key hash. The key is taken from `--csr` if given, otherwise from the output directory. */
+  /** The hash of the public key from `--csr` if given, otherwise from the output directory. */
   readonly publicKeySha256: string | undefined;
 }
 
@@ -88,9 +88,8 @@ export function clientWarnings({ certificate, expiry }: Issued, hasSigner: boole
 }
 
 /**
- * Returns true if the most recent certificate that an application received for this key has been revoked. Older
- * certificates are ignored, because revoking them after a renewal is routine and does not mean that the key is
- * compromised.
+ * Whether any application's latest certificate for this key has been revoked. Older certificates are ignored, because
+ * revoking them after a renewal is routine and does not mean that the key is compromised.
  */
 function isKeyRevoked({ issued, publicKeySha256 }: ClientFacts): boolean {
   const withKey = issued.filter(

@@ -1,6 +1,4 @@
-/**
- * Generates configuration snippets for etcd clients, with all member endpoints and the TLS file paths. Performs no I/O.
- */
+/** Generates configuration snippets for etcd clients, listing the endpoints and TLS file paths. Performs no I/O. */
 
 export const programs = ['kube-apiserver', 'patroni', 'prometheus'] as const;
 export type Program = (typeof programs)[number];

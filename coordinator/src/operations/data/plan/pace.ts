@@ -21,7 +21,7 @@ export function paceAfter({ keys }: Pick<Pace, 'keys'>, tookMs: number): Pace {
   const next = tookMs > longMs ? keys / 2 : tookMs < longMs / 2 ? keys * 2 : keys;
   return {
     keys: Math.round(Math.min(keysMax, Math.max(keysMin, next))),
-    // Pause for as long as the transaction took, so that other clients can write half of the time.
+    // Pause for as long as the transaction took, so that other clients are blocked only half the time.
     pauseMs: Math.min(pauseMsMax, Math.max(pauseMsMin, Math.round(tookMs))),
   };
 }

@@ -1,7 +1,4 @@
-/**
- * Decides whether each node needs etcd installed by comparing the topology with the installation that the node's agent
- * reports. Performs no I/O.
- */
+/** Decides which nodes need etcd installed, by comparing the topology with each agent's report. Performs no I/O. */
 import type { EtcdInstallation } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 

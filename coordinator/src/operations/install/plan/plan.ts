@@ -30,11 +30,9 @@ export interface DesiredState {
     | { readonly kind: 'repository' };
   /** Whether this coordinator has issued an agent certificate to the node. */
   readonly enrolled: boolean;
-  /** An outstanding, unexpired join token. `bound` is true if the token has already been used to obtain a certificate. */
+  /** An outstanding, unexpired join token. `bound` is true if it has already been used to obtain a certificate. */
   readonly tokenOut: { readonly expiresAt: string; readonly bound: boolean } | undefined;
-  /**
-   * Whether bootstrap has completed. If so, a host that has lost its agent credentials must rejoin as a replacement.
-   */
+  /** Whether bootstrap has completed. If so, a host that lost its agent credentials must rejoin as a replacement. */
   readonly bootstrapped: boolean;
 }
 

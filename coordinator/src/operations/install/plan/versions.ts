@@ -1,7 +1,4 @@
-/**
- * Compares package versions. For the version formats that our packages use, the ordering is the same as in dpkg and
- * rpm.
- */
+/** Compares package versions. The ordering matches dpkg and rpm for the version formats that our packages use. */
 
 /**
  * Compares two versions and returns a negative number if `a` is older. Digits are compared numerically and letters as

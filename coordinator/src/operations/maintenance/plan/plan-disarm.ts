@@ -10,7 +10,7 @@ export interface DisarmInputs {
   readonly state: ClusterState;
   /** The backend quota configured in the topology. */
   readonly quotaBytes: number | undefined;
-  /** The hash of each member's key-value store. The hashes are collected only if a CORRUPT alarm is active. */
+  /** Each member's data hash, collected only if a CORRUPT alarm is active. */
   readonly hashes: readonly MemberHash[];
 }
 

@@ -1,4 +1,4 @@
-/** Input types for recovery planning. Each node has either a disk report or the reason why no report is available. */
+/** Input types for recovery planning: each node's disk report, or the reason it is unavailable. */
 import type { DiskReport } from '@etcd-agent/protocol';
 import type { Contact } from '../../../cluster/core/plan/tls-failure.js';
 

@@ -12,8 +12,8 @@ import { compareNumbers, type Survivor } from './survivors.js';
 
 export interface Losses {
   /**
-   * The recovery point, as measured by this node's clock. All writes acknowledged before that time are preserved. If
-   * the recovery point is unknown, `notKnown` gives the reason.
+   * The recovery point, according to the survivor's clock. All writes acknowledged before then are preserved. If the
+   * recovery point is unknown, `notKnown` gives the reason.
    */
   readonly kept: { readonly before: string } | { readonly notKnown: string };
   /**
@@ -23,7 +23,7 @@ export interface Losses {
   readonly missing:
     | { readonly entries: string; readonly memberId: string; readonly index: string; readonly by: string }
     | undefined;
-  /** The number of log entries past the survivor's commit index, as a decimal string. Recovery discards these entries. */
+  /** The number of log entries past the survivor's commit index, as a decimal string. Recovery discards them. */
   readonly unconfirmed: string;
 }
 

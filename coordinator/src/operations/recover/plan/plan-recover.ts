@@ -36,7 +36,7 @@ export interface ObservedDisks {
 
 export type RecoverPlan =
   | { readonly kind: 'quorum'; readonly through: readonly string[] }
-  /** A majority of members still have their data, so starting them restores quorum without data loss. */
+  /** A majority of the voters still have their data, so starting them restores quorum without data loss. */
   | ({ readonly kind: 'start'; readonly intact: readonly Startable[] } & ObservedDisks)
   | ({
       readonly kind: 'silent';
@@ -44,10 +44,7 @@ export type RecoverPlan =
       readonly enough: boolean;
     } & ObservedDisks)
   | { readonly kind: 'notSilent'; readonly nodes: readonly string[] }
-  /**
-   * No node has usable data. `aside` lists the most recent quarantined copy of this cluster's data on each node, newest
-   * first.
-   */
+  /** No node has usable data. `aside` lists each node's latest quarantined copy of the cluster's data, newest first. */
   | ({ readonly kind: 'noData'; readonly aside: readonly QuarantinedData[] } & ObservedDisks)
   | { readonly kind: 'noSuchSurvivor'; readonly from: string; readonly survivors: readonly string[] }
   | ({
@@ -58,7 +55,7 @@ export type RecoverPlan =
       /** The initial members of the new cluster. */
       readonly takePart: readonly string[];
       readonly givenUp: readonly string[];
-      /** Whether the nodes passed to `--give-up` could form a quorum of their own if they can still reach each other. */
+      /** Whether the nodes passed to `--give-up` are numerous enough to form a quorum of their own. */
       readonly mayGoOn: boolean;
     } & ObservedDisks);
 
@@ -192,7 +189,7 @@ function startable({ node, report }: Survivor): Startable {
   if (service.kind === 'masked') commands.push(refusals.etcdMasked({ node }).next);
   else if (service.kind === 'inactive' && service.detail === 'success')
     commands.push(refusals.etcdStopped({ node }).next);
-  // The agent normally starts etcd automatically, so suggest a command that shows why etcd has not started.
+  // The agent should have started etcd by now, so suggest a command that shows why it has not.
   else if (!paused) commands.push(refusals.memberUnhealthy({ node }).next);
   return { node, runs: false, commands };
 }

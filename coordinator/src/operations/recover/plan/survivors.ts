@@ -30,7 +30,7 @@ export interface Survivor {
   /** The WAL's modification time, or undefined if unavailable. */
   readonly changedAt: string | undefined;
   readonly members: readonly ReportedMember[];
-  /** Set if the member's disk was rolled back, that is, if an agent previously saw the member at a higher log index. */
+  /** Set if an agent previously saw the member at a higher log index, which means that its disk was rolled back. */
   readonly behind: { readonly by: string; readonly index: string } | undefined;
   readonly report: DiskReport;
 }
@@ -114,9 +114,9 @@ function survivorIn(
 }
 
 /**
- * Treats every member listed in the database as a voter, because the stored learner flags are unreliable and learners
- * are short-lived. This errs on the safe side: wrongly assuming that a majority survived only costs a failed start,
- * whereas an unnecessary rebuild can lose data.
+ * Treats every member as a voter unless the list came from the raft log. The database's learner flags are unreliable,
+ * and learners are short-lived. This errs on the safe side: wrongly assuming that a majority survived only costs a
+ * failed start, whereas an unnecessary rebuild can lose data.
  */
 function membersIn({
   members,

@@ -1,6 +1,6 @@
 /**
- * Plans a restore: checks its preconditions and lists the expected data loss and the steps. The plan is printed before
- * the confirmation prompt.
+ * Plans a restore: checks the preconditions, then lists the steps and the expected data loss. The plan is printed
+ * before the confirmation prompt.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
@@ -11,7 +11,7 @@ import { Failure } from '../../../base/failure.js';
 
 import { changesSince, type Revisions, requiredRevisionBump, watchingClients } from './revisions.js';
 
-/** A node's state before a restore. If the node is unreachable, `why` is an error message that already names the node. */
+/** A node's state before a restore. For an unreachable node, `why` is an error message that includes its name. */
 export type NodeFacts = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
@@ -54,7 +54,7 @@ export interface RestoreFacts {
   readonly revisions: Revisions;
   /** Whether the cluster's etcd version supports bumping the revision during a restore. */
   readonly canBump: boolean;
-  /** The etcd version to which the nodes switch, if any. */
+  /** The etcd version to switch to, if any. */
   readonly switchesTo?: string | undefined;
   /** The backend quota that the snapshot must fit within. Omitted when restoring the members' own data. */
   readonly quotaBytes?: number;
@@ -85,7 +85,7 @@ export interface RestorePlan {
   readonly bumpRevision: number;
   /** Whether the restore reuses revisions that clients have already seen. If so, watchers must be stopped first. */
   readonly goesBack: boolean;
-  /** Messages that describe which current data will be lost by restoring the snapshot. */
+  /** Messages describing the data that will be lost. */
   readonly losses: readonly string[];
   readonly warnings: readonly string[];
   readonly steps: readonly string[];
@@ -211,7 +211,7 @@ function refusalsOfAll(wanted: readonly NodeFacts[], facts: RestoreFacts): Refus
   return refusals;
 }
 
-/** Computes the data loss from each member's current revision. The loss is unknown for members that do not respond. */
+/** Describes the data loss, based on each member's current revision. The loss is unknown for unresponsive members. */
 function lossesOf({ nodes, snapshot, revisions }: RestoreFacts): string[] {
   const { content } = snapshot;
   if (content === undefined) return [];

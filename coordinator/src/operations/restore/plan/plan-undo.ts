@@ -39,7 +39,7 @@ export interface UndoFacts {
     readonly members: readonly string[];
     readonly unwanted: readonly string[];
   };
-  /** Whether the restore, or an attempt to undo it, is still in progress. */
+  /** Whether the restore, or an attempt to undo it, is unfinished. */
   readonly unfinished: boolean;
   /** Whether an earlier undo attempt has already started moving the data back. */
   readonly begun: boolean;
@@ -62,9 +62,8 @@ export type UndoPlan =
       readonly nodes: readonly string[];
       readonly dataNodes: readonly string[];
       /**
-       * The node whose pre-restore data is restored to all nodes with a revision bump. If undefined, each node moves
-       * its own data back instead, for example because clients never used the restored cluster or because etcd does
-       * not support revision bumps.
+       * The node whose pre-restore data is used to rebuild the cluster, with a revision bump if supported. If
+       * undefined, each node moves its own data back instead, as happens when clients never used the restored cluster.
        */
       readonly source: string | undefined;
       /**
@@ -136,7 +135,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   };
 }
 
-/** Whether clients may have used the restored cluster. This is possible as soon as every node has the restored data. */
+/** Whether clients may have used the restored cluster, which they can do once every node has the restored data. */
 function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFacts): boolean {
   return (
     !unfinished ||
@@ -145,8 +144,8 @@ function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFact
 }
 
 /**
- * Returns the node with the most up-to-date raft log. A majority of the logs must be readable, because only then is
- * that node guaranteed to have every acknowledged write.
+ * Returns the node with the most up-to-date raft log. Returns undefined unless a majority of the logs are readable,
+ * since the node could otherwise be missing acknowledged writes.
  */
 function furthest(dataNodes: readonly UndoNode[], needed: number): string | undefined {
   const logs = dataNodes.flatMap((node) =>

@@ -15,7 +15,7 @@ interface Raise {
 export interface Revisions {
   /** The highest revision that any member has reached, including before earlier restores. */
   readonly highest: string;
-  /** All revision bumps, oldest first. Old entries are kept in case a snapshot from before those bumps is restored. */
+  /** The most recent revision bumps, oldest first. They are needed when restoring a snapshot that predates them. */
   readonly raises: readonly Raise[];
   /** Whether the last restore reused revision numbers that clients had already seen. */
   readonly repeated?: boolean;
@@ -59,7 +59,7 @@ export function requiredRevisionBump(highest: string, revision: string): number 
   return Number(raise > BigInt(bumpRevisionMax) ? BigInt(bumpRevisionMax) : raise);
 }
 
-/** Counts the changes between the snapshot's revision (`file`) and the current one (`now`), ignoring revision bumps. */
+/** Counts the changes between the snapshot's revision (`file`) and the current one (`now`), excluding bumps. */
 export function changesSince(now: string, file: string, { raises, unnoted }: Revisions): bigint {
   const wanted = BigInt(file);
   let at = BigInt(now);

@@ -28,9 +28,7 @@ export interface AgentFacts {
   readonly isRolledBack: boolean;
   /** The changes that are waiting for a restart. Undefined if etcd is not running or the agent does not report them. */
   readonly pending: PendingRestart | undefined;
-  /**
-   * The installed etcd version, which the next restart will use. Set only if it may differ from the running version.
-   */
+  /** The installed etcd version, which the next restart will use. Set only if it may differ from the running one. */
   readonly installed: string | undefined;
 }
 

@@ -48,9 +48,7 @@ export interface MemberHash {
   readonly why: string;
 }
 
-/**
- * Compares keyspace hashes taken at the same revision, and returns the reasons why the data may still be inconsistent.
- */
+/** Compares keyspace hashes taken at the same revision. Returns any reasons to suspect inconsistent data. */
 export function corruptReasons(hashes: readonly MemberHash[]): string[] {
   const silent = hashes
     .filter(({ hash }) => hash === undefined)

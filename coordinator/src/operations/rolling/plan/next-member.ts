@@ -7,7 +7,7 @@ import type { ClusterState, MemberState } from '../../../cluster/core/plan/membe
 /** A member that is more than this many raft entries behind is considered to be still catching up. */
 const lagMax = 5_000n;
 
-/** Returns the reasons why no member can be taken out of service now. Empty if it is safe to proceed. */
+/** Returns the reasons it is unsafe to take a member out of service now, or an empty list if it is safe. */
 export function blockers({ members, listed, alarms }: ClusterState): string[] {
   const unknown = listed.filter(
     ({ id, started }) => started && !members.some(({ memberId }) => memberId === id),
@@ -30,8 +30,8 @@ export function blockers({ members, listed, alarms }: ClusterState): string[] {
 }
 
 /**
- * Returns the cluster state without the given nodes, so that the rest of the cluster can be checked while they are
- * down. Their member list entries are also omitted, even if those members never started.
+ * Returns the cluster state without the given nodes, so that the rest of the cluster can be checked while those nodes
+ * are down. Also omits their member list entries, even for members that never started.
  */
 export function withoutNodes(
   { members, listed, alarms }: ClusterState,
@@ -77,7 +77,7 @@ export function leaderLast(members: readonly MemberState[], nodes: readonly stri
     .sort((a, b) => Number(a.isLeader === true) - Number(b.isLeader === true));
 }
 
-/** Reports members that lag behind the others. Skips members older than etcd 3.4, which do not report an applied index. */
+/** Reports members that lag behind the others. Skips etcd versions before 3.4, which report no applied index. */
 export function lagging(members: readonly MemberState[]): string[] {
   const placed = members.flatMap(({ node, appliedIndex = '0' }) =>
     appliedIndex === '0' ? [] : [{ node, applied: BigInt(appliedIndex) }],

@@ -4,16 +4,14 @@ import type { EndpointView } from '../../../cluster/core/probe-members.js';
 export interface Source {
   readonly name: string;
   readonly endpoint: string;
-  /**
-   * The member's role. `out of touch` means that it cannot serve linearizable reads but the operator chose it anyway.
-   */
+  /** `out of touch` means that the member cannot serve linearizable reads, but the operator chose it anyway. */
   readonly role: 'follower' | 'leader' | 'alone' | 'out of touch';
   /** The number of entries that the member had not yet applied when it was queried. */
   readonly behind: number;
   readonly version: string;
 }
 
-/** Display names for the roles. Kept separate from the role values, which appear in JSON output and must not change. */
+/** Display names for the roles. The role values themselves appear in JSON output and must not change. */
 export const sourceRoleLabels: Readonly<Record<Source['role'], string>> = {
   follower: 'follower',
   leader: 'leader',
@@ -62,7 +60,7 @@ function roleOf({ leader, memberId }: Status, members: number): Source['role'] {
   return leader === memberId ? 'leader' : 'follower';
 }
 
-/** Returns the member's applied index. etcd versions before 3.4 do not report one, so the raft index is used instead. */
+/** Returns the member's applied index. Falls back to the raft index for etcd versions before 3.4. */
 function appliedBy({ raftAppliedIndex, raftIndex }: Status): number {
   return Number(raftAppliedIndex === '0' ? raftIndex : raftAppliedIndex);
 }

@@ -123,7 +123,7 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
 
 /**
  * Returns the members that are down during a partially completed upgrade. They are exempt from the health check because
- * switching versions may fix them: they may be crashing on data written by another etcd version.
+ * they may be crashing on data written by another etcd version, which switching versions would fix.
  */
 function strandedMembers(
   { members, state, target }: UpgradeFacts,
