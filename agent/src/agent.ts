@@ -96,8 +96,7 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
         identity = renewed;
         listener.showIdentity(renewed);
       },
-      // Suspend automatic healing until the coordinator disconnects, which happens when the bootstrap finishes or is
-      // interrupted.
+      // Suspend the healing loop until the coordinator disconnects at the end of the bootstrap, or for at most 10 s.
       onFirstStart: () => caller.channel.onClose(reconciler.healer.rest()),
     };
     const callLog = log.child({

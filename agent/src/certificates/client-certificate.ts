@@ -1,6 +1,6 @@
 /**
- * Manages the agent's etcd client certificate. The certificate identifies the agent as etcd's root user, so healing
- * still works when authentication is enabled. Until the coordinator issues it, the agent uses the node's server
+ * Manages the agent's etcd client certificate, which identifies the agent as etcd's root user so that healing still
+ * works when authentication is enabled. Until the coordinator issues this certificate, the agent uses the node's server
  * certificate.
  */
 import { join } from 'node:path';
@@ -24,8 +24,8 @@ export async function createAgentClientCsr(host: AgentHost): Promise<string> {
 }
 
 /**
- * Installs the agent's etcd client certificate. Throws a Fault if the certificate does not match the private key or the
- * CA.
+ * Installs the agent's etcd client certificate. Throws a Fault if it does not match the private key or fails
+ * verification against the CA.
  */
 export async function installAgentClientCertificate(
   host: AgentHost,

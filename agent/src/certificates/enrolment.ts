@@ -181,8 +181,8 @@ async function checkCoordinator(
 }
 
 /**
- * Returns the key and CSR for a join token. Retries reuse them, because the coordinator rejects any other key once it
- * has issued a certificate for the token.
+ * Returns the private key and CSR to use with a join token. Retries get the same pair, because the coordinator rejects
+ * any other key once it has issued a certificate for the token.
  */
 async function pendingRequest(host: AgentHost, token: JoinToken): Promise<{ key: string; request: string }> {
   const [pending, identity] = await Promise.all([host.store.pendingEnrolment(), host.store.identity()]);

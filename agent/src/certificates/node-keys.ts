@@ -59,7 +59,7 @@ export interface IssuedCertificates {
   readonly client?: string | undefined;
 }
 
-/** Throws a Fault if a member certificate does not match its key or CA. */
+/** Throws a Fault if the server or peer certificate does not match its private key or fails verification against its CA. */
 export async function checkCertificates(host: AgentHost, issued: IssuedCertificates): Promise<void> {
   const now = host.clock.now();
   for (const purpose of purposes) {
@@ -107,8 +107,8 @@ export async function installCertificates(host: AgentHost, issued: IssuedCertifi
 }
 
 /**
- * Returns the name, fingerprint and expiry date of each installed certificate. The list is empty if none have been
- * installed yet. A CA that is still trusted but no longer issues certificates has the name prefix `former`.
+ * Returns the name, fingerprint and validity period of each installed certificate. If a CA is still trusted but no
+ * longer issues certificates, its name is prefixed with `former`.
  */
 export async function certificateViews(host: AgentHost): Promise<NodeObservation['certificates']> {
   const [identity, running, etcd, peer, client, etcdCa, peerCa] = await Promise.all([

@@ -187,8 +187,8 @@ async function reportDatabase(
 }
 
 /**
- * Finds quarantined etcd data. It is normally next to the data directory, but is inside it if the directory is a mount
- * point.
+ * Finds quarantined etcd data, which is stored next to the data directory (or inside it, if the directory is a mount
+ * point).
  */
 async function findQuarantines(
   { files }: AgentHost,

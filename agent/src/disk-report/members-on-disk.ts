@@ -20,7 +20,7 @@ import type { AgentHost } from '../host/agent-host.js';
 
 /** Maximum size of a `.snap` file. These files hold the v2 API keys and rarely exceed a few megabytes. */
 const snapBytesMax = 64 * 1024 * 1024;
-/** Maximum number of WAL segments to read. 32 segments total 2 GB and take at least 10 s to read. */
+/** Maximum number of WAL segments to read. Reading 32 segments (2 GB) takes at least 10 s. */
 const segmentsMax = 32;
 
 /**

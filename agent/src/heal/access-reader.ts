@@ -17,7 +17,7 @@ const refusalMs = 60_000;
 
 export class AccessReader {
   private permission: { readonly atMs: number; readonly permitted: boolean } | undefined;
-  /** The last step that failed with "permission denied". */
+  /** The most recent "permission denied" error from a healing step. */
   private refusal: { readonly atMs: number; readonly why: string } | undefined;
 
   async read(
@@ -31,8 +31,8 @@ export class AccessReader {
       if (permitted !== undefined) this.permission = { atMs: nowMs, permitted };
     }
     const mayNotRead = this.permission?.permitted === false;
-    // Clear the cached "permission denied" error if it has expired or the etcd user lacks read permission. Missing read
-    // permission already explains the error and is rechecked more often.
+    // Clear the cached "permission denied" error once it expires. Also clear it if the etcd user lacks read permission,
+    // which explains the error and is rechecked more often.
     if (mayNotRead || nowMs - (this.refusal?.atMs ?? 0) >= refusalMs) this.refusal = undefined;
     const why = mayNotRead ? 'no read permission' : this.refusal?.why;
     if (why === undefined || credentials === undefined) return { kind: 'allowed' };

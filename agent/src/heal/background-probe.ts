@@ -1,6 +1,6 @@
 /**
- * Runs a background probe while the local etcd is hung or still joining the cluster. This keeps the healing loop from
- * waiting for a full timeout on every poll. The probe wakes the loop as soon as etcd responds.
+ * Probes the local etcd in the background while it is hung or still joining the cluster, so that the healing loop does
+ * not wait for a full timeout on every poll. The probe wakes the loop as soon as etcd responds.
  */
 import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';

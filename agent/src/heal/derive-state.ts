@@ -60,8 +60,8 @@ export function deriveLocalNode(
   };
 }
 
-// Returns the excluded nodes according to the newest member spec on this node or any peer. This way, a node removal
-// takes effect even if this node missed the update.
+// Returns the excluded nodes listed in the newest member spec on this node or any peer, so that a node removal takes
+// effect even if this node missed the update.
 function lastSaid(spec: MemberSpec, { peers }: Observation) {
   return [
     { generation: spec.generation, unwanted: spec.unwanted as readonly string[], by: 'this node' },
@@ -151,7 +151,7 @@ export function deriveClusterFacts(
   };
 }
 
-// Returns a key for comparing member lists. The key omits names and client URLs, because they change when a new member
+// Returns a key for comparing member lists. Names and client URLs are omitted because they change when a new member
 // first starts, even though the membership stays the same.
 function key(list: readonly Member[]): string {
   return list

@@ -9,7 +9,7 @@ import type { HealStep } from './plan/step.js';
 
 /** Minimum interval between events for the same failure. */
 const failingMs = 10_000;
-/** If a blocking condition recurs after being absent for this long, a new event is recorded. */
+/** A blocking condition is logged again if it clears for at least this long and then recurs. */
 const sayAgainMs = 60_000;
 /** Maximum number of distinct blocking conditions to track. */
 const reasonsMax = 500;

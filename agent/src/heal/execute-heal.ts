@@ -23,7 +23,6 @@ import type { Decision, HealStep } from './plan/step.js';
 import { prepareJoin } from './prepare-join.js';
 import { pruneQuarantines } from './quarantines.js';
 
-/** The context passed to a step executor. */
 export interface HealStepContext {
   readonly host: AgentHost;
   readonly heal: HealStore;
@@ -362,8 +361,8 @@ function nameOf(spec: MemberSpec, peerURLs: readonly string[]): string | undefin
 }
 
 /**
- * Increments a counter on a best-effort basis. Write errors are only logged, because a full disk on the agent's side
- * must not prevent etcd from starting. etcd's data may be on another disk.
+ * Increments a counter. Write errors are only logged, so that etcd can start even if the agent's disk is full. etcd's
+ * data may be on a different disk.
  */
 async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
   await heal

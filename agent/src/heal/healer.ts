@@ -48,11 +48,11 @@ const failedMs = 500;
 /** Maximum backoff for a step that keeps failing. */
 const failedMsMax = 5_000;
 /**
- * Maximum time between observing the cluster and acting on the result. This allows for a 2 s timeout when a node is
- * unreachable.
+ * Maximum time between observing the cluster and acting on the result. It leaves room for a request to an unreachable
+ * node to time out (2 s).
  */
 const actWithinMs = 4_500;
-/** Minimum interval for saving the members' raft positions to disk. */
+/** Minimum interval between writes of the members' raft positions to disk. */
 const positionsMs = 10_000;
 /**
  * How often to save the members' raft positions even if they have not changed. This keeps the stored timestamp of the
@@ -182,8 +182,8 @@ export class Healer {
   }
 
   /**
-   * Observes the cluster and computes a new healing plan. Use this if `lastAssessment` is not fresh enough; that value
-   * can be several seconds old.
+   * Observes the cluster and computes a new healing plan. Use this when you need fresher data than `lastAssessment`,
+   * which can be several seconds old.
    */
   async assess(how: ObservationMode = { light: false, anew: false }): Promise<Assessment | undefined> {
     const spec = await this.spec();
@@ -231,7 +231,7 @@ export class Healer {
     this.observer.explainSilence(work);
   }
 
-  /** Returns the member spec with the current member ID. */
+  /** Returns the member spec, updated to use the current member ID. */
   spec(): Promise<MemberSpec | undefined> {
     return effectiveSpec(this.host);
   }
@@ -348,8 +348,8 @@ export class Healer {
   }
 
   /**
-   * Checks whether the assessment is too old to act on, which can happen if the agent process was suspended. If so,
-   * returns an explanation.
+   * Returns an error message if the assessment is too old to act on (for example, because the agent process was
+   * suspended).
    */
   whyOld({ atMs }: Pick<Assessment, 'atMs'>): string | undefined {
     const ageMs = Math.round(this.nowMs - atMs);

@@ -30,7 +30,7 @@ const againMs = 5_000;
 
 export class KeyComparison {
   private facts: HashFacts = nothingKnown;
-  /** Cache key for `facts`, derived from the active alarms and the local member ID. */
+  /** Cache key for `facts`, derived from the active CORRUPT alarms and the local member ID. */
   private about = '';
   /**
    * When the last comparison finished. Initialized to the agent's start time, so that restarting the agent does not

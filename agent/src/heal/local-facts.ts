@@ -128,10 +128,7 @@ export const noCrashes: CrashFacts = { inARow: 0, notStarted: undefined, againIn
  */
 const cannotExecute = 203;
 
-/**
- * Returns details of etcd's last crash, as reported by the service manager. Returns undefined unless etcd has just
- * crashed.
- */
+/** Returns the service manager's details of the last crash, or undefined if etcd is neither restarting nor failed. */
 export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefined {
   if (state.kind !== 'restarting' && state.kind !== 'failed') return undefined;
   const { lastExit, exitsInARow } = state;
@@ -213,8 +210,8 @@ function countWhile<T>(list: readonly T[], blocks: (one: T) => boolean): number 
 }
 
 /**
- * Returns a marker for the current position in the etcd log. The marker is the text from the last timestamped line
- * onward, or '' if there is no such line. The timestamp keeps it unique even if etcd logs the same error repeatedly.
+ * Returns a marker for the current position in the etcd log: the text from the last timestamped line onward, or '' if
+ * there is no such line. The timestamp makes the marker unique even if etcd logs the same error repeatedly.
  */
 export async function tailOfLog(host: Pick<AgentHost, 'services' | 'log'>): Promise<string> {
   const words = await lastWords(host);
@@ -346,7 +343,7 @@ export async function filesFacts(
   return which.length === 0 ? { kind: 'intact' } : { kind: 'damaged', which };
 }
 
-/** Separator between the certificate and the private key in the cache key. NUL cannot occur in PEM text. */
+/** Separates the certificate from its private key in the string passed to `belongs`. NUL cannot occur in PEM text. */
 const apart = '\0';
 const belongs = memoizeByText((pair) => {
   const [certificate, key] = pair.split(apart);
@@ -354,7 +351,10 @@ const belongs = memoizeByText((pair) => {
 });
 const notAfterMs = memoizeByText((pem) => readCertificate(pem).notAfter.getTime());
 
-/** Returns the earliest expiry of etcd's server and peer certificates, or undefined if this node has none. */
+/**
+ * Returns when etcd's server or peer certificate expires, whichever is earlier. Returns undefined if the certificates
+ * are missing.
+ */
 export function certificatesExpiry(pems: NodePems | undefined): Date | undefined {
   if (pems === undefined) return undefined;
   const ends = [pems.etcd, pems.peer].map(notAfterMs);

@@ -6,8 +6,8 @@ import { type EtcdAdmin, EtcdError, type Member, type MemberId, ownKeyPrefix } f
 import type { EndpointObservation } from './observe-cluster.js';
 
 /**
- * Returns the healthy voters, excluding the member whose ID is `but`. The leader is listed first, because it has the
- * most accurate view of which members are connected.
+ * Returns a client for each healthy voter, excluding the member ID passed as `but`. The leader comes first because it
+ * has the most accurate view of which members are connected.
  */
 export function healthyVotersExcept(
   endpoints: readonly EndpointObservation[],

@@ -29,7 +29,7 @@ export class NodeFiles {
 
   async read(spec: MemberSpec, nowMs: number): Promise<ReadFiles> {
     const { last } = this;
-    // Always reload the credentials, because after a renewal the members may accept only the newest certificate.
+    // Always reload the credentials, because the members may reject the old certificate after a renewal.
     const credentials = await clientCredentials(this.host);
     const of = `${spec.generation} ${spec.memberId}`;
     const isDue = last === undefined || last.of !== of || nowMs - last.atMs >= readEveryMs;

@@ -114,8 +114,8 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
-    // If this node was removed from the cluster, close the agent's etcd connections. Open connections survive
-    // certificate revocation, so if the node were added back, the agent could use one to add the member before the
+    // Close the etcd connections if this node was removed from the cluster. Open connections survive certificate
+    // revocation, so if the node were added back, the agent could add its member over an old connection before the
     // local etcd is able to start.
     if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;
@@ -129,7 +129,7 @@ export class Observer {
     this.wasUnwanted = observed.state.me.unwantedBy !== undefined;
     const hashes = this.keys.observe(observed.state, observation, observed.credentials);
     const stalledMs = await this.progress.stalledMs(observed.state, spec.etcd.dataDir, nowMs);
-    // Count etcd as unresponsive from the time the request was sent.
+    // If etcd did not respond, measure the outage from when the request was sent.
     const durations = this.observationHistory.durations(conditions({ ...observed.state, hashes }), nowMs, {
       silent: begunMs,
     });
@@ -260,10 +260,7 @@ export class Observer {
     };
   }
 
-  /**
-   * Checks whether etcd is unresponsive because it is busy. Looks for operator-initiated maintenance or a temporary
-   * database file.
-   */
+  /** Looks for a known reason why etcd is unresponsive, such as operator-initiated maintenance or an incoming snapshot. */
   private async explainData(
     spec: MemberSpec,
     own: OwnEtcd,
@@ -339,7 +336,8 @@ function pidOf(state: ServiceState): number | undefined {
 export function addressIsHere({ etcd }: Pick<MemberSpec, 'etcd'>, addresses: readonly string[]): boolean {
   return etcd.initialAdvertisePeerURLs.some((url) => {
     const address = addressIn(url);
-    // Assume that a hostname is local, because it cannot be checked here. Loopback addresses are always local.
+    // Assume that any hostname refers to this host, because it cannot be verified here. Loopback addresses are always
+    // local.
     if (!/^[0-9a-f.:]+$/i.test(address) || address.startsWith('127.') || address === '::1') return true;
     return addresses.includes(address);
   });

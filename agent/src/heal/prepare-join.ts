@@ -11,9 +11,9 @@ import type { Observation } from './observe-cluster.js';
 import { binaryToJoinWith } from './plan/join-version.js';
 
 /**
- * If necessary for the new member to join, cancels a downgrade in progress or switches the etcd binary. Call this after
- * adding the member, so that the cluster version cannot increase in the meantime. (etcd does not raise it until the new
- * member has reported its version.)
+ * Cancels a downgrade in progress or switches the etcd binary if the new member could not join otherwise. Call this
+ * after adding the member: from then on, etcd cannot raise the cluster version until that member reports its own
+ * version.
  */
 export async function prepareJoin(
   host: AgentHost,

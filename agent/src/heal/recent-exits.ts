@@ -8,7 +8,7 @@ import { exitFacts, findDatabaseReadError, type LoggedExits, noExits, tailOfLog 
 import type { ExitFacts, ServiceFacts } from './plan/observed-state.js';
 import { corruptExitsMin } from './plan/rejoin-evidence.js';
 
-/** Interval between reads of the etcd log. Reads are rate-limited because, on systemd hosts, each one spawns a process. */
+/** Minimum interval between reads of the etcd log. On systemd hosts, each read spawns a process. */
 const exitsMs = 1_000;
 /**
  * How often to read the etcd log right after etcd fails. The interval is short because the agent must determine the

@@ -9,7 +9,7 @@ export class ReportedClaim {
   private claimedMs = 0;
   private silentMs = 0;
 
-  /** Called after this agent has announced to its peers whether it intends to stop its member. */
+  /** Records the intent (to stop its member or not) that this agent has just announced to its peers. */
   report(claim: Claim, nowMs: number): void {
     if (this.claim === 'none') this.claimedMs = nowMs;
     // Restart the timer when the claim's priority rises to `ofSilent`, because that counts as a new claim.

@@ -1,6 +1,6 @@
 /**
- * Records which etcd version last ran on this node, so that the agent can refuse to start etcd if a minor version would
- * be skipped. etcd does not check this itself, and a package manager can replace the binary at any time.
+ * Records which etcd version last ran on this node, so that the agent can refuse an upgrade that skips a minor version.
+ * etcd does not check this itself, and a package manager can replace the binary at any time.
  */
 import { parseEtcdVersion, skipsMinor } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -22,8 +22,8 @@ export class ServedVersion {
   }
 
   /**
-   * Checks whether etcd version `wanted` (by default, the installed version) can safely start with the existing data.
-   * If not, returns the reason. The check is skipped if either that version or the previous one is unknown.
+   * Returns an error message if starting etcd version `wanted` (by default, the installed version) would skip a minor
+   * version. The check passes if either the new or the previous version is unknown.
    */
   async objection({ cluster }: MemberSpec, wanted?: string): Promise<string | undefined> {
     const [version = '', clusterId] = (await this.read()).split(' ');

@@ -39,7 +39,6 @@ export type SpecAgent = MemberSpec['agents'][number];
 export interface PeerLinks {
   /** Fetches the peer's view of the cluster. Rejects if the peer does not respond within `deadlineMs`. */
   view(peer: SpecAgent, self: StoredIdentity, deadlineMs: number): Promise<PeerView>;
-  /** Closes all connections to other agents. */
   close(): void;
 }
 
@@ -67,7 +66,7 @@ export interface AgentHost {
   readonly cancelDowngrade: (connection: EtcdConnection) => Promise<boolean>;
 }
 
-/** The account that etcd runs as. The user owns etcd's data, and the group can read the private keys. */
+/** The account that etcd runs as. It owns etcd's data, and its group can read the private keys. */
 export type EtcdAccount =
   | { readonly kind: 'own' }
   | { readonly kind: 'account'; readonly name: string; readonly owner: Owner }

@@ -5,8 +5,8 @@
 import type { Clock, FileStatus, Files } from '@etcd-agent/platform';
 
 /**
- * Files modified more recently than this are not cached. Some file systems have one-second timestamp resolution, so a
- * second write could leave the timestamp unchanged.
+ * A file is cached only once it has been unchanged for this long. Some file systems have one-second timestamp
+ * resolution, so two writes in quick succession can get the same timestamp.
  */
 const timestampPrecisionMs = 2_000;
 

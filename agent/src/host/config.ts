@@ -134,8 +134,8 @@ export function pathsOf(config: AgentConfig) {
     /** The etcd version that last ran on this node. */
     servedVersion: state('served-version'),
     /**
-     * The last known good etcd configuration. The file is kept while a new configuration is being tested, and remains
-     * after a rollback.
+     * The last known good etcd configuration. This file exists while a new configuration is being tested and after a
+     * rollback.
      */
     trial: state('trial.json'),
     /** Records a package installation in progress. */

@@ -8,8 +8,8 @@ import { type AgentEvent, agentEventSchema, type Evidence } from '@etcd-agent/pr
 import { optionalText } from './optional-text.js';
 
 /**
- * Size at which the event log is rotated, about 3,000 events. One old file is kept, so disk usage is at most twice this
- * size.
+ * File size at which the event log is rotated (roughly 3,000 events). One old file is kept, so disk usage is at most
+ * twice this size.
  */
 const fileBytesMax = 1024 * 1024;
 /** Number of events kept in memory, so that reads need no disk access. */

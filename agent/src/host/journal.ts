@@ -37,8 +37,8 @@ export const journalSchema = z.strictObject({
   /** The member ID returned by `member add`. */
   newId: id.optional(),
   /**
-   * True once the new member has been allowed to start. From then on it may have written data, so this member ID must
-   * never be used with an empty data directory again.
+   * True once the new member has been allowed to start. It may have written data since then, so its ID must never be
+   * used with an empty data directory again.
    */
   joining: z.boolean(),
   /** Number of join attempts that were rolled back. */

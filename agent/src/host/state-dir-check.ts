@@ -11,8 +11,8 @@ import type { Files } from '@etcd-agent/platform';
 const ownName =
   /^(join-token|identity\.json|pending-enrolment\.json|member-spec\.json|data-dir\.json|process\.json|healing\.json|agent\.lock\.\d+|\.agent\.lock\.[0-9a-f]+\.lock-tmp|\..+\.etcd-agent-tmp)$/;
 /**
- * Directory entries that are allowed in an otherwise empty state directory. They come from an interrupted
- * initialization or a newly created file system.
+ * Entries that are allowed in an otherwise empty state directory: subdirectories left by an interrupted initialization,
+ * and `lost+found`.
  */
 const beginningName = /^(keys|certificates|lost\+found)$/;
 

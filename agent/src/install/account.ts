@@ -8,8 +8,8 @@ const rest = ['--shell', '/usr/sbin/nologin', '--comment', 'etcd key-value store
 const accountMsMax = 60_000;
 
 /**
- * Creates the `etcd` user and group if they are missing, and throws a Fault on failure. A custom account must be
- * created by the operator instead; the preflight checks report an error if it is missing.
+ * On systemd hosts, creates the `etcd` user and group if they are missing. Throws a Fault on failure. If etcd is
+ * configured to run as a different user, the operator must create that user, or the preflight checks will fail.
  */
 export async function ensureAccount(host: AgentHost, transient: TransientUnits): Promise<void> {
   const account = await etcdAccount(host);

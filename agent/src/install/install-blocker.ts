@@ -6,7 +6,7 @@ import { effectiveSpec } from '../member/effective-spec.js';
 
 /**
  * Returns the reason etcd cannot be installed, or undefined if it can. Installation is refused if etcd is running or
- * the node has etcd data, because changing the binary then requires a snapshot and a rolling upgrade.
+ * the node has etcd data, because changing an existing member's binary requires a snapshot and a rolling upgrade.
  */
 export async function installBlocker(host: AgentHost): Promise<string | undefined> {
   const { services, store, files, heal } = host;

@@ -70,8 +70,8 @@ export async function listInstalled(
 }
 
 /**
- * Describes the file that the active version was installed from. Returns undefined if the agent did not install that
- * version from a file.
+ * Returns the active etcd version and the checksum of the file it was installed from. Returns undefined if etcd was not
+ * installed from an uploaded file.
  */
 export function installedFile(files: Files, etcds: string): Promise<InstalledFile | undefined> {
   return sourceOf(files, join(etcds, 'current'));

@@ -1,10 +1,10 @@
 /**
  * Installs etcd by running the distribution's package manager in a transient systemd unit.
  *
- * The package must not be allowed to start etcd, because it uses the same ports and unit name as the agent-managed
- * etcd. The Debian package would start it immediately, and on other distributions, systemd presets may start it at the
- * next boot. The agent therefore masks the service during installation, then disables and unmasks it. A state file,
- * written beforehand, lets the agent finish these steps after a power failure.
+ * The package must not start its own etcd, which would use the same ports and unit name as the agent-managed etcd. The
+ * Debian package starts etcd immediately, and on other distributions, systemd presets may start it at the next boot.
+ * The agent therefore masks the service during installation, then disables and unmasks it. A state file, written
+ * beforehand, lets the agent finish these steps after a power failure.
  */
 import {
   runProgram,
@@ -59,7 +59,7 @@ export class PackageInstaller {
       programs: packagePrograms.filter((_path, index) => there[index]),
       systemd: services.kind === 'systemd',
     });
-    // This unit file prevents the service from being masked, so installing the package would start etcd, either
+    // A custom unit file prevents the service from being masked, so installing the package would start etcd, either
     // immediately or at the next boot.
     if (choice.kind === 'available' && (await this.ownUnit()) === 'foreign') {
       const why = `${ownUnitFile} already exists and prevents masking the unit, so installing the package would start etcd before it is configured`;
@@ -143,7 +143,7 @@ export class PackageInstaller {
 
   /**
    * Determines whether the etcd unit file was written by the agent. Reads the file directly, because systemd may be
-   * unable to load it. Returns 'none' if the file is missing or empty, which includes a masked unit.
+   * unable to load it. Returns 'none' if the file is missing or empty, or if the unit is masked.
    */
   private async ownUnit(): Promise<'none' | 'ours' | 'foreign'> {
     if (this.host.services.kind !== 'systemd') return 'none';

@@ -18,8 +18,8 @@ export function incomingDirectory(etcds: string): string {
 }
 
 /**
- * Starts or resumes the upload of an etcd archive or binary. The disk space check includes the space needed to unpack
- * it.
+ * Starts or resumes the upload of an etcd archive or binary, after checking that there is enough disk space to receive
+ * and unpack it.
  */
 export async function beginEtcdUpload(files: Files, etcds: string, file: AnnouncedFile): Promise<number> {
   await makeReadable(files, etcds);
@@ -28,9 +28,9 @@ export async function beginEtcdUpload(files: Files, etcds: string, file: Announc
 }
 
 /**
- * Makes the installation directory accessible to the etcd user, regardless of the umask. The parent directory is made
- * accessible too, unless it is the agent's state directory. That one can stay private, because binaries are stored
- * there only if etcd and the agent run as the same user.
+ * Makes the installation directory and its parent accessible to the etcd user, regardless of the umask. If the parent
+ * is the agent's state directory, it stays private, because binaries are stored there only when etcd and the agent run
+ * as the same user.
  */
 async function makeReadable(files: Files, etcds: string): Promise<void> {
   if (etcds === sharedDirectory) await files.makeDirectory(dirname(etcds), { mode: 0o755 });

@@ -9,7 +9,10 @@ import type { AgentHost } from '../host/agent-host.js';
 import type { Journal } from '../host/journal.js';
 import type { Trial } from '../host/store.js';
 
-/** Returns the spec with this node's current member ID, or undefined if there is no spec yet. */
+/**
+ * Returns the stored member spec, updated to use the current member ID and etcd settings. Returns undefined if there is
+ * no spec yet.
+ */
 export async function effectiveSpec({
   store,
   heal,

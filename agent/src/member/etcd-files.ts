@@ -199,8 +199,8 @@ async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string
 }
 
 /**
- * Returns the etcd version to generate etcd.conf for. Prefers the installed version, because hosts are upgraded one at
- * a time, so the cluster version in the member spec may not match this host's binary.
+ * Returns the etcd version to generate etcd.conf for. The installed version takes precedence over the version in the
+ * member spec. The two can differ because hosts are upgraded one at a time.
  */
 async function versionToStart(host: AgentHost, spec: MemberSpec): Promise<EtcdVersion> {
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');

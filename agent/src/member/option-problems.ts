@@ -1,6 +1,6 @@
 /**
- * Validates etcd flags before a restart by running `etcd --version` with them. Some values, such as the log level, are
- * validated only when etcd actually starts, so errors in those are not caught.
+ * Validates etcd flags before a restart by running `etcd --version` with them. This misses errors that etcd detects
+ * only when it actually starts, such as an invalid log level.
  */
 import { flagOf, optionsFor, parseEtcdVersion } from '@etcd-agent/etcd';
 import { describeResult, runProgram } from '@etcd-agent/platform';

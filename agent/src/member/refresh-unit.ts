@@ -19,7 +19,7 @@ export async function refreshUnit(host: AgentHost): Promise<void> {
     const { changed } = await services.install(unit);
     if (changed) log.info('updated the etcd unit without restarting etcd');
     // Older agents did not record which settings etcd was started with. If the record is missing, create it from the
-    // current settings. These are accurate, because older agents restarted etcd after every change.
+    // current settings. This is safe because older agents restarted etcd after every change.
     const state = await services.observe();
     if (state.kind === 'active' && state.startedAt !== undefined && !(await files.exists(paths.startedWith)))
       await recordStart(files, unit, state.startedAt);

@@ -106,7 +106,10 @@ export async function installRevocationFiles(host: AgentHost): Promise<void> {
   );
 }
 
-/** Returns true if the client and peer CRLs both exist. etcd is configured to use CRLs only in that case. */
+/**
+ * Returns true if the agent has stored both the client CRL and the peer CRL. Otherwise, etcd is configured without
+ * CRLs.
+ */
 export async function hasRevocationLists(host: AgentHost): Promise<boolean> {
   const copies = await Promise.all(Object.values(listsOf(host)).map(({ copy }) => host.files.exists(copy)));
   return copies.every(Boolean);

@@ -111,8 +111,8 @@ async function writeForThisBoot(
   await files.writeAtomic(path, `${line}\n`, { mode: 0o644, volatile: true });
 }
 
-// Waits for systemd to run the queued start job. Until then, the unit appears inactive, so the agent would prematurely
-// revoke etcd's permission to start with an empty data directory.
+// Waits for systemd to run the queued start job. Without this wait, the agent would see an inactive unit and
+// prematurely revoke etcd's permission to start with an empty data directory.
 export async function waitForStartJob({ services, clock }: AgentHost): Promise<void> {
   const atRest = ['inactive', 'conditionFailed', 'failed'];
   await observeUntil(
@@ -147,8 +147,8 @@ export async function quarantine(host: AgentHost, bootstrapId: string): Promise<
 }
 
 /**
- * Returns the owner of etcd's files, or undefined if etcd runs as the agent's user. Throws a Fault if the account is
- * missing.
+ * Returns the owner of etcd's files, or undefined if etcd and the agent run as the same user. Throws a Fault if the
+ * etcd account does not exist.
  */
 export async function etcdFileOwner(host: AgentHost) {
   const account = await etcdAccount(host);

@@ -1,7 +1,8 @@
 /**
- * Grace periods for stopping etcd before it is sent SIGKILL. They are short because in-flight requests finish within
- * milliseconds. After that, etcd 3.5 and later only wait for clients to close their watches, which clients normally
- * keep open. That wait lasts 7 to 14 s (with a 1 s election timeout), and etcd accepts no new clients in the meantime.
+ * How long etcd is given to shut down before it is sent SIGKILL. The grace periods are short because in-flight requests
+ * finish within milliseconds. etcd 3.5 and later spend the rest of the shutdown waiting for clients to close their
+ * watches, which clients rarely do. That wait lasts 7 to 14 s (with a 1 s election timeout), and etcd accepts no new
+ * clients in the meantime.
  *
  * SIGKILL does not lose acknowledged writes, because etcd syncs the WAL before responding and replays it at the next
  * start.

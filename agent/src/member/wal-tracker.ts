@@ -57,7 +57,7 @@ export class WalTracker {
   }
 
   /**
-   * Saves the last known WAL position to its own file. This lets the agent detect a truncated WAL even if the
+   * Saves the last known WAL position to a separate file. This lets the agent detect a truncated WAL even if the
    * `diskVerified` marker file is deleted and the agent restarts.
    */
   private async keep(): Promise<void> {
@@ -120,7 +120,7 @@ export class WalTracker {
         cleared.mark === undefined || (await walChecksumMatches(files, { dataDir }, cleared.mark, sum));
       this.read = { by: pid, sum, isWhole };
     }
-    // Do not record a new position for a damaged WAL, or it would pass verification at the next start.
+    // Do not record a new position for a damaged WAL, because the WAL would then pass verification at the next start.
     if (!this.read.isWhole) return;
     const end = await readWalMark(files, { dataDir }, memberId, cleared.mark, this.read.sum);
     if (end === undefined) return;

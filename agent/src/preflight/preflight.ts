@@ -146,8 +146,9 @@ function portState(error: NodeJS.ErrnoException, etcdRuns: boolean): PortState {
   }
 }
 
-// Inspects the existing etcd systemd unit. The unit blocks a bootstrap only if it is masked or unreadable. Any etcd
-// flags that it sets are reported, because the operator may rely on them and the agent's drop-in will override them.
+// Inspects the existing etcd systemd unit, which blocks a bootstrap only if it is masked or unreadable. Reports any
+// etcd flags that the unit sets, because the agent's drop-in will override them and the operator may be relying on
+// them.
 async function unitFacts(
   { files }: AgentHost,
   unit: UnitReading | undefined,

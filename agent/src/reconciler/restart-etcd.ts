@@ -16,7 +16,7 @@ export async function restartEtcd(
   const { pid } = viewService(await host.services.observeCached());
   await host.services.stop(gracefulStopMsMax);
   await useEtcd(host, spec, program);
-  // Verify the WAL first, as before any other start. If etcd fails to start, the healing loop takes over.
+  // Verify the WAL before starting, as usual. If etcd fails to start, the healing loop takes over.
   await startEtcd(host, spec.cluster.bootstrapId, () => healer.objectionToStart(pid));
   onStart();
 }

@@ -57,7 +57,7 @@ const reasons = {
   notLocal: 'the address is not on this host',
 };
 
-/** Returns the addresses that the local etcd is listening on or could start listening on at any moment. */
+/** Returns the addresses that the local etcd is listening on, or the addresses in etcd.conf if it is not running. */
 async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
   const { files, paths } = host;
   const running = (await isRunning(host)) ? await readStartedWith(files, paths.startedWith) : undefined;
@@ -68,8 +68,8 @@ async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
 }
 
 /**
- * Checks whether another program is using one of this member's ports. The check connects to the port instead of binding
- * it. Binding would make etcd fail if etcd happened to start at the same time.
+ * Checks whether another program is using one of this member's ports. Connects to the port instead of binding it, so
+ * that etcd does not fail if it happens to start during the check.
  */
 async function ownPortState(host: AgentHost, endpoint: EndpointAddress): Promise<PortState> {
   if ((await probeListen(endpoint.host, 0)).kind === 'notLocal') return { kind: 'notLocal' };

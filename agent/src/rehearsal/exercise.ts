@@ -88,7 +88,8 @@ export function usualRequests(admin: EtcdAdmin, version: EtcdVersion): ReturnTyp
 
 /**
  * Retries a request until it succeeds or etcd has rejected it `rejectionsMax` times. Returns etcd's error message, or
- * undefined on success. Timeouts do not count as rejections and are retried until `sleep` throws.
+ * undefined on success. Transient errors, such as timeouts, do not count as rejections and are retried until `sleep`
+ * throws.
  */
 async function retry(
   send: () => Promise<unknown>,

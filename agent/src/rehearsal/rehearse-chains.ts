@@ -71,7 +71,8 @@ export async function rehearseChains(
 
 /**
  * Checks that etcd accepts each certificate chain. To test a client certificate, the agent connects to etcd. To test a
- * server certificate, it makes etcd connect back by adding a member whose peer URL points to a temporary listener.
+ * server certificate, the agent adds a member whose peer URL points to a temporary listener, so that etcd connects to
+ * that listener.
  */
 async function presentToEtcd(
   host: AgentHost,

@@ -133,8 +133,8 @@ async function withThrowawayEtcd<T>(
 }
 
 /**
- * Removes any systemd units and files that a previous agent process left behind while running a throwaway etcd
- * instance. Must finish before a new instance is started. Never rejects.
+ * Removes the systemd units and files of any throwaway etcd instances that a previous agent process left behind. Must
+ * finish before a new instance is started. Never rejects.
  */
 export async function removeInterruptedRehearsals({ files, paths, services, log }: AgentHost): Promise<void> {
   try {

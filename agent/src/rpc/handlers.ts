@@ -148,7 +148,7 @@ export const handlers = convertHostErrors<AgentMethods, CallContext>(recordRefus
  * - it is for a different cluster or node
  * - its generation is older than that of the stored spec
  * - its generation is the same but its content differs
- * - it has a new bootstrap ID, but the old cluster's data is still on this node
+ * - it has a new bootstrap ID, but the old cluster's data is still on this node (this is allowed for a restore)
  */
 export async function applySpec(
   host: AgentHost,

@@ -1,7 +1,7 @@
 /**
  * RPC handlers for restarts and defragmentation, both of which briefly take a member out of service. A restart must
- * pass the same safety checks as automatic healing. A defragmentation is announced to the agent in advance, so that the
- * agent does not mistake the unresponsive etcd for a hung one.
+ * pass the same safety checks as automatic healing. The coordinator announces each defragmentation in advance, so that
+ * the agent does not mistake it for a hang.
  */
 import { BoltError } from '@etcd-agent/etcd';
 import { connectionsTo } from '@etcd-agent/platform';

@@ -24,8 +24,8 @@ interface OpenLink {
   readonly channel: LinkChannel;
   readonly caller: RpcClient<AgentMethods>;
   /**
-   * Cache key built from the peer's address, the peer's certificate and this agent's certificate. The agent reconnects
-   * if the key changes.
+   * Identifies the peer address and the two certificates that this connection was opened with. The agent reconnects if
+   * any of them changes.
    */
   readonly key: string;
 }

@@ -102,8 +102,8 @@ async function judge(id: MemberId, healer: Healer): Promise<Judgement> {
 }
 
 /**
- * Checks that the removal preserves quorum. Unlike an automatic repair, a manual removal may shrink the cluster from
- * two voters to one. Both voters must be healthy so that they can commit the change.
+ * Checks that the removal preserves quorum. Unlike an automatic repair, a manual removal is allowed to shrink the
+ * cluster from two voters to one. In that case, both voters must be healthy to commit the change.
  */
 function guardRemoval(cluster: KnownClusterFacts, id: MemberId): GuardView {
   const { n, healthy } = countsWithout(cluster, undefined);
@@ -151,7 +151,8 @@ async function send(
     // If the member is the leader, transfer leadership first. In a two-voter cluster, a removed leader could exit
     // before the other voter learns that the removal was committed.
     await judged.handOver?.();
-    // Before each attempt, check that the observed cluster state is not stale, in case the agent process was suspended.
+    // Before each attempt, check that the observed cluster state is still fresh, because the agent process may have
+    // been suspended.
     await tryEachVoter(voters, async (admin) => {
       old = healer.whyOld(judged);
       if (old === undefined) await admin.memberRemove(id);

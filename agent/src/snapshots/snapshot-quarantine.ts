@@ -1,8 +1,8 @@
 /**
  * Creates a snapshot from a member's quarantined data, in order to recover a cluster that has lost quorum.
  *
- * The database may lag behind the WAL, so a temporary single-member etcd replays the WAL on a copy of the data. All
- * entries are treated as committed, because no peers are available to confirm which ones were. No acknowledged write is
+ * The database may lag behind the WAL, so a temporary single-member etcd replays the WAL on a copy of the data. Without
+ * peers, there is no way to tell which entries were committed, so all of them are applied. No acknowledged write is
  * lost, provided that this member has the most up-to-date log among a majority of the members.
  */
 import { constants } from 'node:fs';

@@ -20,7 +20,7 @@ const pollMs = 50;
  */
 export const quotaBytes = 64 * 1024 ** 3;
 const name = 'trial';
-/** Placeholder peer URL for the restored member. It is never used, because the member has no peers. */
+/** Placeholder peer URL for the restored member. Nothing connects to it, because the member has no peers. */
 const peerURL = 'https://127.0.0.1:2380';
 
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files' | 'clock' | 'chance' | 'log'>;

@@ -24,8 +24,8 @@ const watchdogsPerHeartbeat = 3;
  */
 const lateChecksMin = 5;
 /**
- * Used in place of the watchdog period when systemd's watchdog is disabled. A period is still needed because the agent
- * keeps refreshing its status line and resending READY.
+ * Fallback watchdog period for when systemd's watchdog is disabled. It determines how often the agent resends READY and
+ * its status line.
  */
 const unwatchedMs = 90_000;
 /** Minimum interval between status line updates. */

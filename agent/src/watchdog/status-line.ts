@@ -1,6 +1,6 @@
 /**
- * Formats the status line shown by `systemctl status etcd-agent`. The line identifies the node and shows its health and
- * anything the agent is waiting for.
+ * Formats the status line shown by `systemctl status etcd-agent`: the node's name, its health, and anything the agent
+ * is waiting for.
  */
 import type { MemberSpec, Waiting } from '@etcd-agent/protocol';
 import type { Assessment } from '../heal/assessment.js';

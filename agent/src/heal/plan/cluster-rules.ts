@@ -50,8 +50,8 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Returns true if this agent is responsible for cluster-wide healing steps. The candidates are the agents that run on a
- * healthy voter, are reachable and are not paused. The one whose node name sorts first is chosen.
+ * Returns true if this agent is responsible for cluster-wide healing steps. Among the reachable, unpaused agents on
+ * healthy voters, the agent whose node name sorts first is responsible.
  */
 function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
   if (cluster.kind === 'unknown') return false;

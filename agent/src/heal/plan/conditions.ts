@@ -99,14 +99,14 @@ export function isStopped({ service }: Pick<ObservedState, 'service'>): boolean 
 }
 
 /**
- * Returns true if the WAL has disappeared from the data directory. This includes deleted files that etcd still has
- * open, because their contents will be lost when etcd exits.
+ * Returns true if the WAL has disappeared from the data directory. A deleted WAL counts as gone even if etcd still has
+ * it open, because its contents will be lost when etcd exits.
  */
 function dataIsGone({ data }: Pick<ObservedState, 'data'>): boolean {
   return data.begun && data.kind !== 'unknown' && data.wal.kind === 'none';
 }
 
-/** Returns the effective member ID, preferring the ID in the WAL. */
+/** Returns the member ID from the WAL, or from the member spec if there is no WAL for this cluster. */
 export function myId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId {
   return data.wal.kind === 'present' && data.wal.clusterId === me.clusterId ? data.wal.memberId : me.memberId;
 }

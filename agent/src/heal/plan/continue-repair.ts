@@ -41,8 +41,8 @@ const leadingMsMax = 5_000;
  */
 const walMsMax = 60_000;
 /**
- * How long to wait for a joining member to respond before restarting it. Measured from when the member's name appears
- * in its own database, because etcd should start serving clients at that point.
+ * How long to wait for a joining member to respond before restarting it. The timer starts when the member's name
+ * appears in its own database, which is when etcd should begin serving clients.
  */
 const nameMsMax = 200;
 /** Initial delay before retrying a failed join. The delay doubles after each failure. */
@@ -89,8 +89,8 @@ export function continueRepair(observed: ObservedState, journal: Journal): HealO
 }
 
 /**
- * Detects that an operator has replaced the member manually, and returns the new member ID. The ID is read from the
- * WAL. It must be unknown to this repair and must appear in etcd's member list with this node's peer URLs.
+ * Returns the new member ID if an operator has replaced the member manually. This is the case if the ID in the WAL is
+ * not in the repair journal but appears in etcd's member list with this node's peer URLs.
  */
 function replacedByHand(
   { data, me }: ObservedState,
@@ -289,8 +289,7 @@ function afterAdd(
       return block('resumeRepair/otherDisk', 'the data directory is on a different file system than before');
     return act(journal, { kind: 'quarantineData' }, 'the data does not belong to the new member');
   }
-  // The member has lost its data since it started. It may have voted or acknowledged writes, so its ID must not be
-  // reused.
+  // The member started and then lost its data. It may have voted or acknowledged writes, so its ID must not be reused.
   if (data.wal.kind === 'none' && entry.started)
     return takeBack(
       observed,
@@ -365,8 +364,8 @@ function startsLate(
 
 /**
  * Rolls back a failed join by stopping and removing the new member, provided that the other voters have quorum without
- * it. If the member is a learner and disk space is low, its data is also deleted. Deletion precedes removal, because
- * afterward the agent could no longer verify that the member was a learner.
+ * it. If the member is a learner and disk space is low, its data is also deleted. This must happen before the member is
+ * removed, while the agent can still verify that it is a learner.
  */
 function takeBack(
   observed: ObservedState,
@@ -392,8 +391,8 @@ function takeBack(
 }
 
 /**
- * Starts the new member once it has replaced the old member in every reachable peer's member list. If etcd started
- * earlier, it could pick up the old member ID, because it gets its ID from the first peer that responds.
+ * Starts the new member once it has replaced the old member in every reachable peer's member list. etcd gets its member
+ * ID from the first peer that responds, so starting any sooner could give it the old ID.
  */
 function firstStart(
   observed: ObservedState,
@@ -440,9 +439,9 @@ function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState):
 }
 
 /**
- * Detects an incomplete rollback of a failed join, and returns the reason to continue the rollback. A separate check is
- * needed because stopping the new member hides the original failure, and its data may already be partially deleted.
- * Returns undefined if the new member is needed for quorum.
+ * Returns a reason to resume rolling back a failed join, or undefined if no rollback is in progress or the new member
+ * is needed for quorum. The original failure cannot be detected again, because the member has been stopped and its data
+ * may be partially deleted.
  */
 function isAbandoned(
   observed: ObservedState,

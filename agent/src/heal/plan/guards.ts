@@ -184,7 +184,7 @@ export function guardPause({ pause }: ObservedState): Guard {
 
 /**
  * Checks whether etcd will allow the member to be added back after it is removed. Older etcd versions accept a new
- * member only if every voter is connected. An unreachable voter is ignored if its own agent is about to replace it,
+ * member only if every voter is connected. A disconnected voter is ignored if its agent is about to replace it too,
  * because both members will be removed before either is added back.
  */
 export function guardForecast(
@@ -248,7 +248,7 @@ export function guardFlapping(observed: ObservedState): Guard {
   );
 }
 
-/** Returns the repairs from the last 24 hours, and counts those after which the member failed again within `holdMs`. */
+/** Returns the repairs from the last 24 hours, and how many of them were followed by another failure within `holdMs`. */
 function pastRepairs({ history, policy, wallMs }: ObservedState) {
   // Ignore future timestamps, which indicate that the clock was wrong.
   const recent = history.filter(({ endedMs }) => endedMs <= wallMs && wallMs - endedMs < dayMs);

@@ -62,7 +62,7 @@ export interface LocalNodeFacts {
   readonly learners: boolean;
   /** Which voters must be connected for etcd to accept a new member. */
   readonly addNeeds: 'everyVoter' | 'quorum';
-  /** If this node is excluded from the cluster, the reason for the exclusion. */
+  /** Why this node is excluded from the cluster, or undefined if it is not. */
   readonly unwantedBy: string | undefined;
   /** Nodes that an operator has permanently removed. */
   readonly unwanted: readonly string[];
@@ -76,9 +76,12 @@ export interface LocalNodeFacts {
    */
   readonly freeBytes: number;
   readonly stateBytes: number;
-  /** Percentage of the last 10 s in which a task was stalled on I/O. Undefined if the kernel does not report it. */
+  /**
+   * Percentage of the last 10 s during which at least one task was stalled on I/O. Undefined if the kernel does not
+   * report it.
+   */
   readonly ioPressure: number | undefined;
-  /** An error message, set if starting the installed etcd with the existing data would skip a minor version. */
+  /** Set to an error message if starting the installed etcd with the existing data would skip a minor version. */
   readonly versionObjection: string | undefined;
 }
 
@@ -102,7 +105,7 @@ export interface ServiceFacts {
   readonly upMs: number;
   /** Time spent in the current state. */
   readonly forMs: number;
-  /** How many times in a row the agent has started etcd and etcd has failed to stay up. */
+  /** Number of consecutive times that etcd failed to stay up after the agent started it. */
   readonly failedStarts: number;
   /** Number of times that the agent has restarted a hung etcd. Reset when etcd responds. */
   readonly vainRestarts: number;
@@ -277,7 +280,7 @@ export interface ExitFacts {
 /** Crashes since etcd was last healthy, as counted by the service manager. */
 export interface CrashFacts {
   readonly inARow: number;
-  /** If the etcd binary could not be executed, the reason for the failure. */
+  /** The error message if the etcd binary could not be executed. */
   readonly notStarted: string | undefined;
   /** Time until the next start. Undefined if etcd is running or will be restarted immediately. */
   readonly againInMs: number | undefined;

@@ -16,7 +16,7 @@ import { guardPromote, guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from './step.js';
 
-/** Before etcd is started, the WAL is checked again if the last check is older than this. */
+/** Maximum age of a WAL check. If the last check is older, it is repeated before etcd starts. */
 const comparedMsMax = 10_000;
 /**
  * How long to wait for another agent to respond before starting etcd, if the rest of the cluster has quorum. A short
@@ -24,10 +24,10 @@ const comparedMsMax = 10_000;
  */
 const askMsMax = 5_000;
 /**
- * How long to wait for other agents to confirm that this member's data is not stale before starting etcd. Applies when
- * the cluster has no quorum, because a stale member could then form a quorum with a lagging member and lose committed
- * writes. The timeout allows for hosts that boot minutes apart after a power failure, without keeping the cluster down
- * indefinitely.
+ * How long to delay starting etcd while waiting for other agents to confirm that this member's data is not stale.
+ * Applies only when the cluster has no quorum, because a stale member could then form a quorum with a lagging member
+ * and lose committed writes. The value allows for hosts that boot minutes apart after a power failure, without keeping
+ * the cluster down indefinitely.
  */
 const unaskedMsMax = 5 * 60_000;
 /**
@@ -98,8 +98,8 @@ export function wrongAddress(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Restores etcd.conf and the PEM files in /etc/etcd if they differ from the agent's stored copies. The agent must have
- * a complete set of copies.
+ * Restores etcd.conf and the PEM files in /etc/etcd if they differ from the agent's stored copies. Nothing is restored
+ * if any of those copies is missing or invalid.
  */
 export function restoreFiles(observed: ObservedState): HealOutcome {
   const { files } = observed;
@@ -213,7 +213,7 @@ function asksOn(observed: ObservedState): { readonly forMs: number; readonly why
   );
 }
 
-/** Formats an event log message about the agents that could not be reached. */
+/** Returns a message suffix that describes the unreachable agents, or '' if there is nothing to report. */
 function notAsked(observed: ObservedState): string {
   const { cluster, durations } = observed;
   const seesQuorum = cluster.kind === 'known';
@@ -230,9 +230,10 @@ function namesOf(peers: ObservedState['peers']): string {
 }
 
 /**
- * Restarts a hung etcd if all of the following are true:
+ * Restarts a hung etcd, but only if:
  * - etcd has been running for `hangUptimeMs`. This threshold doubles after each restart that does not help.
- * - etcd has been unresponsive for `hangMs`, and disk activity is not the cause.
+ * - etcd has been unresponsive for `hangMs`, and neither disk activity nor an unusable certificate explains it.
+ * - No peer reports the member as healthy.
  * - The other voters have quorum without this member.
  */
 export function unhang(observed: ObservedState): HealOutcome {

@@ -115,9 +115,11 @@ const servesAbandoned = ['fence', 'stopFormer'];
 const startsIt: readonly HealStep['kind'][] = ['adoptMember', 'restoreFiles', 'startEtcd'];
 
 /**
- * Reports the planned step instead of running it if healing is paused or `healing.mode` is `watch`. There are two
- * exceptions. A repair still continues if it has already removed the old member, and etcd is still started at boot or
- * at an operator's request.
+ * If healing is paused or `healing.mode` is `watch`, reports the planned step instead of running it. Even then, the
+ * agent still:
+ * - continues a repair that has already removed the old member
+ * - checks the WAL, and starts etcd at boot or at an operator's request
+ * - stops etcd if its cluster has been replaced
  */
 function unlessBlocked(observed: ObservedState, outcome: HealOutcome): HealOutcome {
   if (outcome.kind !== 'step' || observed.journal !== undefined || outcome.step.kind === 'checkDisk')

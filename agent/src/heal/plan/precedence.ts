@@ -1,13 +1,13 @@
 /**
- * Prevents two agents from stopping their voters at the same time. This is the fallback for the cluster lock, which
- * cannot be acquired while etcd rejects writes.
+ * Prevents two agents from stopping their voters at the same time when the cluster lock is unavailable because etcd is
+ * rejecting writes.
  *
  * Before stopping its member, an agent announces its intent (a "claim") and then checks for claims from other agents.
  * If two agents do this concurrently, at least one sees the other's claim.
  * - An agent that sees no other claim proceeds immediately. Any later claimant will see this agent's claim.
  * - If claims compete, a member that is not serving goes first, and ties are broken by node name. The winner waits
- *   before acting, in case another agent missed its claim. After the wait, that agent has either stopped its member or
- *   must check the claims again.
+ *   before acting, in case a competitor missed its claim. By the end of the wait, the competitor either has stopped its
+ *   member or must check the claims again.
  *
  * A claim remains in place until the repair finishes, because an agent does not update its published status while it is
  * stopping etcd.

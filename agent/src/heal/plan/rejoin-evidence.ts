@@ -32,7 +32,7 @@ export type RejoinFinding = RejoinEvidence | HealOutcome;
 
 /** Number of starts that must fail with a corruption error before the data is considered corrupt. */
 export const corruptExitsMin = 3;
-/** How often to recheck a disk that has stale data, in case an operator has since attached the correct disk. */
+/** How often to recheck a stale WAL, in case an operator has since attached the correct disk. */
 const readAgainMs = 60_000;
 
 type RejoinRule = Extract<WaitRule, `rejoin${string}` | 'replaceMember'>;
@@ -236,8 +236,8 @@ function rejoinBehind(
 }
 
 /**
- * Detects that the local member was removed even though this node should still be in the cluster. The member must be
- * missing from the member list for at least `removedMs`, as confirmed by linearizable reads on two other endpoints.
+ * Detects that the local member was removed even though this node should still be in the cluster. The member must have
+ * been missing from the other members' lists for at least `removedMs`.
  */
 function rejoinRemoved(observed: ObservedState): RejoinFinding {
   const { durations, policy, me } = observed;
@@ -263,8 +263,8 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Returns true if the other agents report that this node has been dropped from the topology. The agent has to rely on
- * them, because a dropped node's certificates are revoked and it can no longer query etcd.
+ * Returns true if a peer agent reports that this node has been dropped from the topology. A dropped node cannot ask
+ * etcd, because its certificates are revoked.
  */
 function isDropped({ me, cluster, peers }: ObservedState): boolean {
   if (me.unwantedBy === undefined || cluster.kind !== 'unknown') return false;
@@ -283,8 +283,8 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
 function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
   const alarmed = hasCorruptAlarm(cluster);
-  // Without an alarm, all voters are compared only after two members have been found to differ. So report a mismatch
-  // even though the full comparison was inconclusive.
+  // Report a mismatch even though the comparison of all voters was inconclusive. Without an alarm, that comparison runs
+  // only after two members have been found to differ.
   if (hashes.kind === 'unclear' && !alarmed)
     return report('corruptAlarm', `the data differs between members; ${hashes.why}`);
   if (hashes.kind !== 'differ') return nothing;

@@ -9,8 +9,8 @@ import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
 /**
- * How long the member records in etcd's database must be incorrect before they are repaired. This is well above etcd's
- * 100 ms commit interval, so a pending write is not mistaken for a stale record.
+ * Grace period before incorrect member records in etcd's database are repaired. It is well above etcd's 100 ms commit
+ * interval, so a pending write is not mistaken for a stale record.
  */
 const wrongMsMin = 3_000;
 

@@ -17,10 +17,10 @@ export type HealStep =
   | { readonly kind: 'removeMember'; readonly id: MemberId }
   | { readonly kind: 'quarantineData' }
   | { readonly kind: 'addMember'; readonly role: 'voter' | 'learner' }
-  /** Instead of adding a new member, reuse one that was already added for this node but never started. */
+  /** Reuse a learner or unstarted member that was already added for this node, instead of adding a new member. */
   | { readonly kind: 'adoptEntry'; readonly id: MemberId }
   | { readonly kind: 'startJoin'; readonly id: MemberId }
-  /** Remove the new member (a learner, or a member that never started) so that the join can be retried. */
+  /** Remove a new member that failed to join, so that the join can be retried. */
   | { readonly kind: 'takeBack'; readonly id: MemberId }
   /**
    * Stop tracking the member that this repair added, because it is no longer in the member list. Its data will not be

@@ -43,8 +43,8 @@ const aptConfigureAll: PackageStep = {
 };
 
 /**
- * Configures only the etcd packages. This runs at agent startup without an operator's request, so it leaves other
- * packages alone.
+ * Configures only the etcd packages. This command runs unattended at agent startup, so it must not touch other
+ * packages.
  */
 export const aptConfigureEtcd: PackageStep = {
   ...aptConfigureAll,
@@ -116,7 +116,7 @@ export function explainPackageFailure(tail: string): { readonly cause: string; r
       cause: 'another package manager is running on that host',
       next: 'wait for it to finish, then run the same command again',
     };
-  // Do not match "GPG key", because dnf also prints that when it imports a key.
+  // Do not match "GPG key", because dnf also prints that phrase after a successful key import.
   if (
     /unauthenticated packages|Public key for .* is not installed|GPG check FAILED|do not have any GPG/i.test(
       tail,

@@ -49,9 +49,9 @@ export function throwawayConf(
 }
 
 /**
- * Isolates the test instance by rewriting its metrics and tracing addresses to use loopback. It still uses the real JWT
- * key files in ETCD_AUTH_TOKEN, so that the test detects a missing key. Sharing those files is safe because etcd only
- * reads them.
+ * Isolates the test instance by rewriting its metrics and tracing addresses to use loopback. ETCD_AUTH_TOKEN still
+ * points to the real JWT key files, so that the test detects a missing key. This is safe because etcd only reads those
+ * files.
  */
 function isolatedOptions(real: Readonly<Record<string, string>>, ownPort: number): Record<string, string> {
   const options = { ...real };

@@ -26,7 +26,7 @@ interface Versions {
   readonly installed: string | undefined;
   /** The cluster version in the local database. */
   readonly cluster: string | undefined;
-  /** The versions of the other members. An entry is undefined if that member is unreachable. */
+  /** The etcd version of each of the other members, or undefined for an unreachable member. */
   readonly others: readonly (string | undefined)[];
 }
 
@@ -103,8 +103,8 @@ function stallReason({ observed: { policy }, failingMs, databaseBytes }: TrialFa
 }
 
 /**
- * Returns true if it is still possible to roll back to the previous etcd binary. Rollback becomes impossible once every
- * member runs the new minor version, because etcd then raises the cluster version.
+ * Returns true if it is still possible to roll back to the previous etcd binary. A minor version upgrade becomes
+ * irreversible once every member runs the new version, because etcd then raises the cluster version.
  */
 function isReversible({ previous, installed, cluster, others }: Versions): boolean {
   const target = parseEtcdVersion(previous);

@@ -103,8 +103,8 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
 }
 
 /**
- * Determines which agent should take the next snapshot. Followers come before the leader. Among followers, the one that
- * has gone longest without a snapshot comes first. Ties are broken by node name.
+ * Returns true if `a` is ahead of `b` in line to take the next snapshot. Followers come before the leader. Among
+ * followers, the one that has gone longest without a snapshot comes first. Ties are broken by node name.
  */
 function ranksBefore(a: Candidate, b: Candidate): boolean {
   if (a.leads !== b.leads) return b.leads;
