@@ -1,7 +1,6 @@
 /**
- * Lightweight entry point that prints help, the version and related usage errors. The launcher scripts (in bin/ and in
- * the packages) use it when the user asks for help or the version. This bundle omits the command implementations, which
- * take several times longer to load than Node takes to start.
+ * Lightweight entry point that the launcher scripts (in bin/ and in the packages) use for help and version requests. It
+ * omits the command implementations, because loading them takes several times as long as starting Node.
  */
 import { exitCodeOf, program } from './cli/program/whole-program.js';
 

@@ -1,4 +1,7 @@
-/** Exports that let tests prepare a state directory in-process instead of spawning the CLI for every test cluster. */
+/**
+ * Library entry point. Lets tests prepare a state directory in-process instead of spawning the CLI for every test
+ * cluster.
+ */
 
 /** Lazily loads the commands that need only the state directory. */
 export const offlineCommands = () => import('./cli/commands/offline-commands.js');

@@ -28,8 +28,8 @@ async function run(): Promise<never> {
   } catch (error) {
     process.exitCode = exitCodeOf(error);
   }
-  // Flush the output and exit explicitly, because a pending gRPC dial cannot be canceled and would keep the process
-  // alive. A dial hangs if etcd is listening but not serving, for example when it has no quorum.
+  // Flush the output and exit explicitly, because a pending gRPC connection attempt cannot be canceled and would keep
+  // the process alive. Such an attempt hangs if etcd is listening but not serving, for example when it has no quorum.
   for (const stream of [process.stdout, process.stderr]) {
     await new Promise<void>((resolve) => void stream.write('', () => resolve()));
   }

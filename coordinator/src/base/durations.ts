@@ -15,7 +15,7 @@ export function durationText(ms: number): string {
   return `${ms / units[unit]}${unit}`;
 }
 
-/** Formats an age for display, rounded down to a suitable unit: `12s`, `3m`, `2h`, `5d`. */
+/** Formats an age for display, rounding down: `12s`, `3m`, `2h`, `5d`. */
 export function ageText(ms: number): string {
   const unit = (['d', 'h', 'm', 's'] as const).find((each) => ms >= 2 * units[each]) ?? 's';
   return `${Math.floor(Math.max(0, ms) / units[unit])}${unit}`;

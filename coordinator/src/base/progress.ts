@@ -10,8 +10,8 @@ export interface Progress {
 }
 
 /**
- * Throttles progress updates to one every `step` percent, starting at 0%. In plain output each update is a new line, so
- * reporting every chunk would print too many lines.
+ * Throttles progress updates to one every `step` percent, starting at 0%. Reporting every chunk would flood plain-text
+ * output, where each update is a new line.
  */
 export function byPercent(
   step: number,

@@ -1,6 +1,6 @@
 /**
- * Finds the typo that most likely caused a YAML syntax error, because the parser's own messages cite grammar rules and
- * often point to the wrong line. Reported line numbers are 1-based.
+ * Finds the typo that most likely caused a YAML syntax error. The parser's own messages are unhelpful: they cite
+ * grammar rules and often point to the wrong line. Line numbers are 1-based.
  */
 
 export interface Cause {
@@ -74,8 +74,8 @@ export function syntaxCause(text: string, line: number, code: string, message: s
 }
 
 /**
- * Whether a line's indentation looks valid: it matches that of an earlier line or is deeper than that of the previous
- * line.
+ * Returns true if a line's indentation looks valid: the line is either aligned with an earlier line or indented deeper
+ * than the previous one.
  */
 function beginsWell(lines: readonly string[], line: number): boolean {
   const before = lines.slice(0, line - 1).filter((each) => /^\s*[^\s#]/.test(each));

@@ -29,9 +29,9 @@ export function setCommandArgs(words: readonly string[]): void {
 const omittedOptions = /^(--state=.*|--confirm=.*|--dry-run|--yes|-y)$/s;
 
 /**
- * Returns the current command line with the arguments in `more` appended. Keeps all of the user's options except those
- * in `omittedOptions`, because losing one can be dangerous. For example, rerunning `snapshot prune` without the
- * original `--keep 20` would delete snapshots that the user meant to keep.
+ * Returns the current command line with the arguments in `more` appended. The user's options are preserved, because
+ * dropping one can be dangerous: rerunning `snapshot prune` without `--keep 20` would delete snapshots that the user
+ * meant to keep. See `omittedOptions` for the exceptions.
  */
 export function sameCommand(...more: readonly string[]): string {
   const end = typedWords.includes('--') ? typedWords.indexOf('--') : typedWords.length;
@@ -98,7 +98,7 @@ export const commandsUsingState = [
   'upgrade',
 ] as const;
 
-/** Strips `--state` before a command is stored, because the next user may access the state through a different path. */
+/** Strips `--state` before a command is stored, because another user may reach the state directory by a different path. */
 export function commandToStore(command: string): string {
   const start = `${coordinator()} `;
   return command.startsWith(start) ? `coordinator ${command.slice(start.length)}` : command;

@@ -38,7 +38,10 @@ export function isExecutable(file: string): boolean {
   }
 }
 
-/** The command that runs this program: `coordinator` if it is on the PATH, otherwise the full path. */
+/**
+ * The command that runs this program. This is `coordinator`, or the full path when running from a source checkout with
+ * no `coordinator` on the PATH.
+ */
 export const ownCommand: string =
   ownPrograms === undefined || findOnPath('coordinator') !== undefined
     ? 'coordinator'

@@ -59,7 +59,7 @@ function isWanted(record: AuditRecord, { action, node, sinceMs }: AuditListFlags
   return sinceMs === undefined || Date.parse(record.endedAt ?? record.beganAt) >= Date.now() - sinceMs;
 }
 
-/** Finds an operation by its full ID or a unique prefix. */
+/** Finds an operation by its full ID or a unique prefix of at least four characters. */
 function find(records: readonly AuditRecord[], id: string): AuditRecord {
   const exact = records.find((record) => record.id === id);
   const alike = id.length < 4 ? [] : records.filter((record) => record.id.startsWith(id));

@@ -43,8 +43,8 @@ export async function env({ stateDir }: CommandContext): Promise<View> {
 }
 
 /**
- * Returns shell lines that add `addresses` to NO_PROXY. The first line defines `no_proxy` so that the second does not
- * fail under `set -u`.
+ * Returns shell commands that add `addresses` to NO_PROXY. The first command defines `no_proxy` so that the second does
+ * not fail under `set -u`.
  */
 export function withoutProxy(addresses: string): readonly string[] {
   return [`no_proxy="\${no_proxy-}"`, `export NO_PROXY="\${NO_PROXY:-$no_proxy}",${shellWord(addresses)}`];

@@ -47,7 +47,6 @@ export async function memberRemove(
   };
 }
 
-/** Formats the outcome of a member removal (which may be unknown) and suggests the command to run next. */
 export function removalView(outcome: RemovalOutcome): View {
   const { kind, facts } = outcome;
   const { node, memberId, voter, guards } = facts;
@@ -135,7 +134,7 @@ function notified(published: Published | undefined) {
 }
 
 /**
- * Returns a note for each agent that could not be notified of the removal and will learn of it from its peers instead.
+ * Returns a note for each agent that was not notified of the removal. These agents get the update from their peers.
  * Skips the removed node, which is usually unreachable anyway.
  */
 function notNotified(node: string, { missed }: Published): string[] {

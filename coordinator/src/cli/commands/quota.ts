@@ -67,7 +67,7 @@ export async function quotaSet(context: CommandContext, { bytes, yes }: QuotaFla
   };
 }
 
-/** Returns the nodes that are not yet running with this quota. */
+/** Returns the nodes that are not yet running with a quota of `bytes`. */
 function waitingFor({ members }: ClusterState, bytes: number): string[] {
   return members.filter(({ quotaBytes }) => quotaBytes !== bytes).map(({ node }) => node);
 }

@@ -11,7 +11,7 @@ import type { TopologyReading } from '../../store/topology/read.js';
 import { restoredView } from '../output/restore.js';
 
 /**
- * How long to wait for the cluster to start at its new addresses. This is generous because etcd reads its whole
+ * How long to wait for the members to start at their new addresses. The timeout is long because etcd reads its whole
  * database at startup.
  */
 export const readdressMsMax = 5 * 60_000;

@@ -57,7 +57,7 @@ export async function restore(context: CommandContext, name: string, flags: Rest
   };
 }
 
-/** Resumes an interrupted restore. If there is nothing to resume, suggests the command passed in `begin`. */
+/** Resumes an interrupted restore. `begin` is the command to suggest if there is nothing to resume. */
 export async function resumeRestore(
   context: CommandContext,
   timeoutMs: number,

@@ -79,8 +79,8 @@ function othersWords(
 }
 
 /**
- * Describes what the node's agent will do next. `isWell` is true if there is no advice to show and no other agent
- * reports a problem with the node.
+ * Describes what the node's agent will do next. `isWell` is true if there is no advice to show and the node has no
+ * reachability problems.
  */
 function nextWords({ own, isUnwanted }: ExplainInputs, now: Date, isWell: boolean): string[] {
   if (own.kind === 'silent') return ["no automatic action: this node's agent is unreachable"];

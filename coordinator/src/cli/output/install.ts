@@ -69,8 +69,8 @@ function keptText(kept: readonly string[]): string {
 }
 
 /**
- * Picks a single exit code when there are several failures. The order of precedence is: an interruption, an identity
- * verification error (as in `check`), then the first failure in the list.
+ * Picks one exit code for several failures. An interruption takes precedence, followed by an identity error (as in
+ * `check`), then the first failure in the list.
  */
 function exitOf(failures: readonly Failure[]): ExitName {
   const exits = failures.map(({ parts }) => parts.exit);
@@ -92,7 +92,7 @@ function nextNotes(exit: ExitName, bootstrapped: boolean, results: readonly Inst
   if (exit === 'interrupted') return [`interrupted; ${runAgainToResume}`];
   if (exit !== 'ok') return [];
   if (!bootstrapped) return [`next: ${coordinator()} check, then ${coordinator()} bootstrap`];
-  // If an agent was just enrolled, suggest `bootstrap`, which tells the new agent which etcd member to replace.
+  // If a host just received a join token, suggest `bootstrap`, which tells its agent which etcd member to replace.
   const newcomers = results.some(({ outcome }) => outcome.done.includes('token'));
   return [`next: ${coordinator()} ${newcomers ? 'bootstrap' : 'status'}`];
 }

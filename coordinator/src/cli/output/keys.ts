@@ -1,4 +1,4 @@
-/** Formats a key and its revisions for JSON and YAML output. */
+/** Formats an etcd key and its metadata for JSON and YAML output. */
 import type { KeyMetadata } from '@etcd-agent/etcd';
 import { keyText } from '../../operations/data/key-text.js';
 

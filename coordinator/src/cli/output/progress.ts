@@ -4,11 +4,10 @@ import type { Progress } from '../../base/progress.js';
 /** Minimum terminal width for showing spinners. On a narrower terminal, the spinner lines would wrap. */
 const columnsMin = 40;
 
-/** Uses spinners if stderr is a terminal that supports them, and plain lines otherwise. */
 export function chooseProgress(environment: NodeJS.ProcessEnv = process.env): Progress {
   const { isTTY, columns } = process.stderr;
-  // Also use plain output if the terminal does not report its width, as with serial consoles and script(1). Otherwise
-  // the spinner would print one character per line.
+  // Serial consoles and script(1) do not report a terminal width. Use plain output for them, or the spinner would print
+  // one character per line.
   const plain =
     !isTTY || !(columns >= columnsMin) || environment.NO_COLOR !== undefined || environment.TERM === 'dumb';
   return plain ? plainProgress : spinnerProgress;

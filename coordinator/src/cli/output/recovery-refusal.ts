@@ -67,7 +67,6 @@ function startNotes({ intact }: Extract<RecoverPlan, { kind: 'start' }>): string
   return [...next.map((command) => `next: ${command}`), `then: ${refusals.clusterUnhealthy().next}`];
 }
 
-/** Converts the recovery plan to a document for JSON and YAML output. */
 export function recoveryDocument(cluster: string, plan: { readonly kind: string } & ObservedDisks) {
   const recovery = plan as Partial<Extract<RecoverPlan, { kind: 'recover' }>>;
   return {

@@ -129,8 +129,8 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   if (status.trust.stateOutdated) return remedy;
   if (status.stale !== undefined) return [`next: ${refusals.stateStale().next}`];
   if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
-  // If TLS is failing, most other problems are only symptoms, so omit the advice for them. Keep the advice for
-  // unreachable agents, which block the TLS fix, and for an unfinished operation, which may have caused the failure.
+  // During a TLS failure, most other problems are only symptoms, so omit their advice. The exceptions are unreachable
+  // agents, which block the fix, and an unfinished operation, which may be the cause.
   if (verdict === 'identity')
     return [
       ...new Set([
@@ -195,9 +195,8 @@ function underWayText(
 }
 
 /**
- * Reports an unfinished upgrade if the members have different etcd versions. Members that are down also count, because
- * they may be crashing on data from an upgraded member. They cannot report a version, so the one in the stored cluster
- * record is assumed.
+ * Reports an unfinished upgrade if the members have different etcd versions. A member that is down counts too, because
+ * it may be crashing on data from an upgraded peer. Its version is taken from the stored cluster record.
  */
 function versionLines({ members, record }: ClusterStatus): readonly string[] {
   const versions = runningVersions(

@@ -1,4 +1,4 @@
-/** Implements the Terminal interface on this process's stdin and stderr. */
+/** Implements the Terminal interface using stdin and stderr. */
 import { createInterface, type Interface } from 'node:readline/promises';
 import type { Terminal } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';

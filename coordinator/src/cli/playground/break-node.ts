@@ -1,6 +1,6 @@
 /**
- * Injects one of five faults into a playground member. To avoid harming an unrelated etcd process, it first checks that
- * the target uses the node's data directory and that the directory is inside the playground.
+ * Injects one of five faults into a playground member. To avoid harming an unrelated etcd, first checks that the target
+ * process uses the node's data directory and that this directory is inside the playground.
  */
 import { open, readFile } from 'node:fs/promises';
 import { join, sep } from 'node:path';
@@ -49,7 +49,7 @@ export interface Victim {
   readonly memberId: MemberId;
   /** The etcd process that was running before the fault was injected. */
   readonly etcd: ProcessIdentity;
-  /** Another cluster member, which receives the member removal request when the `remove` fault is injected. */
+  /** Another member, to which the `remove` fault sends its removal request. */
   readonly other: NodeAddress | undefined;
 }
 

@@ -6,8 +6,8 @@ import { systemClock } from '@etcd-agent/platform';
 import type { Progress } from '../../base/progress.js';
 
 /**
- * How long to wait for the current startup phase to finish after Ctrl-C. Only the final phase can exceed this timeout.
- * That phase writes no files, so it is safe to abandon.
+ * How long to wait for the current startup phase to finish after Ctrl-C. Only the final phase can take longer, and it
+ * is safe to abandon because it writes no files.
  */
 const settleMsMax = 3_000;
 

@@ -62,7 +62,6 @@ export async function writePlaygroundMarker({ mark }: Layout, content: Playgroun
   await linuxFiles.writeAtomic(mark, `${JSON.stringify(content, null, 2)}\n`, { mode: 0o600 });
 }
 
-/** Checks each agent listed in the playground's marker file and returns the ones that are still running. */
 export async function runningAgents(mark: PlaygroundMarker): Promise<ReadonlyMap<string, ProcessIdentity>> {
   const running = new Map<string, ProcessIdentity>();
   for (const { name, agent } of mark.nodes) {
@@ -71,7 +70,7 @@ export async function runningAgents(mark: PlaygroundMarker): Promise<ReadonlyMap
   return running;
 }
 
-/** Returns true if the playground has been stopped, removed or recreated since this marker was read. */
+/** Returns true if the playground has been stopped, removed or recreated since the given marker was read. */
 export async function isStoppedSince(at: Layout, { createdAt }: PlaygroundMarker): Promise<boolean> {
   // Treat an unreadable marker as a removed playground.
   const mark = await readPlaygroundMarker(at).catch(() => undefined);

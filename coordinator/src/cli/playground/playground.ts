@@ -45,8 +45,8 @@ const agentStartMsMax = 30_000;
 const agentAcceptMsMax = 1_000;
 const agentStopMsMax = 10_000;
 /**
- * Timeout for a graceful etcd shutdown, used only when the data is being kept. It allows for the leader's attempt to
- * transfer leadership, which takes several seconds if the other members are also stopping.
+ * Timeout for a graceful etcd shutdown, used only when the data is being kept. A leader first tries to transfer
+ * leadership, which takes several seconds if the other members are also stopping.
  */
 const etcdStopMsMax = 15_000;
 const tokenMs = 10 * 60 * 1000;
@@ -228,8 +228,9 @@ function agentEnded(log: string): Failure {
 }
 
 /**
- * Generates the playground's topology file. For fast local runs, it uses P-256 keys, etcd's default timings and short
- * self-healing delays. The daily repair limit is high because users are expected to break nodes repeatedly.
+ * Generates the playground's topology file. To keep local runs fast, the topology uses P-256 keys, etcd's default
+ * timings and short self-healing delays. The daily repair limit is high because users are expected to break nodes
+ * repeatedly.
  */
 async function topologyText(at: Layout, names: readonly string[]): Promise<string> {
   const ports = await freePorts(names.length * 3);

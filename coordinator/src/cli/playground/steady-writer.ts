@@ -11,7 +11,7 @@ import type { NodeAddress } from '../../store/topology/node-addresses.js';
 const writeMsMax = 1_000;
 /** Delay between writes, so that the writer behaves like a normal client rather than a load test. */
 const pauseMs = 5;
-/** How long to stop using a member after a write to it fails. */
+/** How long to avoid a member after a failed write. */
 const avoidMs = 300;
 /** Maximum number of concurrent reads. */
 const readersMax = 16;

@@ -94,7 +94,7 @@ export function arrangeHelp(program: Command): void {
     for (const each of program.commands)
       if ((names as readonly string[]).includes(each.name())) each.helpGroup(heading);
   (program.commands as Command[]).sort((a, b) => order.indexOf(a.name()) - order.indexOf(b.name()));
-  // Heading for commander's built-in `help` command.
+  // Heading for Commander's built-in `help` command.
   program.commandsGroup('Help:');
   for (const each of program.commands) addExamples(program, each, each.name());
 }

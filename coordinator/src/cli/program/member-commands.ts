@@ -6,7 +6,7 @@ interface ChangeOptions {
   readonly yes?: boolean;
 }
 
-/** The default timeout for `member replace`. It allows several minutes for copying a large database to the new member. */
+/** The default timeout for `member replace`. Copying a large database to the new member can take several minutes. */
 const replaceMsDefault = 10 * 60_000;
 
 export function memberCommands(): void {

@@ -74,7 +74,7 @@ export function restoreCommands(): void {
 
 /**
  * Returns the options to show in the help for `restore undo`. They are defined on the parent `restore` command, so
- * commander would not list them by default.
+ * Commander would not list them by default.
  */
 function undoHelpOptions(restore: Command): Option[] {
   return [

@@ -68,10 +68,7 @@ export function ignoreRemovedNodeFailures(
   };
 }
 
-/**
- * Runs `ask` on all connected agents in parallel. If a call fails, its error is returned in the result's `silent` list
- * rather than thrown.
- */
+/** Runs `ask` for each connected agent in parallel. Errors are returned in `silent` rather than thrown. */
 export async function askAgents<T>(
   { links, failures }: Reached,
   ask: (link: NodeLink) => Promise<T>,

@@ -34,9 +34,8 @@ export function confirmAuth(state: StateDir, enabled: boolean): Promise<void> {
 }
 
 /**
- * Returns the authentication settings that the cluster should have after a restore, which are normally the current
- * ones. If an earlier restore changed them and the operator has not confirmed the change, returns the settings from
- * before that restore.
+ * Returns the authentication settings to expect after a restore. These are normally the current settings. If the
+ * operator has not confirmed the changes made by an earlier restore, returns the settings from before that restore.
  */
 export async function expectedAuth(cluster: Cluster, record: ClusterRecord): Promise<KnownAuth | undefined> {
   const stored = await readAuthRecord(cluster.state);

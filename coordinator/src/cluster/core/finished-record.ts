@@ -32,7 +32,7 @@ export function refuseDuringRestore(record: Pick<ClusterRecord, 'underWay' | 'un
   });
 }
 
-/** Returns the nodes in the topology, excluding members that the operator removed. */
+/** Returns the nodes in the topology, excluding those that an operator has removed. */
 export function wantedNodes(
   nodeAddresses: readonly NodeAddress[],
   record: Pick<ClusterRecord, 'unwanted'> | undefined,

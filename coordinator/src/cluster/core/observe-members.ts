@@ -61,8 +61,8 @@ export async function observeMembers(
   const healthy = members.find((member) => member.healthy);
   const listed = view.members ?? [];
   if (healthy === undefined) return { members, listed, alarms: [] };
-  // Listing alarms goes through Raft, so avoid it if possible. etcd 3.4 and later report active alarms as errors in the
-  // member status, so a status without errors means there are no alarms.
+  // Listing alarms goes through Raft, so skip the call if possible. etcd 3.4 and later report active alarms as errors
+  // in the member status, so a status without errors means there are no alarms.
   const { status } = view.endpoints.find(({ name }) => name === healthy.node)!;
   if (status?.errors.length === 0 && status.raftAppliedIndex !== '0') return { members, listed, alarms: [] };
   try {

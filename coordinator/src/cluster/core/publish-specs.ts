@@ -24,11 +24,11 @@ export interface Published {
 }
 
 /**
- * Saves the cluster record, then generates the member specs and sends them to the agents. Also updates the record's
- * etcd version to match the running members, unless an operation is in progress. Writes nothing if the state directory
- * is out of date.
+ * Saves the cluster record and sends the member specs to the agents. Also updates the record's etcd version to match
+ * the running members, unless a restore or recovery is in progress. Throws before writing anything if the state
+ * directory is out of date.
  *
- * Use the `keep` callback to save the topology. It is called before anything else is written, so that a rerun after an
+ * Use the `keep` callback to save the topology. The callback runs before any other write, so that a rerun after an
  * interruption can detect changes that were never sent.
  */
 export async function publish(

@@ -6,7 +6,7 @@ import { reachNode } from '../link/reach-node.js';
 import { followAgents } from './follow.js';
 import { mergeByTime, readNewestEvents } from './read-events.js';
 
-/** The number of events to show if neither --since nor --limit is given. This fills about two screens. */
+/** The number of events to show (about two screens) if neither --since nor --limit is given. */
 const limitDefault = 100;
 
 export interface EventQuery {

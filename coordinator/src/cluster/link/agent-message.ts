@@ -9,7 +9,10 @@ const sentences = ['reason', 'why', 'text', 'message'];
  */
 const usersOwn = ['pause', 'evidence'];
 
-/** Returns a copy of an agent's response in which every suggested `coordinator` command includes the `--state` option. */
+/**
+ * Returns a copy of an agent's response with the user's `--state` option, if any, added to each suggested `coordinator`
+ * command.
+ */
 export function rewriteAgentCommands<T>(answer: T): T {
   if (Array.isArray(answer)) return answer.map(rewriteAgentCommands) as T;
   if (typeof answer !== 'object' || answer === null) return answer;

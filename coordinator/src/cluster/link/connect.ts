@@ -34,8 +34,8 @@ export async function reachAll(
 }
 
 /**
- * Runs `act` on all agent connections in parallel and waits for every call to settle. If any call fails, throws a
- * Failure that lists the errors by node.
+ * Calls `act` for each agent in parallel and waits for every call to settle. If any call fails, throws a Failure that
+ * lists the errors by node.
  */
 export async function runOnAllAgents<T>(
   links: readonly NodeLink[],
@@ -52,7 +52,10 @@ export async function runOnAllAgents<T>(
   return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));
 }
 
-/** Combines node failures into one Failure, keeping each message and the most severe exit code. */
+/**
+ * Combines node failures into one Failure, keeping each message. An identity error determines the exit code. If there
+ * is none, the first failure does.
+ */
 export function combineNodeFailures(failures: Reached['failures'], next?: string): Failure {
   const [first, ...rest] = failures;
   if (first !== undefined && rest.length === 0) return first.failure;

@@ -56,8 +56,8 @@ export async function enrolNode(
     subprotocol: subprotocols.enrolment,
     certificate: credentials.certificate,
     key: credentials.key,
-    // Skip certificate verification, because the agent has no trusted certificate yet. It authenticates by proving that
-    // it knows the join token, and that proof is valid only for this TLS connection.
+    // Skip certificate verification, because the agent has no trusted certificate yet. The agent authenticates by
+    // proving that it knows the join token. The proof is valid only for this TLS connection.
     trust: { kind: 'nobody' },
     limits,
   });

@@ -48,8 +48,8 @@ export async function missedRotation(
 }
 
 /**
- * Returns the issuer's common name from the certificate that the agent presents, or undefined if that certificate does
- * not belong to this node.
+ * Returns the common name of the CA that issued the agent's certificate, or undefined if the agent does not present a
+ * certificate for this node.
  */
 async function issuerOf(
   { name, address, agentPort }: NodeAddress,

@@ -18,7 +18,7 @@ export interface Enrolled {
   readonly publicKeySha256: string;
 }
 
-/** Returns each agent's certificate and public key hashes, keyed by node name. Omits nodes that were never enrolled. */
+/** Returns the hashes of each agent's certificate and public key, by node name. Omits nodes that were never enrolled. */
 export async function enrolledNodes(
   state: StateDir,
   names: readonly string[],

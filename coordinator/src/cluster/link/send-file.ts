@@ -8,14 +8,14 @@ import type { LocalFile } from './local-file.js';
 /** Timeout for one chunk. It allows enough time to send 1 MiB at 1 Mbit/s or to write it to a slow disk. */
 const pieceMsMax = 60_000;
 /**
- * Abort the upload if it makes no progress for this many consecutive chunks. A stall like this suggests that another
- * process is modifying or deleting the file.
+ * Abort the upload if more than this many consecutive requests make no progress. A stall suggests that another process
+ * is modifying or deleting the file on the agent.
  */
 const standstillsMax = 3;
 
 /**
- * Uploads a file (an etcd installation file or a snapshot) to an agent. If an earlier upload was interrupted, resumes
- * it. Calls `onProgress` with the number of bytes that the agent has received so far.
+ * Uploads a snapshot or an etcd release to an agent, resuming any interrupted upload. Calls `onProgress` with the
+ * number of bytes that the agent has received so far.
  */
 export async function sendFile(
   link: NodeLink,

@@ -34,8 +34,8 @@ export function etcdBinary({ nodeAddress, facts: { etcd } }: NodeReport): Findin
   }
 }
 
-// Checks the installed etcd version. A new cluster needs the same version on every node, or it would silently run at
-// the oldest member's version. An existing cluster may have mixed versions during a rolling upgrade.
+// A new cluster needs the same etcd version on every node. Otherwise, the cluster would silently run at the oldest
+// member's version. An existing cluster may have mixed versions during a rolling upgrade.
 export function etcdVersion(
   { nodeAddress, facts }: NodeReport,
   reports: readonly NodeReport[],

@@ -13,7 +13,7 @@ const clockFailMs = 5_000;
 const freeFailBytes = 256 * 1024 ** 2;
 /** The recommended free disk space: enough for two copies of a database that has reached etcd's default 2 GiB quota. */
 const freeWarnBytes = 4 * 1024 ** 3;
-/** Warning threshold for fsync latency, based on etcd's recommendation of a p99 below 10 ms for WAL writes. */
+/** Warn if the median fsync latency exceeds this value. etcd recommends a p99 below 10 ms for WAL writes. */
 const fsyncWarnMs = 10;
 /**
  * Warn if less than this much memory is available. etcd memory-maps its whole database (up to 2 GiB at the default

@@ -88,8 +88,8 @@ export function reach({ nodeAddress, probes }: NodeReport): Finding[] {
   });
 }
 
-// Checks that the node's certificate lists the source address that the node uses to connect to its peers. If the
-// address is missing, etcd rejects those connections.
+// Checks that the node's certificate lists the source address of its peer connections. If the address is missing, etcd
+// rejects those connections.
 export function sourceAddress({ nodeAddress, probes }: NodeReport): Finding {
   const certified = [nodeAddress.address, ...nodeAddress.ips].map(canonicalAddress);
   const seen = probes.flatMap(({ target, outcome }) =>

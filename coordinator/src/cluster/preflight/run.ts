@@ -13,7 +13,7 @@ import type { NodeLink } from '../link/dial-node.js';
 import type { NodeReport } from './findings.js';
 import { sourceAddress } from './judge-network.js';
 
-/** Collects a preflight report from each node. If any nodes fail to respond, throws a Failure for the first of them. */
+/** Collects a preflight report from each node. Throws Failure on the first error. */
 export async function runPreflight(
   links: readonly NodeLink[],
   {
@@ -68,8 +68,8 @@ export async function runPreflight(
 }
 
 /**
- * Adds the node's previous addresses to its preflight report if they are still in its certificate. This lets the source
- * address check pass if the member still connects from an old address after an address change.
+ * Adds any previous addresses that are still in the node's certificate to its preflight report. This lets the source
+ * address check pass if the member still connects from an old address.
  */
 async function withKeptAddresses(
   report: NodeReport,

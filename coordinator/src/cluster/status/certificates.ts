@@ -63,8 +63,8 @@ export function certificateExit(rows: readonly Pick<CertificateView, 'standing'>
 }
 
 /**
- * Returns the commands that renew expiring certificates. If the CA that etcd loaded at startup has already expired,
- * suggests `certs renew`, because that command also restarts etcd to reload the CA.
+ * Returns the commands that renew expiring certificates. If the CA certificate that etcd loaded at startup has already
+ * expired, suggests `certs renew`, which also restarts etcd to load the renewed certificate.
  */
 export function renewals(rows: readonly CertificateView[]): string[] {
   const ending = rows.filter(({ standing }) => standing !== 'good');

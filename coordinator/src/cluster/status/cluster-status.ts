@@ -127,8 +127,8 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 }
 
 /**
- * Ignores an agent's report of quorum loss if that node's etcd member has just served a linearizable read. The read
- * requires quorum, so the report must be stale, as can happen after a restart or certificate renewal.
+ * Ignores an agent's report of quorum loss if its etcd member has just served a linearizable read. The read requires
+ * quorum, so the report must be stale, as can happen after a restart or certificate renewal.
  */
 function withoutRefutedLoss(status: HealStatus, members: readonly MemberRow[]): HealStatus {
   const serves = members.some(({ name, health }) => name === status.node && health === 'healthy');

@@ -52,10 +52,7 @@ export interface StatusFacts {
   /** The member list and endpoint health read from etcd, or undefined if the cluster has not been bootstrapped. */
   readonly observed: ClusterView | undefined;
   readonly agents: AgentsView;
-  /**
-   * Set if this state directory is out of date because a different copy of the directory was used to change the
-   * cluster.
-   */
+  /** Set if the cluster was changed from another copy of the state directory, leaving this copy out of date. */
   readonly stale: { readonly generation: number; readonly agentGeneration: number } | undefined;
   readonly unfinished: UnfinishedChange | undefined;
   readonly authDrift?: AuthDrift | undefined;

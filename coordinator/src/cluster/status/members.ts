@@ -12,7 +12,7 @@ export interface MemberRow {
   readonly version: string;
   readonly peerURLs: readonly string[];
   readonly clientURLs: readonly string[];
-  /** Size in bytes, or null if the member did not respond. */
+  /** Database size in bytes, or null if the member did not respond. */
   readonly dbSize: number | null;
   /** The index and term are uint64 values encoded as decimal strings. */
   readonly raftIndex: string;

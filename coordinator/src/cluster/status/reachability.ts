@@ -6,8 +6,8 @@ import type { PeerView } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 
 /**
- * The state of `node` as seen by the agent on node `by`. If `by` equals `node`, the agent is reporting on its local
- * etcd.
+ * One agent's view of a node. `by` is the node that the agent runs on. If `by` equals `node`, the agent is reporting on
+ * its local etcd.
  */
 export interface Reachability {
   readonly by: string;

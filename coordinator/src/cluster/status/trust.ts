@@ -68,8 +68,8 @@ function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustF
 }
 
 /**
- * Returns true if the nodes have a newer version of this CA than the state directory does. It is not enough to check
- * that the versions differ, because an interrupted renewal can leave the state directory ahead of every node.
+ * Returns true if the nodes have a newer version of this CA than the state directory does. A mismatch alone does not
+ * prove that, because an interrupted renewal can leave the state directory ahead of every node.
  */
 function isSuperseded(ca: string, { reported, known, members, at }: TrustFacts): boolean {
   const own = known.find(({ name }) => name === ca);
@@ -112,10 +112,7 @@ function isExpired({ notAfter }: CertificateRow, at: Date): boolean {
   return Date.parse(notAfter) <= at.getTime();
 }
 
-/**
- * If the agent on `node` reports quorum loss because of a certificate problem, returns the commands that fix the
- * problem. Otherwise returns undefined.
- */
+/** Returns the commands that fix a certificate problem affecting `node`, or undefined if there is no such problem. */
 export function remedyFor(
   node: string,
   { hidesQuorum, tlsFailures, stale, next }: Trust,

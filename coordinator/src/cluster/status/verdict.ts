@@ -37,7 +37,7 @@ export interface VerdictInputs {
   /** True if a restore changed the authentication settings and the operator has not yet confirmed the change. */
   readonly authChanged?: boolean;
   readonly tlsHidesQuorum?: boolean;
-  /** Whether the CAs on the nodes differ from those in the state directory. */
+  /** Whether a TLS failure or CA mismatch requires operator action. */
   readonly trustDiffers?: boolean;
   readonly counts: VoterCounts;
   /** Whether at least one etcd endpoint or agent responded. */
@@ -47,7 +47,7 @@ export interface VerdictInputs {
   /** The number of nodes that should be voting members but are not. */
   readonly missing: number;
   readonly alarms: readonly AlarmRow[];
-  /** Whether any certificate has expired, or is close to expiry and overdue for renewal. */
+  /** True if a certificate has expired or urgently needs renewal, or if a compromised CA may still be trusted. */
   readonly certificateEnds: boolean;
 }
 

@@ -1,7 +1,7 @@
 /**
  * Tracks the CA left behind by an aborted rotation. etcd still trusts that CA through its cross-certificate, so
  * application certificates issued during the rotation keep working. The cross-certificate is revoked only after all of
- * those certificates have been revoked or have expired.
+ * these application certificates have expired or been revoked.
  */
 import { readCertificate, serialsOf, splitCertificates } from '@etcd-agent/pki';
 import type { StateDir } from '../state/state-dir.js';

@@ -19,8 +19,8 @@ import type { AuthorityName } from './plan/renewal.js';
 import { authorityKeyFiles, readAuthority, saveAuthority } from './signing-authority.js';
 
 /**
- * The key type for TLS between the coordinator and agents. No external tool uses these keys, so they are always P-256,
- * regardless of the key type configured for etcd.
+ * The key type for TLS between the coordinator and agents. It is always P-256, regardless of the type configured for
+ * etcd, because no external tool uses these connections.
  */
 export const linkKey = { algo: 'ecdsa', size: 256 } as const;
 

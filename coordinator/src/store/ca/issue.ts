@@ -1,4 +1,4 @@
-/** Issues certificates. The subject and SANs always come from the topology; only the public key is taken from the CSR. */
+/** Issues certificates. The coordinator chooses the subject and SANs, and takes only the public key from the CSR. */
 import { hostProblems, type IssueInput, issue, readRequest, type Subject } from '@etcd-agent/pki';
 import { identityUri } from '@etcd-agent/protocol';
 import type { NodeAddress } from '../topology/node-addresses.js';
@@ -9,7 +9,7 @@ import type { SigningAuthority } from './signing-authority.js';
 
 const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth'] as const;
 
-/** The lifetime of the certificates that are used only for coordinator and agent connections. */
+/** The lifetime of the coordinator's and agents' identity certificates. */
 export const linkExpiry = '87600h';
 /** The lifetime of the agent CA. This is twice the lifetime of the certificates it issues. */
 export const agentCaExpiry = '175200h';
@@ -88,8 +88,8 @@ export function operatorSubject({ names }: Pick<PkiSettings['leaf'], 'names'>): 
 export interface ClientIssueRequest {
   readonly name: string;
   /**
-   * Whether to include a common name (CN), which etcd uses as the user name. Clients of etcd's JSON gateway must omit
-   * it, because the gateway rejects certificates with a CN when authentication is enabled.
+   * Whether to include a common name (CN), which etcd uses as the user name. Set this to false for clients of etcd's
+   * JSON gateway, which rejects certificates with a CN when authentication is enabled.
    */
   readonly hasCN: boolean;
   readonly request: string;

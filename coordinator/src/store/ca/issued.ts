@@ -17,7 +17,7 @@ export function saveIssued(state: StateDir, certificates: readonly Issued[]): Pr
   return state.writeJson({ certificates }, ...file);
 }
 
-/** Returns each application's latest certificate, omitting any that have been revoked. */
+/** Returns each application's latest certificate. Skips the application if that certificate has been revoked. */
 function inUse(all: readonly Issued[]): Issued[] {
   return all.filter(
     ({ name, revokedAt }, at) =>
@@ -25,7 +25,7 @@ function inUse(all: readonly Issued[]): Issued[] {
   );
 }
 
-/** Returns each application's latest certificate, omitting any that are revoked or expired. */
+/** Returns each application's latest certificate. Skips the application if that certificate is revoked or expired. */
 export function stillValid(all: readonly Issued[], now: Date): Issued[] {
   return inUse(all).filter(({ certificate }) => readCertificate(certificate).notAfter > now);
 }

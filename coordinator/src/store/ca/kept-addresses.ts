@@ -8,8 +8,9 @@ import type { NodeAddress } from '../topology/node-addresses.js';
 type Named = Pick<NodeAddress, 'name' | 'address' | 'ips'>;
 
 /**
- * Returns the old IP addresses to keep in the node's certificate. `present` is the node's current certificate from this
- * cluster's CA. `has` lists the addresses currently assigned to the host.
+ * Returns the old IP addresses to keep in the node's certificate.
+ * @param present the node's current certificate, issued by this cluster's CA
+ * @param has the addresses currently assigned to the host
  */
 export function keptAddresses(
   node: Named,

@@ -85,12 +85,18 @@ export async function addRevocations(
   return revoked;
 }
 
-/** Revokes the first certificate in `pem`. If it is an intermediate CA, etcd rejects every client that presents it. */
+/**
+ * Revokes the first certificate in `pem`. If that is an intermediate CA, etcd rejects every client whose chain includes
+ * it.
+ */
 export async function revokeCertificate(state: StateDir, list: ListName, pem: string): Promise<void> {
   await addRevocations(state, { [list]: serialsOf(pem).slice(0, 1) });
 }
 
-/** Revokes all operator certificates that were issued for a previous key. Returns any that could not be revoked. */
+/**
+ * Revokes all operator certificates that were issued for a previous key. Returns the certificates that could not be
+ * revoked.
+ */
 export async function revokePreviousOperatorKeys(state: StateDir): Promise<LedgerEntry[]> {
   const current = readCertificate((await state.text('admin', 'etcd-client.pem'))!).publicKeySha256;
   return revokeRecorded(state, ({ node, publicKeySha256 }) => node === null && publicKeySha256 !== current);
@@ -119,8 +125,8 @@ export async function revokeRecorded(
 }
 
 /**
- * Returns the serial numbers in use by the nodes or the operator. These must never be revoked, even for a certificate
- * from another CA, because etcd ignores the issuer and rejects any chain that contains a revoked serial number.
+ * Returns the serial numbers in use by the nodes or the operator. Never revoke a certificate with one of these numbers,
+ * even if another CA issued it, because etcd checks revocation by serial number alone.
  */
 export async function clusterSerials(
   state: StateDir,
@@ -135,7 +141,7 @@ export async function clusterSerials(
   return { etcd: [...(await of('etcd')), ...operator], peer: await of('peer') };
 }
 
-/** The first revoked serial number in this chain, if any. */
+/** Returns the first revoked serial number in the chain, if any. */
 export async function revokedSerialIn(
   state: StateDir,
   list: ListName,

@@ -43,8 +43,8 @@ export async function isOwnCa(state: StateDir, certificate: string): Promise<boo
 }
 
 /**
- * Whether two CAs chain to the same root. If so, clients that trust that root accept certificates from either CA when
- * the full chain is presented.
+ * Returns true if two CAs chain to the same root. Clients that trust the root then accept certificates from either CA,
+ * provided that the full chain is presented.
  */
 export function haveSameRoot(one: string, other: string): boolean {
   return keyId(pathToRoot(one).at(-1)!) === keyId(pathToRoot(other).at(-1)!);

@@ -110,8 +110,8 @@ async function fromDirectory(
 }
 
 /**
- * Reads a manually signed certificate from `file` and returns it, or the reason for rejecting it. The file is not
- * deleted after use, so any rejection other than `invalid` may just mean that it was signed for an earlier CSR.
+ * Returns the manually signed certificate in `file`, or the reason it was rejected. The file is not deleted after use,
+ * so any rejection other than `invalid` may just mean that the certificate is left over from an earlier CSR.
  */
 async function storedAnswer(
   file: string,

@@ -27,8 +27,8 @@ interface AuthorityFiles {
   readonly key: string;
   readonly chain: string;
   /**
-   * The path of the replacement key. This file exists only in version 2 state directories with an interrupted CA
-   * rotation.
+   * The name of the replacement key file. This file exists only if a CA rotation was interrupted under version 2 of the
+   * state format.
    */
   readonly nextKey: string;
 }
@@ -60,8 +60,8 @@ export interface SigningAuthority extends Authority {
    */
   readonly known: string;
   /**
-   * The intermediates and cross-certificates to append to every issued certificate. Clients that trust only the root or
-   * the previous CA need them to verify the certificate. May be empty.
+   * The intermediates and cross-certificates to append to every issued certificate. Without them, verification fails on
+   * clients that trust only the root or the previous CA. May be empty.
    */
   readonly chain: string;
 }
@@ -125,8 +125,8 @@ export async function readAuthority(
     const path = pathToRoot(known);
     const rotation = await readRotation(state);
     const isAlone = rotation !== undefined && stageOf(rotation) === 'dropping';
-    // Ignore a leftover cross-certificate for a retired key. A match with any key in the current chain counts as
-    // current, because state format 2 cross-signed the signing CA rather than the root.
+    // Ignore a leftover cross-certificate for a retired key. Compare against every key in the current chain, because
+    // version 2 of the state format cross-signed the signing CA rather than the root.
     const cross = chain !== '' && path.map(keyId).includes(keyId(chain)) ? chain : '';
     return {
       ...{ certificate, key: key ?? '', known },

@@ -60,9 +60,9 @@ const tuningSchema = etcdSettingsSchema.omit({
 export type Tuning = z.infer<typeof tuningSchema>;
 
 /**
- * The cluster record. It is saved before any node receives its member spec, yet already contains the member and cluster
- * IDs, because these can be computed from the cluster token and peer URLs. The IDs can therefore be verified on every
- * node, even after an interrupted command is resumed.
+ * The cluster record, which is saved before any node receives its member spec. The member and cluster IDs are
+ * precomputed from the cluster token and peer URLs, so they can be verified on every node, even when an interrupted
+ * command is resumed.
  */
 export const clusterRecordSchema = z.strictObject({
   bootstrapId: z.uuid(),
@@ -107,7 +107,10 @@ export const clusterRecordSchema = z.strictObject({
        * single write.
        */
       topology: z.string(),
-      /** The voting members whose data is intact. Any subset of size `quorum` holds every acknowledged write. */
+      /**
+       * The voting members whose data is intact. Any group of `quorum` such members collectively holds every
+       * acknowledged write.
+       */
       sources: z.array(nameSchema),
       quorum: z.int().min(1),
     })
@@ -151,7 +154,7 @@ export const rotationRecordSchema = z.strictObject({
 });
 export type RotationRecord = z.infer<typeof rotationRecordSchema>;
 
-/** Public key hashes (SHA-256) of user-provided CAs, which the coordinator never renews. */
+/** Public key hashes (SHA-256) of user-provided CAs. The coordinator never renews these CAs. */
 export const ownCasRecordSchema = z.strictObject({ publicKeys: z.array(sha256Schema) });
 
 /** Application certificates, oldest first. */

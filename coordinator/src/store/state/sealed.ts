@@ -1,6 +1,6 @@
 /**
- * Packs the state directory into a single encrypted file, so that the CA keys can be moved to another host. The file is
- * encrypted with AES-256-GCM, and the key is derived from a passphrase with scrypt.
+ * Packs the state directory into a single encrypted file, so that the CAs can be moved to another host. Uses
+ * AES-256-GCM with a key derived from a passphrase by scrypt.
  */
 import { createCipheriv, createDecipheriv, randomBytes, scrypt } from 'node:crypto';
 import * as z from 'zod';

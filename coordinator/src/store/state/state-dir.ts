@@ -55,8 +55,8 @@ export class StateDir {
         ...refusals.stateMissing(),
       });
     }
-    // Briefly acquire the lock, which has the side effect of completing the interrupted commit. If another process
-    // holds the lock, that process completes the commit instead.
+    // If a commit was interrupted, briefly acquire the lock, which completes the commit as a side effect. If another
+    // process holds the lock, that process completes the commit instead.
     if (await linuxFiles.exists(state.file(commitFile)))
       await state
         .whileLocked('coordinator', async () => {})
@@ -67,9 +67,8 @@ export class StateDir {
   }
 
   /**
-   * Creates and locks a state directory. `purpose` describes why the lock is held, and the caller must release it.
-   * Files left by an interrupted `init` are moved aside. No node can depend on them, because join tokens are issued
-   * only after `init` completes.
+   * Creates and locks a state directory. The caller must release the lock. Files left by an interrupted `init` are
+   * moved aside, which is safe because no node can enrol until `init` completes.
    *
    * Throws Failure without changing anything if the directory is already initialized, is being initialized by another
    * coordinator, or contains unrelated files.
@@ -129,7 +128,6 @@ export class StateDir {
     return { release, whileAsking };
   }
 
-  /** Runs `change` while holding the state lock. */
   async whileLocked<T>(purpose: string, change: (lock: StateLock) => Promise<T>): Promise<T> {
     const lock = await this.lock(purpose);
     try {

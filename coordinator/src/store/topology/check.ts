@@ -100,7 +100,7 @@ function isLoopback(address: string): boolean {
   return address === '::1' || (isIP(address) === 4 && address.startsWith('127.'));
 }
 
-// Checks that the election timeout is at least five times the heartbeat interval. etcd refuses to start otherwise.
+// etcd refuses to start unless the election timeout is at least five times the heartbeat interval.
 function timing({ etcd }: TopologyFile): Finding[] {
   if (etcd.electionTimeout >= 5 * etcd.heartbeatInterval) return [];
   const message = `${etcd.electionTimeout} ms is less than five heartbeat intervals of ${etcd.heartbeatInterval} ms: etcd would not start`;

@@ -1,15 +1,15 @@
-/** Pure functions that compare two topologies key by key. */
+/** Pure functions that compare two topologies setting by setting. */
 import { dotted, type Path } from '@etcd-agent/strict-yaml';
 import type { Topology } from './read.js';
 
 export interface Difference {
-  /** The key path, such as `nodes[2].address`. */
+  /** The setting's path, such as `nodes[2].address`. */
   readonly path: string;
   readonly before: unknown;
   readonly after: unknown;
 }
 
-/** Returns every changed key. Defaults are applied first, so omitting a default value is not a change. */
+/** Returns every changed setting. Both topologies already include defaults, so omitting a default value is not a change. */
 export function differences(before: Topology, after: Topology): Difference[] {
   // Skip pkiSettings.defaultHosts, which is a copy of pki.defaultHosts and would be reported twice.
   return compare(before, after, [])

@@ -2,7 +2,7 @@
 import { parseDocument } from 'yaml';
 import type { Topology } from './read.js';
 
-/** Appends the named nodes from the given topology to `text`. */
+/** Copies the named nodes from the given topology into the YAML document in `text`. */
 export function withNodesOf({ nodes }: Topology, names: readonly string[], text: string): string {
   const document = parseDocument(text);
   for (const node of nodes)

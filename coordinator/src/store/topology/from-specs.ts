@@ -1,6 +1,6 @@
 /**
- * Updates a topology to match the agents' member specs. Preserves YAML comments and any keys that have no equivalent in
- * a spec. This module has no side effects.
+ * Updates a topology to match the agents' member specs. Preserves YAML comments and any settings that the specs do not
+ * cover. This module has no side effects.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -62,8 +62,8 @@ export function deviatingSettings(topology: TopologyFile, newest: MemberSpec, sp
 }
 
 /**
- * Chooses the cluster-wide etcd settings. If the nodes disagree, these settings become the rollback target, so the
- * stored ones are preferred as long as any node still uses them. Failing that, the most common settings win.
+ * Chooses the cluster-wide etcd settings, which become the rollback target if the nodes disagree. Prefers the stored
+ * settings if any node still uses them, and otherwise picks the most common settings.
  */
 function baseSettings(stored: TopologyFile, newest: MemberSpec, specs: readonly MemberSpec[]) {
   const all = currentSettings(newest, specs).map(({ settings }) => settings);
@@ -105,7 +105,7 @@ function nodesOf(topology: TopologyFile, newest: MemberSpec, specs: readonly Mem
     const { name, address } = agent;
     const node = { ...topology.nodes.find((each) => each.name === name), name, address };
     const resolved = nodeAddressesOf({ ...topology, nodes: [node] })[0]!;
-    // Look up the node's own spec, which is the only one that contains its data directory and listeners.
+    // A node's data directory and listeners appear only in its own spec.
     const own = specs.find((spec) => spec.node === name)?.etcd;
     const actual = { ...portsOf(agent, newest), dataDir: own?.dataDir ?? resolved.dataDir };
     const overrides = Object.entries(actual).filter(

@@ -1,6 +1,6 @@
 /**
  * The topology's `healing:` section, which expresses the agent policy in human-readable units. Limits and defaults come
- * from the wire schema, so any settings that pass validation here are also accepted by the agents.
+ * from the protocol schema, so the agents accept any settings that pass validation here.
  */
 import { type HealingPolicy, healingPolicySchema } from '@etcd-agent/protocol';
 import * as z from 'zod';

@@ -37,7 +37,6 @@ export function isInstall({ path }: Difference): boolean {
   return path === 'etcd.install' || path.startsWith('etcd.install.');
 }
 
-/** Whether the change affects a user-provided CA. */
 export function isOwnCaChange({ path }: Difference): boolean {
   return /^pki\.(etcdCa|peerCa|own)\b/.test(path);
 }
@@ -57,8 +56,8 @@ export function changesMembers(changes: readonly Difference[]): boolean {
 }
 
 /**
- * Returns true for policy changes, which need no restart. They take effect as soon as the agents receive them, or when
- * certificates are next issued.
+ * Returns true for policy changes, which `apply` can make without a restart. They take effect when the agents receive
+ * them, when certificates are next issued or, for `etcd.install`, at the next installation or upgrade.
  */
 function isPolicy(change: Difference): boolean {
   return (

@@ -53,7 +53,10 @@ export function moveAddressConflicts(before: readonly NodeAddress[], moves: read
   });
 }
 
-/** Merges a node's old and new addresses and DNS names, because its certificate must cover both during the change. */
+/**
+ * Merges a node's old and new addresses and DNS names, because its certificate must cover all of them during the
+ * change.
+ */
 export function withOldAndNewAddresses({ before, after }: Move): NodeAddress {
   const ips = [...after.ips, before.address, ...before.ips].filter((each) => each !== after.address);
   return { ...after, dns: [...new Set([...after.dns, ...before.dns])], ips: [...new Set(ips)] };

@@ -46,10 +46,7 @@ export function nodeAddressesOf(topology: Pick<TopologyFile, 'nodes' | 'agent' |
   });
 }
 
-/**
- * Returns the hosts to listen on. Omits any address covered by a wildcard, because etcd cannot bind to both the
- * wildcard and that address.
- */
+/** Returns the addresses to listen on. Omits any address covered by a wildcard, because etcd cannot bind to both. */
 function listenHosts(addresses: readonly string[]): readonly string[] {
   const hosts = [...new Set(addresses.map(inUrl))];
   if (hosts.includes('[::]')) return ['[::]'];

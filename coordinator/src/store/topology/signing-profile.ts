@@ -37,8 +37,8 @@ export function chooseProfile(config: ConfigJson | undefined, name: string | und
     return why === undefined
       ? { kind: 'profile', profile: config.default }
       : problem('config', `default profile ${why}`);
-  // If there is no default profile and no obvious alternative, warn and use cfssl's defaults. An error here would
-  // prevent existing clusters with such a configuration from loading their topology.
+  // If there is no default profile and no obvious alternative, warn and use cfssl's defaults. Failing here would make
+  // the stored topology of some existing clusters unreadable.
   if (!config.hasDefault && (more.length > 0 || unfit(only[1]) !== undefined)) {
     const { expiry } = config.default;
     const note = `certificates use cfssl's default lifetime of ${expiry} because pki.config has no default profile; set pki.profile to choose a profile`;

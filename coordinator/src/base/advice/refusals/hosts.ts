@@ -46,7 +46,7 @@ export const hostRefusals = {
     cause: "the address or port in the agent's configuration does not match the topology",
     next: `on ${node}: set listen: "[::]:${port}" in /etc/etcd-agent/agent.yaml, run systemctl restart etcd-agent; then ${runAgain}`,
   }),
-  /** Advice for ports that are blocked on a node. `firewall` is the firewall detected on that host, if any. */
+  /** `firewall` is the name of the firewall detected on the node, if any. */
   portsClosed: ({
     node,
     ports,

@@ -6,7 +6,6 @@ import type { AdviceContext } from '../row.js';
 
 export const memberRefusals = {
   clusterUnhealthy: () => ({ next: `${coordinator()} status` }),
-  /** Advises waiting until the cluster is healthy and then running `command`, which defaults to the current command. */
   onlyWhenHealthy: ({ command = sameCommand() }: { command?: string } = {}) => ({
     next: `${coordinator()} status; once the cluster is healthy: ${command}`,
   }),
@@ -34,8 +33,8 @@ export const memberRefusals = {
   upgradeInstead: () => ({ next: `${coordinator()} upgrade` }),
   restartPending: () => ({ next: `${coordinator()} restart --pending` }),
   /**
-   * Explains how to compare key hashes across members manually. All members must hash the same revision, which is read
-   * with `etcdctl get` because its output is consistent across etcdctl versions.
+   * Explains how to compare key hashes manually. All members must hash the same revision. The command reads the
+   * revision with `etcdctl get`, whose output format is stable across versions.
    */
   keysNotCompared: () => ({
     next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,

@@ -1,13 +1,10 @@
 /** Advice for SSH connection and remote account errors. */
 import { runAgain, runAgainToResume } from '../retry.js';
 
-/**
- * Suggests installing manually. The text says "rerun" because the user must repeat the failed command's package options
- * along with --manual.
- */
+/** Says "rerun" because `--manual` needs the same package options as the command that failed. */
 const orByHand = 'or rerun with --manual to install without ssh';
 
-/** Holds the command that the user can run to connect manually, such as `ssh -F FILE HOST`. */
+/** `byHand` is the command for connecting manually, such as `ssh -F FILE HOST`. */
 type ByHand = { readonly byHand: string };
 
 export const sshRefusals = {

@@ -21,7 +21,7 @@ import { onInterruption, settled, untilAborted } from '../interruption.js';
 import { isStoppedSince, layout, playgroundDir, readPlaygroundMarker, runningAgents } from '../layout.js';
 import { down, up } from '../playground.js';
 
-/** How often `playground up`, when running in the foreground, checks whether another process has stopped the playground. */
+/** How often a foreground `playground up` checks whether another command has stopped the playground. */
 const stoppedMs = 500;
 
 export interface PlaygroundFlags {

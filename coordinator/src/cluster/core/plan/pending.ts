@@ -1,4 +1,4 @@
-/** Helpers for the changes that an agent reports as pending until the next etcd restart. */
+/** Helpers for changes that take effect at the next etcd restart. */
 import { minorOf, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { PendingRestart } from '@etcd-agent/protocol';
 

@@ -9,7 +9,7 @@ import type { MemberState } from './member-states.js';
 
 export type Contact = Pick<MemberState, 'node' | 'answers' | 'healthy' | 'tlsError'>;
 
-/** Whether a majority of members is running but appears unhealthy because of TLS failures. */
+/** Returns true if a majority of the members are running, but TLS failures make the cluster appear to have lost quorum. */
 export function tlsHidesQuorum(members: readonly Contact[]): boolean {
   const failing = members.filter(({ tlsError }) => tlsError !== undefined);
   if (failing.length === 0) return false;

@@ -24,7 +24,7 @@ export interface AuthorityFacts {
 }
 
 export interface PresentedCertificate extends CertificateLifetime {
-  /** SHA-256 fingerprint of the next certificate in this certificate's chain, if any. */
+  /** SHA-256 fingerprint of the next certificate in the chain, if any. */
   readonly follower?: string | undefined;
 }
 

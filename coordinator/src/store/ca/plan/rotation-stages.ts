@@ -9,9 +9,9 @@
  * - finishing: the previous CAs and the cross-certificates are deleted.
  * - aborting: the previous CAs become active again, and the new ones are deleted.
  *
- * The normal sequence is trusting → issuing → restarting → overlapping → finishing. If no application depends on the
- * previous etcd CA, or its key is compromised, the sequence is trusting → issuing → dropping → finishing. A rotation
- * can be aborted in the issuing, restarting or overlapping stage, unless a key is compromised.
+ * The normal sequence is trusting → issuing → restarting → overlapping → finishing. If the etcd CA is not being
+ * rotated, or if a CA key is compromised, the sequence is trusting → issuing → dropping → finishing. A rotation can be
+ * aborted in the issuing, restarting or overlapping stage, unless a key is compromised.
  */
 import type { RotationRecord } from '../../state/records.js';
 import type { AuthorityName } from './renewal.js';
