@@ -12,7 +12,7 @@ export function topologyPage(schema, template, later) {
     'This page lists every key in the topology file, which describes one cluster.',
     '    coordinator template > cluster.yaml\n    coordinator init -f cluster.yaml',
     'Unknown keys are rejected. To validate the file in an editor, use the JSON schema from `coordinator template --schema`.',
-    'The last column shows how to change a value in a running cluster. Until the bootstrap has finished, `coordinator apply -f cluster.yaml` accepts changes to any key except `name` and `pki`. You can also [add and remove nodes](maintenance.md#add-or-remove-a-node) in a running cluster.',
+    'The last column shows how to change a value in a running cluster. Until the bootstrap has finished, `coordinator apply -f cluster.yaml` accepts changes to any key except `name` and most of `pki`. You can also [add and remove nodes](maintenance.md#add-or-remove-a-node) in a running cluster.',
     [
       '| Key | Default | Values | Description | How to change |',
       '|---|---|---|---|---|',

@@ -1,5 +1,5 @@
 /** Certificates are renewed beside a running cluster, before their end and after it. */
-import { copyFileSync, readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { describe, expect, type TestContext, test } from 'vitest';
@@ -36,6 +36,12 @@ async function check(world: HealingWorld, code = 0): Promise<readonly Row[]> {
   const outcome = await world.cluster.coordinator(['certs', 'check', '-o', 'json']);
   expect(outcome.code, describeOutcome(outcome)).toBe(code);
   return (JSON.parse(outcome.stdout) as { certificates: Row[] }).certificates;
+}
+
+/** Edits the stored topology, because `apply` would also renew. Otherwise the new certificates could expire during the restarts. */
+function extendLifetimes({ cluster }: HealingWorld): void {
+  const file = join(cluster.stateDir, 'cluster.yaml');
+  writeFileSync(file, readFileSync(file, 'utf8').replaceAll('6m45s', '87600h'));
 }
 
 /** By one command. */
@@ -103,9 +109,7 @@ describe('certificates', () => {
     async (context) => {
       const world = await worldOf(context, '6m45s', '6m45s');
       const { cluster } = world;
-      const { stdout } = await cluster.must(['topology']);
-      cluster.writeTopology(stdout.replaceAll('6m45s', '87600h'));
-      await cluster.must(['apply', '-f', cluster.topologyFile]);
+      extendLifetimes(world);
       await cluster.must(['certs', 'renew']);
       await waitFor(
         'the end of the CAs that members know',
@@ -150,13 +154,14 @@ describe('certificates', () => {
   });
 
   test('that have expired with their CAs come back by one command too', async (context) => {
-    const world = await worldOf(context, '6m15s', '6m15s');
+    const world = await worldOf(context, '6m45s', '6m45s');
+    extendLifetimes(world);
     await waitFor(
       'the end of CAs and certificates',
       async () =>
         (await check(world, 7).catch(() => [])).filter(({ standing }) => standing === 'expired').length >= 9,
-      150_000,
-      1_000,
+      180_000,
+      5_000,
     );
     await comesBack(world);
   });
