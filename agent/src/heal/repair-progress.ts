@@ -21,7 +21,7 @@ export class RepairProgress {
     return nowMs - this.last.atMs;
   }
 
-  /** Resets the stall timer. Called when a repair step completes or after monitoring was interrupted. */
+  /** Resets the stall timer. Called when a repair step completes or when monitoring resumes after a gap. */
   restart(nowMs: number): void {
     this.last = { mark: '', atMs: nowMs };
   }

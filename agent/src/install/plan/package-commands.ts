@@ -87,7 +87,7 @@ const installs: Readonly<Record<Manager, PackageStep>> = {
   },
 };
 
-/** Returns the steps in execution order. `interrupted` means that the agent's previous installation did not finish. */
+/** Returns the steps in execution order. `interrupted` means that the previous attempt to install etcd did not finish. */
 export function packageSteps(manager: Manager, interrupted: boolean): PackageStep[] {
   if (manager !== 'apt') return [installs[manager]];
   return [...(interrupted ? [aptConfigureAll] : []), aptUpdate, installs.apt];

@@ -98,7 +98,7 @@ export function etcdVersion(
     : finding(nodeAddress, check, 'ok', version.text);
 }
 
-/** Returns a failed check for each problem that etcd reported with `etcd.options`. */
+/** Returns a failed check for each problem that etcd found in `etcd.options`. */
 export function etcdOptions({ nodeAddress, optionProblems = [] }: NodeReport): Finding[] {
   return optionProblems.map((problem) =>
     finding(nodeAddress, 'etcd-options', 'fail', problem, refusals.optionsWrong()),

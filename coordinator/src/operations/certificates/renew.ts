@@ -188,8 +188,9 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       certificates.push(...renewed.answered.flatMap(({ value }) => value));
       missed.push(...renewed.silent);
     }
-    // Renew the operator certificate last, because other commands check it to decide whether renewal is due. If a `due`
-    // run missed any node, leave the certificate unchanged so that those commands retry, unless it is about to expire.
+    // Renew the operator certificate last, because other commands check it to decide whether renewal is due.
+    // With `--due`, if any node was missed, renew it only if it is about to expire. Leaving it unchanged makes those
+    // commands retry the renewal.
     if (
       plan.operator &&
       (!due || missed.length === 0 || classifyExpiry(observed.operator, this.now) !== 'good')

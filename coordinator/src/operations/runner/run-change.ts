@@ -177,7 +177,7 @@ class Run<O, P, R> implements Scope {
       context: { terminal },
     } = this;
     if (confirmation === undefined) return 'given';
-    // Print the plan of a destructive change even with `--yes`, so that it appears in script logs.
+    // Print the plan for a destructive change even with `--yes`, so that it appears in script logs.
     if (options.yes !== true || confirmation.name !== undefined)
       terminal.show(options.preview?.(plan, observed) ?? numbered(steps));
     if (isConfirmed(confirmation, options)) return 'given';
