@@ -96,7 +96,8 @@ export async function startAgent(host: AgentHost): Promise<Agent> {
         identity = renewed;
         listener.showIdentity(renewed);
       },
-      // Suspend the healing loop until the coordinator disconnects at the end of the bootstrap, or for at most 10 s.
+      // Suspend the healing loop until the coordinator disconnects at the end of the bootstrap, but for no more than 10
+      // seconds.
       onFirstStart: () => caller.channel.onClose(reconciler.healer.rest()),
     };
     const callLog = log.child({

@@ -1,6 +1,6 @@
 /**
- * Defines the commands and options of `etcd-agent`. The man page and shell completions are generated from this module,
- * so it has no side effects and loads commands lazily.
+ * Defines the commands and options of `etcd-agent`. This module is also used to generate the man page and shell
+ * completions, so it must have no side effects and must load commands lazily.
  */
 import { Command, Option } from 'commander';
 import { type ConfigKey, configKeys, flagName } from './host/config.js';

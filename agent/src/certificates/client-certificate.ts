@@ -24,8 +24,8 @@ export async function createAgentClientCsr(host: AgentHost): Promise<string> {
 }
 
 /**
- * Installs the agent's etcd client certificate. Throws a Fault if it does not match the private key or fails
- * verification against the CA.
+ * Installs the agent's etcd client certificate. Throws a Fault if the certificate does not match the private key or
+ * fails verification against the CA.
  */
 export async function installAgentClientCertificate(
   host: AgentHost,

@@ -106,7 +106,8 @@ export function serveEnrolment(
       return await mutex.run(act);
     } catch (error) {
       stage = 'over';
-      // The coordinator has authenticated, so it is safe to send it the details of a local error, such as a full disk.
+      // The coordinator is authenticated, so the response can safely include details of a local error, such as a full
+      // disk.
       if (coordinatorProven && !(error instanceof Refusal)) {
         host.log.error({ err: error }, 'enrolment failed');
         setTimeout(() => channel.close(closeCodes.enrolmentRefused, 'enrolment failed'), 20);

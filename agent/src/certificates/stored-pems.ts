@@ -25,7 +25,7 @@ export async function completePems(host: AgentHost): Promise<NodePems | undefine
   return asCompletePems(await storedPems(host));
 }
 
-/** Returns undefined unless all six PEM files are present. */
+/** Returns the PEM files if all six are present, or undefined otherwise. */
 export function asCompletePems({
   etcdCa,
   etcd,

@@ -14,8 +14,8 @@ import { version } from '../version.js';
 import { type SystemdNotifier, startNotifier } from '../watchdog/notify-systemd.js';
 
 /**
- * Rejects the `process` service manager if the agent runs under systemd. etcd would run inside the agent's unit, so
- * restarting the agent would kill etcd.
+ * Rejects the `process` service manager if the agent runs under systemd. With that manager, etcd would run inside the
+ * agent's unit and be killed whenever the agent restarted.
  */
 function refuseProcessUnderUnit(serviceManager: string): void {
   if (serviceManager !== 'process' || process.env.NOTIFY_SOCKET === undefined) return;

@@ -15,7 +15,8 @@ export async function status(sources: ConfigSources, output: string): Promise<vo
   if (output !== 'table' && output !== 'json') {
     const message = `error: --output ${output}: must be table or json`;
     process.stderr.write(`${message}\n`);
-    // Mimic a Commander error, so that the caller treats this as a usage error and does not print it again.
+    // Mimic an error from Commander (the CLI parser) so that the caller treats it as a usage error and does not print
+    // the message again.
     throw Object.assign(new Error(message), {
       code: 'commander.output',
       exitCode: 2,

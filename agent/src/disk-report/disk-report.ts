@@ -1,5 +1,5 @@
 /**
- * Handles `disk.report`, a read-only request that describes this node's etcd data. After quorum loss, the reports are
+ * Handles `disk.report`, a read-only request for the state of this node's etcd data. After quorum loss, the reports are
  * used to choose which node to recover from. If etcd responds, the agent queries it using calls that work without
  * quorum. Otherwise, the agent reads etcd's files.
  */

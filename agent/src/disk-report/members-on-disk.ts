@@ -18,7 +18,7 @@ import type { ReportedMember } from '@etcd-agent/protocol';
 import { readSegments } from '../heal/local-facts.js';
 import type { AgentHost } from '../host/agent-host.js';
 
-/** Maximum size of a `.snap` file. These files hold the v2 API keys and rarely exceed a few megabytes. */
+/** Maximum size of a `.snap` file. These files hold the v2 store and rarely exceed a few megabytes. */
 const snapBytesMax = 64 * 1024 * 1024;
 /** Maximum number of WAL segments to read. Reading 32 segments (2 GB) takes at least 10 s. */
 const segmentsMax = 32;

@@ -10,8 +10,8 @@ import type { AccessFacts } from './plan/observed-state.js';
  */
 const permissionMs = 5_000;
 /**
- * Delay before retrying a healing step that failed with "permission denied". The agent has to retry to find out whether
- * it has been granted the root role, because its permission check tests only read access.
+ * Delay before retrying a healing step that failed with "permission denied". The permission check tests only read
+ * access, so retrying is the only way to find out whether the agent has since been granted the root role.
  */
 const refusalMs = 60_000;
 
@@ -31,8 +31,8 @@ export class AccessReader {
       if (permitted !== undefined) this.permission = { atMs: nowMs, permitted };
     }
     const mayNotRead = this.permission?.permitted === false;
-    // Clear the cached "permission denied" error once it expires. Also clear it if the etcd user lacks read permission,
-    // which explains the error and is rechecked more often.
+    // Clear the cached "permission denied" error once it expires. Also clear it if the etcd user lacks read permission:
+    // the missing permission explains the error, and the more frequent permission check will detect a fix sooner.
     if (mayNotRead || nowMs - (this.refusal?.atMs ?? 0) >= refusalMs) this.refusal = undefined;
     const why = mayNotRead ? 'no read permission' : this.refusal?.why;
     if (why === undefined || credentials === undefined) return { kind: 'allowed' };

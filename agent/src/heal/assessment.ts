@@ -8,8 +8,8 @@ export interface Assessment {
   /** When the observation began. */
   readonly atMs: number;
   /**
-   * Version of the stored healing state when the observation began. Used to detect whether a pause, an operator request
-   * or a healing step has changed that state since.
+   * The version of the stored healing state at the start of the observation. Used to detect later changes made by a
+   * pause, an operator request or a healing step.
    */
   readonly version: number;
   readonly spec: MemberSpec;

@@ -1,5 +1,5 @@
 /**
- * Probes the local etcd in the background while it is hung or still joining the cluster, so that the healing loop does
+ * While the local etcd is hung or still joining the cluster, probes it in the background so that the healing loop does
  * not wait for a full timeout on every poll. The probe wakes the loop as soon as etcd responds.
  */
 import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';

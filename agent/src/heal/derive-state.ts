@@ -28,7 +28,7 @@ import type {
 
 const featuresOfText = memoizeByText((version) => featuresOf(parseEtcdVersion(version)!));
 
-/** Facts about this node that are read from the local host. */
+/** Information about this node, read directly from the host. */
 export type HostFacts = Pick<
   LocalNodeFacts,
   'addressHere' | 'certificate' | 'freeBytes' | 'stateBytes' | 'ioPressure' | 'versionObjection'
@@ -60,8 +60,8 @@ export function deriveLocalNode(
   };
 }
 
-// Returns the excluded nodes listed in the newest member spec on this node or any peer, so that a node removal takes
-// effect even if this node missed the update.
+// Returns the list of excluded nodes from the newest member spec held by this agent or a peer. This way, a node removal
+// takes effect even if this agent missed the update.
 function lastSaid(spec: MemberSpec, { peers }: Observation) {
   return [
     { generation: spec.generation, unwanted: spec.unwanted as readonly string[], by: 'this node' },
@@ -176,8 +176,8 @@ export function derivePeerFacts(
 }
 
 /**
- * Checks whether the member has lost WAL entries. Compares the end of its WAL with the highest raft position recorded
- * for it by this agent or any reachable peer.
+ * Checks whether the member has lost WAL entries. Compares the end of the WAL with the highest raft position that this
+ * agent or any reachable peer has recorded for the member.
  */
 export function deriveDiskCheck(
   { position, damaged, why, isCut }: WalEndPosition & { readonly isCut: boolean },
@@ -198,8 +198,8 @@ export function deriveDiskCheck(
   );
   const behind =
     isCut ||
-    // If the WAL is damaged and either raft position is unknown, assume that entries are missing, because etcd may
-    // truncate a damaged WAL.
+    // etcd may truncate a damaged WAL, so assume that entries are missing unless both the current and the previously
+    // recorded raft positions are known.
     (damaged === true && (highest === undefined || position === undefined)) ||
     (position !== undefined &&
       remembered.some(

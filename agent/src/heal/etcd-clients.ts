@@ -2,7 +2,7 @@
 import type { EtcdAdmin } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
 
-/** Request timeout. A voter that takes longer is considered unhealthy. */
+/** Request timeout. A voter that does not respond within this time is considered unhealthy. */
 export const observeTimeoutMs = 2_000;
 
 export interface Credentials {

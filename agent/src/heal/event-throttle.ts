@@ -19,7 +19,7 @@ export class EventThrottle {
   private failing:
     | { readonly step: HealStep; readonly message: string; readonly saidMs: number; readonly times: number }
     | undefined;
-  /** When each blocking condition was last seen. */
+  /** When each condition that blocks healing was last seen. */
   private readonly reported = new Map<string, number>();
 
   constructor(

@@ -50,8 +50,8 @@ type Executors = {
 };
 
 /**
- * Steps that change the membership or take a member out of service. The agent acquires the cluster lock and revalidates
- * these steps before running them.
+ * Steps that change the membership or take a member out of service. Before running such a step, the agent acquires the
+ * cluster lock and checks that the step is still valid.
  */
 export const lockedSteps: ReadonlySet<HealStep['kind']> = new Set([
   'stopVoter',
@@ -137,8 +137,8 @@ export const healExecutors: Executors = {
       act.stillFresh();
     });
     if (to === null) return;
-    // If the repair has already added a member, preserve the `joining` flag. It prevents etcd from starting with an
-    // empty data directory a second time under the same member ID.
+    // If the repair has already added a member, preserve the `joining` flag. This flag ensures that etcd starts with an
+    // empty data directory at most once per member ID.
     await journal(act, { joining: known.newId === undefined ? false : known.joining });
   },
 
@@ -197,8 +197,8 @@ export const healExecutors: Executors = {
     const wal = await readWal(files, join(member, 'wal'));
     if (wal.kind !== 'present' || wal.memberId !== id)
       throw new Error(`refusing to delete ${member}: it does not contain the WAL of the new member ${id}`);
-    // Record the repair stage before deleting anything, so that etcd is not started with partially deleted data after a
-    // power failure.
+    // Record the repair stage before deleting anything. Otherwise, after a power failure, etcd could start with
+    // partially deleted data.
     await journal(act, { stage: 'stopping' });
     act.stillFresh();
     // Delete the WAL last, because it identifies the member that owns the data.
@@ -304,8 +304,8 @@ export async function executeHeal(executors: Executors, act: HealStepContext): P
 }
 
 /**
- * Sends a request to each voter in turn until one accepts it. Before each attempt, checks that the observed cluster
- * state is not stale, in case the agent process was suspended.
+ * Sends a request to each voter in turn until one accepts it. The agent process could be suspended at any point, so
+ * each attempt first checks that the observed cluster state is not stale.
  */
 function throughVoter<T>(
   act: HealStepContext,
@@ -361,8 +361,8 @@ function nameOf(spec: MemberSpec, peerURLs: readonly string[]): string | undefin
 }
 
 /**
- * Increments a counter. Write errors are only logged, so that etcd can start even if the agent's disk is full. etcd's
- * data may be on a different disk.
+ * Increments a counter. Write errors are logged rather than thrown. A full agent disk must not prevent etcd from
+ * starting, since etcd's data may be on a different disk.
  */
 async function count({ log }: Pick<AgentHost, 'log'>, heal: HealStore, name: string): Promise<void> {
   await heal

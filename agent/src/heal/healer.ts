@@ -48,11 +48,11 @@ const failedMs = 500;
 /** Maximum backoff for a step that keeps failing. */
 const failedMsMax = 5_000;
 /**
- * Maximum time between observing the cluster and acting on the result. It leaves room for a request to an unreachable
- * node to time out (2 s).
+ * Maximum time between observing the cluster and acting on the result. This limit allows for a 2 s request timeout if a
+ * node is unreachable.
  */
 const actWithinMs = 4_500;
-/** Minimum interval between writes of the members' raft positions to disk. */
+/** Minimum interval for saving the members' raft positions to disk. */
 const positionsMs = 10_000;
 /**
  * How often to save the members' raft positions even if they have not changed. This keeps the stored timestamp of the
@@ -265,7 +265,7 @@ export class Healer {
     this.reportedClaim.report(claimOf(peerView(assessment.spec.node, this)), this.nowMs);
     if (assessment.observed.cluster.kind === 'known' && assessment.observed.cluster.alarms.length > 0)
       this.refusals.note(this.nowMs);
-    // If the lightweight check found a problem, run a full check to confirm it before taking action or reporting it.
+    // If the lightweight check found a problem, confirm it with a full check before reporting it or taking action.
     if (assessment.observation.light && !isQuiet(assessment)) return 0;
     await this.remember(assessment);
     await this.reportWaiting(assessment.plan);

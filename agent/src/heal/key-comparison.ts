@@ -126,8 +126,8 @@ export class KeyComparison {
 const nothingKnown: HashFacts = { kind: 'notAsked' };
 
 /**
- * Returns true if the result of a hash comparison is still valid. It becomes invalid once any of the diverged members
- * is replaced.
+ * Returns true if the result of a hash comparison is still valid. Replacing any member whose data diverged invalidates
+ * the result.
  */
 function isOf(members: readonly { readonly id: MemberId }[], facts: HashFacts): boolean {
   return facts.kind !== 'differ' || facts.others.every((other) => members.some(({ id }) => id === other));

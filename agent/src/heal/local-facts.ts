@@ -128,7 +128,10 @@ export const noCrashes: CrashFacts = { inARow: 0, notStarted: undefined, againIn
  */
 const cannotExecute = 203;
 
-/** Returns the service manager's details of the last crash, or undefined if etcd is neither restarting nor failed. */
+/**
+ * Returns details of the last crash, as reported by the service manager. Returns undefined unless the service state is
+ * `restarting` or `failed`.
+ */
 export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefined {
   if (state.kind !== 'restarting' && state.kind !== 'failed') return undefined;
   const { lastExit, exitsInARow } = state;
@@ -183,8 +186,8 @@ export interface LoggedExits extends ExitFacts {
 export async function exitFacts(
   host: Pick<AgentHost, 'services' | 'log'>,
   /**
-   * The log tail (see `tailOfLog`) that was saved when data was last quarantined or a repair last completed. Log lines
-   * up to that point refer to the old data and are ignored.
+   * The end of the etcd log (see `tailOfLog`) as of the most recent quarantine or completed repair. Log lines up to
+   * that point refer to the old data and are ignored.
    */
   former: string,
 ): Promise<LoggedExits> {
@@ -352,8 +355,8 @@ const belongs = memoizeByText((pair) => {
 const notAfterMs = memoizeByText((pem) => readCertificate(pem).notAfter.getTime());
 
 /**
- * Returns when etcd's server or peer certificate expires, whichever is earlier. Returns undefined if the certificates
- * are missing.
+ * Returns the expiry time of etcd's server or peer certificate, whichever expires first. Returns undefined if the
+ * certificates are missing.
  */
 export function certificatesExpiry(pems: NodePems | undefined): Date | undefined {
   if (pems === undefined) return undefined;

@@ -33,7 +33,10 @@ export class LogCheck {
     return this.last;
   }
 
-  /** Called while etcd is running. Discards the cached WAL check, because new writes make it stale. */
+  /**
+   * Called while etcd is running. Discards the cached result of the WAL check, because new writes make that result
+   * stale.
+   */
   noteRunning({ memberId }: MemberSpec, nowMs: number): void {
     this.last = this.followedLog.hasForgotten(memberId)
       ? { position: undefined, why: 'etcd truncated its WAL on startup', isCut: true, atMs: nowMs }

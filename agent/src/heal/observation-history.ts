@@ -48,7 +48,7 @@ export class ObservationHistory {
   /** When the conditions were last evaluated. */
   private lookedMs = Number.NEGATIVE_INFINITY;
 
-  /** Returns true if the conditions have not been evaluated recently, so a change may have been missed. */
+  /** Returns true if the conditions have not been evaluated recently, in which case a change may have been missed. */
   hasGap(nowMs: number): boolean {
     return nowMs - this.lookedMs > gapMsMax;
   }
@@ -108,8 +108,8 @@ export class ObservationHistory {
     // Skip this observation if it overlaps the previous one, because there is no way to tell which result is newer.
     if (before !== undefined && fromMs < before.untilMs) return;
     this.lastReported.set(memberId, { position: { memberId, term, index }, untilMs });
-    // A linearizable read passes through the member's raft loop, so any position reported before the read is now
-    // durable.
+    // A linearizable read passes through the member's raft loop, so a successful read proves that any log position the
+    // member reported earlier is now on disk.
     if (before !== undefined && list !== undefined && BigInt(index) >= BigInt(before.position.index))
       this.settle(before.position);
   }

@@ -27,7 +27,7 @@ export interface EndpointObservation {
   readonly local: readonly Member[] | undefined;
   /** Whether this node's etcd user has read permission, or undefined if unknown. */
   readonly permitted: boolean | undefined;
-  /** Error messages that explain why other fields are undefined. */
+  /** Error messages from the failed requests, which explain any missing fields. */
   readonly why: string;
 }
 
@@ -56,8 +56,8 @@ export interface ObservationOptions {
   readonly ownRuns: boolean;
   /**
    * If true, only the local etcd is asked for the member list. The other members are checked with just a linearizable
-   * read, which halves the cost. This is enough to confirm that the cluster is healthy, but not to justify any action.
-   * Requests run sequentially to avoid a CPU spike that would delay etcd's writes.
+   * read, which halves the cost. The results can confirm that the cluster is healthy, but must not be used as the basis
+   * for any action. Requests run sequentially to avoid a CPU spike that would delay etcd's writes.
    */
   readonly light: boolean;
 }
@@ -226,7 +226,10 @@ export interface MemberHash {
   readonly hash: string;
 }
 
-/** Fetches each member's keyspace hash at the same revision. Returns an Error if it cannot obtain comparable hashes. */
+/**
+ * Fetches the keyspace hashes of all members at a single revision. Returns an Error if comparable hashes cannot be
+ * obtained.
+ */
 export async function readHashes(
   endpoints: readonly EndpointObservation[],
 ): Promise<readonly MemberHash[] | Error> {

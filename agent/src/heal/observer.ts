@@ -114,9 +114,9 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
-    // Close the etcd connections if this node was removed from the cluster. Open connections survive certificate
-    // revocation, so if the node were added back, the agent could add its member over an old connection before the
-    // local etcd is able to start.
+    // Close the etcd connections if this node has been removed from the cluster, because revoking a certificate does
+    // not close them. If the node were added back, the agent could otherwise use an old connection to add its member
+    // before the local etcd was able to start.
     if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;
     const observation = await this.askCluster(spec, identity, stored, mode);
@@ -129,7 +129,7 @@ export class Observer {
     this.wasUnwanted = observed.state.me.unwantedBy !== undefined;
     const hashes = this.keys.observe(observed.state, observation, observed.credentials);
     const stalledMs = await this.progress.stalledMs(observed.state, spec.etcd.dataDir, nowMs);
-    // If etcd did not respond, measure the outage from when the request was sent.
+    // If etcd did not respond, measure the outage from the time the request was sent.
     const durations = this.observationHistory.durations(conditions({ ...observed.state, hashes }), nowMs, {
       silent: begunMs,
     });
@@ -170,8 +170,8 @@ export class Observer {
       light,
     });
     const nowMs = this.nowMs;
-    // The agent must monitor the cluster for a minimum time before starting a repair. Reset that timer if the agent was
-    // stalled.
+    // The agent must monitor the cluster for a minimum period before starting a repair. Restart that period if the
+    // agent was stalled.
     if (this.observationHistory.hasGap(nowMs)) {
       this.startedMs = nowMs;
       // Also reset the repair's progress timer, so that a stalled agent is not mistaken for a stalled repair.
@@ -287,9 +287,9 @@ export class Observer {
   }
 
   /**
-   * Checks for lost WAL entries while etcd is stopped. Uses the raft positions recorded by the agents instead of
-   * querying the other etcd members, because those members may also be starting, and a query to a member without a
-   * leader takes 2 s.
+   * While etcd is stopped, checks whether it has lost WAL entries. Uses the raft positions recorded by the agents
+   * instead of querying the other etcd members. Those members may also be starting, and a query takes 2 s if the member
+   * has no leader.
    */
   async compareDisk(spec: MemberSpec, identity: StoredIdentity): Promise<DiskCheck> {
     const [, peers] = await Promise.all([
@@ -336,8 +336,7 @@ function pidOf(state: ServiceState): number | undefined {
 export function addressIsHere({ etcd }: Pick<MemberSpec, 'etcd'>, addresses: readonly string[]): boolean {
   return etcd.initialAdvertisePeerURLs.some((url) => {
     const address = addressIn(url);
-    // Assume that any hostname refers to this host, because it cannot be verified here. Loopback addresses are always
-    // local.
+    // Hostnames are not resolved here, so assume that they refer to this host. Loopback addresses are always local.
     if (!/^[0-9a-f.:]+$/i.test(address) || address.startsWith('127.') || address === '::1') return true;
     return addresses.includes(address);
   });

@@ -11,8 +11,8 @@ import type { Observation } from './observe-cluster.js';
 import { binaryToJoinWith } from './plan/join-version.js';
 
 /**
- * Cancels a downgrade in progress or switches the etcd binary if the new member could not join otherwise. Call this
- * after adding the member: from then on, etcd cannot raise the cluster version until that member reports its own
+ * Clears the way for the new member to join, if necessary by canceling a downgrade or switching the etcd binary. Call
+ * this after adding the member: from then on, etcd cannot raise the cluster version until that member reports its own
  * version.
  */
 export async function prepareJoin(

@@ -34,7 +34,7 @@ export class RecentExits {
   private exitId = '';
   private explainedId = '';
   private startedMs = Number.NEGATIVE_INFINITY;
-  /** The tail of the etcd log, saved when data was last quarantined or a repair last completed. */
+  /** The tail of the etcd log, saved each time the agent quarantines data or completes a repair. */
   private formerTail = '';
   /** The background scans for read errors (`disk`) and for corruption (`damage`). */
   private disk: Reading | undefined;
@@ -42,7 +42,10 @@ export class RecentExits {
 
   constructor(private readonly host: Pick<AgentHost, 'files' | 'clock' | 'services' | 'log'>) {}
 
-  /** Reads the etcd log and starts data scans as needed. `exitId` must be unique for each etcd exit. */
+  /**
+   * Reads the etcd log. After a database fault or repeated unexplained exits, also starts a scan of the data files.
+   * `exitId` must be unique for each etcd exit.
+   */
   async observe(dataDir: string, { kind, forMs }: ServiceFacts, exitId: string): Promise<void> {
     const ageMs = this.nowMs - this.atMs;
     // Stop polling the log shortly after etcd fails, because nothing more is logged while etcd is down.

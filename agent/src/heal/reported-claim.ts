@@ -1,5 +1,5 @@
 /**
- * Tracks how long ago this agent announced to its peers that it intends to stop its member (see plan/precedence.ts).
+ * Tracks the time since this agent told its peers that it was about to stop the local member (see plan/precedence.ts).
  * Like the announcement itself, this state is kept only in memory.
  */
 import { type Claim, claimMsMin, type OwnClaim } from './plan/precedence.js';
@@ -9,10 +9,11 @@ export class ReportedClaim {
   private claimedMs = 0;
   private silentMs = 0;
 
-  /** Records the intent (to stop its member or not) that this agent has just announced to its peers. */
+  /** Records what this agent has just told its peers about whether it intends to stop its member. */
   report(claim: Claim, nowMs: number): void {
     if (this.claim === 'none') this.claimedMs = nowMs;
-    // Restart the timer when the claim's priority rises to `ofSilent`, because that counts as a new claim.
+    // Restart the timer when the claim is raised to the highest priority (`ofSilent`), because it then counts as a new
+    // claim.
     if (this.claim !== 'ofSilent') this.silentMs = nowMs;
     this.claim = claim;
   }

@@ -1,4 +1,4 @@
-/** Tracks the local etcd service's failed starts and crashes, and how long it has been in its current state. */
+/** Tracks the local etcd service: its failed starts, its crashes and the time it has spent in its current state. */
 import type { MemberId } from '@etcd-agent/etcd';
 import type { ServiceState } from '@etcd-agent/platform';
 import type { MemberSpec } from '@etcd-agent/protocol';
@@ -46,7 +46,7 @@ export class ServiceHistory {
     return service;
   }
 
-  /** Clears the failure history once etcd responds or has stayed up long enough. */
+  /** Clears the failure history once etcd is healthy or has been running for longer than `lastingMs`. */
   noteAnswer(own: OwnEtcd, service: ServiceFacts): void {
     const isActive = service.kind === 'active';
     if (own.kind === 'answers') {

@@ -8,7 +8,7 @@ import type { Assessment } from './assessment.js';
 import { etcdState, type ObservationHistory } from './observation-history.js';
 import type { ObservedState } from './plan/observed-state.js';
 
-/** The subset of the healer that the views need. */
+/** The part of the healer's interface that is used to report this agent's status. */
 interface Healer {
   readonly observationHistory: ObservationHistory;
   readonly nowMs: number;

@@ -62,7 +62,7 @@ export interface AgentHost {
   readonly installedEtcd: () => Promise<string | undefined>;
   /** Creates a client for a single etcd endpoint; see EtcdAdmin. */
   readonly connectEtcd: (connection: EtcdConnection) => Promise<EtcdAdmin>;
-  /** Cancels any etcd downgrade in progress, using the given endpoint. Returns true if there was one. */
+  /** Uses the given endpoint to cancel any etcd downgrade in progress. Returns true if a downgrade was canceled. */
   readonly cancelDowngrade: (connection: EtcdConnection) => Promise<boolean>;
 }
 

@@ -107,7 +107,7 @@ export function portOf(listen: string): number {
   return Number(listen.slice(listen.lastIndexOf(':') + 1));
 }
 
-/** Extracts the host from a validated `host:port`, without brackets. */
+/** Extracts the host from a validated `host:port` string, removing the brackets from an IPv6 address. */
 export function hostOf(listen: string): string {
   return listen.slice(0, listen.lastIndexOf(':')).replace(/^\[|\]$/g, '');
 }
@@ -138,7 +138,7 @@ export function pathsOf(config: AgentConfig) {
      * rollback.
      */
     trial: state('trial.json'),
-    /** Records a package installation in progress. */
+    /** The file that tracks an unfinished package installation. */
     packageInstall: state('package-install.json'),
     packageOutput: state('package-manager.log'),
     /** Directory for uploaded etcd binaries. Used only if etcd runs as the agent's user. */
@@ -153,8 +153,8 @@ export function pathsOf(config: AgentConfig) {
     firstStartPermit: join(config.runDir, 'may-start-empty'),
     diskVerified: join(config.runDir, 'cleared'),
     /**
-     * The last WAL position that the agent saw. It has its own file so that it survives deletion of the `diskVerified`
-     * marker.
+     * The last WAL position that the agent saw. Stored in a separate file, so that deleting the `diskVerified` marker
+     * does not lose the position.
      */
     observedLog: join(config.runDir, 'seen-log'),
     /** The settings, CAs and binary that the running etcd was started with. */

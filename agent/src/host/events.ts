@@ -1,6 +1,6 @@
 /**
- * The event log records what the agent decided, did or refused to do. Events are written as JSON lines to a file that
- * is rotated by size, and one old file is kept. Sequence numbers keep increasing across restarts, so clients can tell
+ * The event log records what the agent decided, did or refused to do. Events are written as JSON lines. The file is
+ * rotated by size, and one old file is kept. Sequence numbers keep increasing across restarts, so clients can tell
  * which events are new.
  */
 import type { Clock, Files, Logger } from '@etcd-agent/platform';
@@ -12,7 +12,7 @@ import { optionalText } from './optional-text.js';
  * twice this size.
  */
 const fileBytesMax = 1024 * 1024;
-/** Number of events kept in memory, so that reads need no disk access. */
+/** Maximum number of events kept in memory. Reads are served from memory rather than from disk. */
 const memoryMax = 4_000;
 
 export interface EventLog {
@@ -34,7 +34,10 @@ export async function openEvents({ files, clock, log, path }: Options): Promise<
   const events = [...parse(await optionalText(files, former)), ...parse(await optionalText(files, path))];
   let newest = events.at(-1)?.seq ?? 0;
   let bytes = (await optionalText(files, path))?.length ?? 0;
-  /** Serializes appends. Otherwise, two appends at the size limit could both rotate the file and lose events. */
+  /**
+   * Serializes appends. Otherwise, when the file reaches its size limit, two concurrent appends could each rotate it,
+   * and events would be lost.
+   */
   let line: Promise<void> = Promise.resolve();
 
   async function append(text: string): Promise<void> {
@@ -61,8 +64,8 @@ export async function openEvents({ files, clock, log, path }: Options): Promise<
       events.push(event);
       if (events.length > memoryMax) events.splice(0, events.length - memoryMax);
       log.info({ event }, message);
-      // If the write fails, log the error instead of throwing. A full disk must not block a repair that might free up
-      // space.
+      // If the write fails, log the error instead of throwing it. A full disk must not block a repair that might free
+      // up space.
       line = line
         .then(() => append(JSON.stringify(event)))
         .catch((error: unknown) => log.error({ err: error }, 'cannot write to the event log'));

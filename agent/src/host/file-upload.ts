@@ -58,7 +58,7 @@ export async function beginUpload(
   );
 }
 
-/** Appends a chunk and returns the total bytes received, which is the offset of the next chunk. */
+/** Appends a chunk and returns the number of bytes received so far, which is also the offset of the next chunk. */
 export async function receivePiece(
   files: Files,
   incoming: string,

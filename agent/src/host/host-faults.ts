@@ -9,7 +9,7 @@ import { Fault, type Handlers, type MethodTable } from '@etcd-agent/protocol';
 import type { AgentHost } from './agent-host.js';
 import { StateError } from './store.js';
 
-/** Wraps RPC handlers so that errors that are safe to disclose are sent to the client as Faults. */
+/** Wraps RPC handlers so that an error is sent to the client as a Fault if it is safe to disclose. */
 export function convertHostErrors<T extends MethodTable, Context extends { readonly host: Services }>(
   handlers: Handlers<T, Context>,
 ): Handlers<T, Context> {
@@ -28,7 +28,7 @@ export function convertHostErrors<T extends MethodTable, Context extends { reado
 
 type Services = Pick<AgentHost, 'services'>;
 
-/** Converts a host error to a Fault. Returns other errors unchanged. */
+/** Converts a file, service, etcd, state or PKI error to a Fault (an RPC error). Returns other errors unchanged. */
 export function asFault(error: unknown, { services }: Services): unknown {
   if (error instanceof FileError)
     return new Fault('failed', error.message, fileHint(error), { cause: error });

@@ -1,7 +1,7 @@
 /**
- * Healing state that survives agent restarts. It includes the member ID assigned by the last repair, the data
- * directory's file system ID, any pause or member replacement request, the repair history and counters. The journal of
- * a repair in progress is stored in a separate file.
+ * Healing state that survives agent restarts. It includes counters, the repair history, the member ID assigned by the
+ * last repair, the data directory's file system ID, and any request to pause healing or replace the member. The journal
+ * of a repair in progress is stored in a separate file.
  */
 import type { Files } from '@etcd-agent/platform';
 import { hexIdSchema, pauseSchema, positionSchema, uint64Schema } from '@etcd-agent/protocol';
@@ -14,7 +14,10 @@ import { StateError } from './store.js';
 
 /** Number of past repairs to keep. */
 const historyMax = 20;
-/** Number of raft positions to keep. Enough for the largest cluster plus an equal number of removed members. */
+/**
+ * Number of raft positions to keep. This leaves room for every member of the largest supported cluster and as many
+ * removed members.
+ */
 const positionsMax = 32;
 
 const memorySchema = z.strictObject({
@@ -23,7 +26,10 @@ const memorySchema = z.strictObject({
   member: z.strictObject({ bootstrapId: z.uuid(), memberId: hexIdSchema }).optional(),
   fileSystem: z.strictObject({ dataDir: z.string(), id: z.string() }).optional(),
   pause: pauseSchema.optional(),
-  /** Set if this node is fenced because its cluster has been replaced. The value is the new cluster's spec generation. */
+  /**
+   * Set if this node is fenced (its etcd must stay stopped) because the cluster has been replaced. The value is the
+   * generation number of the new cluster's member spec.
+   */
   fencedBy: z.int().optional(),
   /** An operator's request to replace this node's member. */
   order: z.strictObject({ by: z.string(), at: z.iso.datetime() }).optional(),
@@ -114,8 +120,8 @@ export class HealStore {
   }
 
   /**
-   * Saves the repair journal. If the disk is full, deletes the agent's placeholder file to free space and retries, so
-   * that the repair can continue.
+   * Saves the repair journal. If the disk is full, releases the agent's reserved disk space and retries, so that the
+   * repair can continue.
    */
   async keepJournal(journal: Journal): Promise<void> {
     await retryWithoutReserve(

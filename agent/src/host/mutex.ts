@@ -1,4 +1,4 @@
-/** Serializes changes to the host, so that the agent's background loops and RPC handlers never modify it concurrently. */
+/** Serializes changes to the host, so that the agent's background loops and RPC handlers never make concurrent changes. */
 export class Mutex {
   private last: Promise<unknown> = Promise.resolve();
 

@@ -1,7 +1,7 @@
 /** Reads a file that may not exist yet. */
 import { FileError, type Files } from '@etcd-agent/platform';
 
-/** Returns undefined if the file does not exist. Throws on any other error. */
+/** Reads a text file. Returns undefined if the file does not exist, and throws on any other error. */
 export async function optionalText(files: Files, path: string): Promise<string | undefined> {
   try {
     return await files.readText(path);

@@ -1,7 +1,7 @@
 /**
  * Reserves disk space with a placeholder file in the state directory. If the disk fills up, the agent deletes the
- * placeholder so that it can still write its lock file and repair journal. The placeholder is recreated the next time
- * the agent starts, if there is enough free space.
+ * placeholder to make room for the lock file and repair journal. The placeholder is recreated the next time the agent
+ * starts, space permitting.
  */
 import { randomBytes } from 'node:crypto';
 import { dirname } from 'node:path';

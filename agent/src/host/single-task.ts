@@ -1,4 +1,7 @@
-/** Allows one long-running task at a time. Concurrent requests are rejected and must be retried. */
+/**
+ * Allows one long-running task at a time. A request that arrives while a task is running is rejected, and the caller
+ * must retry.
+ */
 import { Fault } from '@etcd-agent/protocol';
 
 export class SingleTask {

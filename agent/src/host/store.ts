@@ -21,8 +21,8 @@ const identitySchema = z.strictObject({
   cluster: nameSchema,
   node: nameSchema,
   /**
-   * The trusted agent CA, the certificate and the key are stored as PEM in a single file, so that a power failure
-   * cannot leave a mismatched key and certificate.
+   * The agent CA certificate and the agent's own certificate and key, all in PEM format. They share one file so that a
+   * power failure cannot leave the key and certificate mismatched.
    */
   agentCa: pemSchema,
   certificate: pemSchema,

@@ -1,4 +1,4 @@
-/** Creates the `etcd` system account if it was not already created by a package. */
+/** Creates the `etcd` system account unless a package has already created it. */
 import type { TransientUnits } from '@etcd-agent/platform';
 import { Fault } from '@etcd-agent/protocol';
 import { type AgentHost, etcdAccount } from '../host/agent-host.js';

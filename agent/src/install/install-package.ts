@@ -166,8 +166,8 @@ export class PackageInstaller {
         'run the same command again to complete the installation',
       );
     const { cause, next } = explainPackageFailure(end.tail);
-    // Some failures, such as "package not found", install nothing, so it is safe to unmask etcd.service. Leave it
-    // masked only if the package is partially installed.
+    // After some failures, such as "package not found", nothing has been installed, so it is safe to unmask
+    // etcd.service. Leave the service masked only if the package is partially installed.
     await this.unmaskWhereComplete(manager).catch((error: unknown) =>
       log.error({ err: error }, 'cannot clean up the failed installation'),
     );

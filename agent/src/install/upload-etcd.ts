@@ -8,8 +8,8 @@ import { type AnnouncedFile, beginUpload } from '../host/file-upload.js';
 import { sharedDirectory } from '../member/etcd-program.js';
 
 /**
- * Disk space needed to unpack an etcd archive, as a multiple of its size. This is an upper bound, because only the
- * binaries are extracted.
+ * Disk space required to unpack an etcd archive, as a multiple of the archive's size. This is an upper bound, because
+ * only the binaries are extracted.
  */
 const unpackedFactor = 3;
 
@@ -28,9 +28,9 @@ export async function beginEtcdUpload(files: Files, etcds: string, file: Announc
 }
 
 /**
- * Makes the installation directory and its parent accessible to the etcd user, regardless of the umask. If the parent
- * is the agent's state directory, it stays private, because binaries are stored there only when etcd and the agent run
- * as the same user.
+ * Makes the installation directory and its parent accessible to the etcd user, regardless of the umask. The exception
+ * is the agent's state directory, which stays private: binaries are stored under it only when etcd and the agent run as
+ * the same user.
  */
 async function makeReadable(files: Files, etcds: string): Promise<void> {
   if (etcds === sharedDirectory) await files.makeDirectory(dirname(etcds), { mode: 0o755 });

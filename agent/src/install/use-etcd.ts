@@ -14,7 +14,7 @@ import { findInstalled } from './install-file.js';
  */
 export type EtcdChoice = string;
 
-/** Returns the binary's path and version. Throws a Fault if it is not installed. */
+/** Returns the binary's path and version. Throws a Fault if the binary is not installed. */
 export async function resolveEtcdChoice(
   host: AgentHost,
   program: EtcdChoice,

@@ -43,8 +43,8 @@ function withRollback(spec: MemberSpec, trial: Trial | undefined): MemberSpec {
 }
 
 /**
- * Caches the result of applying the last known good settings to a spec. Repeated calls must return the same object,
- * because callers use it as a cache key.
+ * Caches the result of applying the last known good settings to a spec. Callers use the result as a key in their own
+ * caches, so it must be the same object every time.
  */
 const rolledBack = new WeakMap<MemberSpec, { readonly good: Trial['good']; readonly spec: MemberSpec }>();
 

@@ -32,8 +32,8 @@ export interface NodePems {
 }
 
 /**
- * Backs up pre-existing PEM files before the agent overwrites them for the first time, because they may contain the
- * only copy of a private key. Safe to call more than once.
+ * Backs up existing PEM files, which may contain the only copy of a private key, before the agent first overwrites
+ * them. Safe to call more than once.
  */
 export async function backUpForeignPems(host: AgentHost): Promise<void> {
   const { paths } = host;
@@ -199,8 +199,8 @@ async function wantedSettings(host: AgentHost, spec: MemberSpec): Promise<string
 }
 
 /**
- * Returns the etcd version to generate etcd.conf for. The installed version takes precedence over the version in the
- * member spec. The two can differ because hosts are upgraded one at a time.
+ * Returns the etcd version to use when generating etcd.conf. The installed version takes precedence over the version in
+ * the member spec. The two can differ because hosts are upgraded one at a time.
  */
 async function versionToStart(host: AgentHost, spec: MemberSpec): Promise<EtcdVersion> {
   const installed = parseEtcdVersion((await host.installedEtcd()) ?? '');

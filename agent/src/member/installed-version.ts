@@ -1,7 +1,7 @@
 /**
- * Reports which etcd version is installed and will therefore run at the next start. The package manager can replace the
- * binary at any time, so the agent looks up the version whenever it checks `etcd.conf`. The lookup is cheap, because
- * `etcd --version` runs only if the binary has changed.
+ * Reports the installed etcd version, which is the version that will run the next time etcd starts. The package manager
+ * can replace the binary at any time, so the agent looks up the version whenever it checks `etcd.conf`. The lookup is
+ * cheap, because `etcd --version` runs only if the binary has changed.
  */
 
 import type { AgentHost } from '../host/agent-host.js';

@@ -1,5 +1,5 @@
 /**
- * Detects whether etcd's settings, CA certificates or binary have changed since it started. Such changes take effect at
+ * Detects whether the settings, CA certificates or binary have changed since etcd started. Such changes take effect at
  * the next restart.
  */
 import { parseEnvFile } from '@etcd-agent/etcd';

@@ -7,8 +7,8 @@ import { type Backend, BoltError, readBackend } from '@etcd-agent/etcd';
 import type { AgentHost } from '../host/agent-host.js';
 
 /**
- * Maximum number of read attempts. A few suffice, because a read takes about 1 ms and etcd commits at most every 100
- * ms.
+ * Maximum number of read attempts. A read rarely overlaps a commit: it takes about 1 ms, and etcd commits at most once
+ * every 100 ms.
  */
 const triesMax = 5;
 const againMs = 30;

@@ -1,6 +1,7 @@
 /**
- * Regenerates etcd's systemd unit when the agent starts, because a different agent version may have written it. This
- * also restores the start conditions in the drop-in, in case the agent package was uninstalled and reinstalled.
+ * Regenerates etcd's systemd unit at agent startup, because the unit may have been written by a different agent
+ * version. This also restores the start conditions in the drop-in, in case the agent package was uninstalled and
+ * reinstalled.
  */
 import { recordStart } from '@etcd-agent/platform';
 import type { AgentHost } from '../host/agent-host.js';

@@ -78,8 +78,8 @@ export async function readSignedLists(
   given: Readonly<Record<keyof Revocations, string>>,
 ): Promise<Revocations> {
   const lists = listsOf(host);
-  // Accept a signature from either the client CA or the peer CA, because one CA signs both CRLs if the other's key is
-  // managed externally. Also read the node's certificate chains to pick up any intermediate CAs.
+  // Accept a signature from either the client CA or the peer CA. If one CA's key is managed externally, the other CA
+  // signs both CRLs. Also read the node's certificate chains to pick up any intermediate CAs.
   const authorities = await Promise.all(
     Object.values(lists).flatMap(({ authority, signed }) => [
       host.files.readText(authority),
@@ -107,8 +107,8 @@ export async function installRevocationFiles(host: AgentHost): Promise<void> {
 }
 
 /**
- * Returns true if the agent has stored both the client CRL and the peer CRL. Otherwise, etcd is configured without
- * CRLs.
+ * Returns true if the agent has stored both the client CRL and the peer CRL. If either is missing, etcd is configured
+ * without CRLs.
  */
 export async function hasRevocationLists(host: AgentHost): Promise<boolean> {
   const copies = await Promise.all(Object.values(listsOf(host)).map(({ copy }) => host.files.exists(copy)));

@@ -10,7 +10,7 @@ import { effectiveSpec } from './effective-spec.js';
 import { installConf } from './etcd-files.js';
 import { killMs } from './stop-deadlines.js';
 
-/** How long to wait for the service manager to launch etcd after it has accepted the start request. */
+/** How long to wait for etcd to launch after the service manager has accepted the start request. */
 const startMsMax = 5_000;
 
 /**
@@ -82,8 +82,8 @@ export async function startEtcd(
 }
 
 /**
- * Records which file system holds the data directory. This lets the agent tell deleted data from an unmounted volume,
- * even if the data disappears right after etcd starts.
+ * Records which file system holds the data directory. This lets the agent distinguish between deleted data and an
+ * unmounted volume, even if the data disappears right after etcd starts.
  */
 async function rememberFileSystem({ machine, heal }: AgentHost, dataDir: string): Promise<void> {
   const { id } = await machine.fileSystemOf(dataDir);
@@ -124,8 +124,8 @@ export async function waitForStartJob({ services, clock }: AgentHost): Promise<v
 
 /**
  * Stops etcd and moves its data directory aside. Fails if the data does not belong to the cluster identified by
- * `bootstrapId`. The directory is marked `retired` before the move, so that etcd cannot start here again with an empty
- * data directory under the same bootstrap ID.
+ * `bootstrapId`. The directory is first marked `retired`, so that this node cannot start etcd again with the same
+ * bootstrap ID and an empty data directory.
  */
 export async function quarantine(host: AgentHost, bootstrapId: string): Promise<{ movedTo: string | null }> {
   const { store, files, services, paths } = host;

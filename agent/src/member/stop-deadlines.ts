@@ -8,7 +8,7 @@
  * start.
  */
 
-/** No grace period. Used when etcd's data is about to be moved aside, because waiting would only prolong the outage. */
+/** Kill etcd immediately when its data is about to be moved aside. A grace period would only prolong the outage. */
 export const killMs = 0;
 
 /**

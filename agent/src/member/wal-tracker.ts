@@ -1,7 +1,7 @@
 /**
- * Records the current end of etcd's WAL in the `diskVerified` marker file. If etcd crashes, this position shows whether
- * the WAL has been replaced or truncated. If the WAL is intact, etcd restarts immediately. Otherwise, etcd stays down
- * until the agent has verified its data.
+ * Records the current end of etcd's WAL in the `diskVerified` marker file. After etcd crashes, this position is used to
+ * check whether the WAL has been replaced or truncated. If the WAL is intact, etcd restarts immediately. Otherwise, it
+ * stays down until the agent has verified the member's data.
  */
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';

@@ -12,8 +12,8 @@ import { killMs } from '../member/stop-deadlines.js';
 import { requireOperationSpec } from './operation-spec.js';
 
 /**
- * Stops etcd and moves the previous cluster's data aside. Does nothing if the target cluster's data is already in
- * place.
+ * Stops etcd and moves the previous cluster's data aside. Does nothing if the data already belongs to the cluster being
+ * restored.
  */
 export async function quarantineForOperation(
   host: AgentHost,
@@ -43,7 +43,10 @@ export async function quarantineForOperation(
   return { movedTo: (await findQuarantine(host, spec, operation))?.path ?? null };
 }
 
-/** Kills etcd immediately, and deletes its start marker files so that the service manager cannot restart it. */
+/**
+ * Kills etcd immediately and deletes the marker files that allow it to start, so that the service manager cannot
+ * restart it.
+ */
 export async function stopEtcd({ services, files, paths }: AgentHost): Promise<void> {
   await files.remove(paths.diskVerified);
   await services.stop(killMs);
@@ -52,7 +55,10 @@ export async function stopEtcd({ services, files, paths }: AgentHost): Promise<v
 }
 
 type Content =
-  /** `own` means that this operation installed the data, and its cluster ID and member ID match the member spec. */
+  /**
+   * `own` means that the data was installed by this operation and has the cluster ID and member ID given in the member
+   * spec.
+   */
   'own' | { readonly kind: 'none' | 'former' } | { readonly kind: 'foreign'; readonly why: string };
 
 /** Determines which cluster the data directory belongs to. Throws a Fault if the directory cannot be read. */
@@ -82,7 +88,7 @@ export async function classifyData(host: AgentHost, spec: MemberSpec): Promise<C
 }
 
 /**
- * Throws if the data directory is on a different file system than before, which suggests that the data volume is not
+ * Throws if the data directory is no longer on its recorded file system, which suggests that the data volume is not
  * mounted. Any files written now would be hidden when the volume is mounted again.
  */
 async function refuseOtherDisk(host: AgentHost, spec: MemberSpec): Promise<void> {

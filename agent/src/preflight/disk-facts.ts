@@ -1,4 +1,4 @@
-/** Checks a proposed data directory for accessibility, free space and fsync latency. */
+/** Checks that a proposed data directory is accessible, and measures its free space and fsync latency. */
 import type { PreflightFacts } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { explainInaccessible } from '../host/inaccessible-path.js';

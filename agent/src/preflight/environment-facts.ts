@@ -13,8 +13,8 @@ import { confHeader } from '../member/etcd-files.js';
 type EnvironmentFacts = NonNullable<PreflightFacts['environment']>;
 
 /**
- * Finds proxy variables and overridden drop-in settings. `environment` is the agent's own environment, which includes
- * the variables that systemd passes to every service.
+ * Finds proxy environment variables, and any settings in systemd drop-ins that are overridden. `environment` is the
+ * agent's own environment, which includes the variables that systemd passes to every service.
  */
 export async function environmentFacts(
   { files, paths }: Pick<AgentHost, 'files' | 'paths'>,

@@ -61,7 +61,7 @@ export class Preflight {
     const { store, files, services } = host;
     const [record, spec, state] = await Promise.all([
       store.dataDirRecord(),
-      // Use the effective spec, because a repair may have changed the member ID.
+      // Use the spec with local overrides applied, because a repair may have changed the member ID.
       effectiveSpec(host),
       services.observe(),
     ]);
@@ -73,8 +73,8 @@ export class Preflight {
       this.listen(params.peer, params.nonce, etcdRuns),
     ]);
     const dataDir = await classifyDataDir(files, params, { record, spec });
-    // The disk check writes a temporary file, so run it in the parent directory if the data directory might not be
-    // ours.
+    // The disk check writes a temporary file. Use the parent directory if the data directory might not belong to this
+    // agent.
     const mayWrite = dataDir.kind !== 'foreign' && dataDir.kind !== 'unknown';
     const [etcd, unit, environment, disk, memory, account, snapshots] = await Promise.all([
       etcdFacts(host),
@@ -146,9 +146,8 @@ function portState(error: NodeJS.ErrnoException, etcdRuns: boolean): PortState {
   }
 }
 
-// Inspects the existing etcd systemd unit, which blocks a bootstrap only if it is masked or unreadable. Reports any
-// etcd flags that the unit sets, because the agent's drop-in will override them and the operator may be relying on
-// them.
+// Inspects the existing etcd systemd unit. Only a masked or unreadable unit blocks a bootstrap. Also reports any etcd
+// flags that the unit sets, because the agent's drop-in will override them and the operator may be relying on them.
 async function unitFacts(
   { files }: AgentHost,
   unit: UnitReading | undefined,

@@ -153,8 +153,8 @@ export async function startReconciler(
 }
 
 /**
- * If etcd is down when the agent starts, marks its data as unverified. The disk may have been rolled back to an earlier
- * state while the agent was not running, for example during a reboot.
+ * Marks etcd's data as unverified if etcd is down when the agent starts. The disk may have been rolled back to an
+ * earlier state while the agent was not running, for example during a reboot.
  */
 async function noteUncheckedDisk({ services, files, paths }: AgentHost): Promise<void> {
   const { kind } = await services.observe();

@@ -1,6 +1,6 @@
 /**
- * Checks the member's real listen addresses and database, because a test on a throwaway etcd instance covers neither.
- * The member does not have to be running.
+ * Checks the member's actual listen addresses and database, neither of which is covered by testing on a temporary etcd
+ * instance. The member does not have to be running.
  */
 import { allocatedBytes, parseEnvFile } from '@etcd-agent/etcd';
 import { acceptsConnections, probeListen, readStartedWith } from '@etcd-agent/platform';
@@ -12,8 +12,8 @@ import { endpointOf, isUnixSocket, isWildcard, metricsOption, overlap, splitURLs
 
 const connectMsMax = 1_000;
 /**
- * Number of times a port must be found in use before a conflict is reported. One check is not enough, because a
- * crash-looping etcd briefly holds its own ports.
+ * Number of times a port must be found in use before a conflict is reported. A single check could give a false
+ * positive, because a crash-looping etcd briefly holds its own ports.
  */
 const confirmations = 3;
 const confirmAgainMs = 50;
@@ -57,7 +57,10 @@ const reasons = {
   notLocal: 'the address is not on this host',
 };
 
-/** Returns the addresses that the local etcd is listening on, or the addresses in etcd.conf if it is not running. */
+/**
+ * Returns the addresses that the local etcd is listening on. If etcd is not running, returns the addresses in
+ * etcd.conf.
+ */
 async function ownEndpoints(host: AgentHost): Promise<EndpointAddress[]> {
   const { files, paths } = host;
   const running = (await isRunning(host)) ? await readStartedWith(files, paths.startedWith) : undefined;

@@ -1,7 +1,7 @@
 /**
  * Tests a node's new certificates with both OpenSSL and a throwaway etcd instance, because OpenSSL and Go build
- * certificate chains differently. The throwaway instance does not need the node's private keys, because it only
- * verifies certificates that the agent presents.
+ * certificate chains differently. The throwaway instance does not need the node's private keys: its only job is to
+ * verify the certificates that the agent presents.
  */
 import { isIPv6 } from 'node:net';
 import { EtcdError, parseEtcdVersion } from '@etcd-agent/etcd';

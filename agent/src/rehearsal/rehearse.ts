@@ -42,8 +42,8 @@ export async function rehearse(
 
 /**
  * If mlock is enabled, checks that the locked memory limit exceeds the database quota. With a lower limit, every member
- * would crash once its database outgrew the limit. This needs an explicit check, because the test instance has an empty
- * database and would run normally.
+ * would crash once its database outgrew the limit. Running the test instance would not reveal the problem, because its
+ * database is empty.
  */
 async function memoryLockProblem(
   etcd: ThrowawayEtcd,

@@ -66,8 +66,8 @@ export async function diskSpaceProblem(host: AgentHost): Promise<string | undefi
 }
 
 /**
- * Returns the directory in which the throwaway etcd stores its data. Under systemd, this is the unit's private
- * /var/tmp, because /run is a small tmpfs.
+ * Returns the directory in which the temporary etcd stores its data. Under systemd, this is the unit's private /var/tmp
+ * rather than /run, which is a small tmpfs.
  */
 function scratchDirectory({ services, paths }: AgentHost): string {
   return services.kind === 'systemd' ? '/var/tmp' : paths.runDir;
@@ -115,7 +115,7 @@ async function withThrowawayEtcd<T>(
         volatile: true,
       });
     await files.writeAtomic(unit.environmentFile, conf, { ...access.secret, volatile: true });
-    // Keep the log file open so that it can still be read after etcd exits and its directory is removed.
+    // Keep the log file open so that it can still be read after etcd exits and the temporary directory is removed.
     log = await open(unit.logFile, 'w+', 0o600);
     etcd = await start(host, unit, dataDir, settings.dataDir);
     return await use({

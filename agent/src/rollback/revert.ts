@@ -26,8 +26,7 @@ export async function revertMember(
   const { journal, cluster } = healer.lastAssessment()?.observed ?? {};
   const reverted = () => host.store.saveTrial({ ...trial, stage: 'reverted' });
   if (journal !== undefined) {
-    // If a repair is in progress, just regenerate etcd.conf from the current member list. Leave it to the repair to
-    // start etcd.
+    // If a repair is in progress, just regenerate etcd.conf from the current member list. The repair will start etcd.
     if (cluster?.kind !== 'known') return;
     await installConf(host, { ...spec, initialCluster: initialCluster(spec, cluster.members) }, 'existing');
     return reverted();

@@ -96,8 +96,8 @@ async function serves(
   try {
     await proveWrite(own.admin, spec.node);
     if (!lowersQuota) return true;
-    // Check the database size as well as the alarms, because there is a delay between etcd rejecting a write and
-    // raising NOSPACE.
+    // Check the database size as well as the alarms, because etcd starts rejecting writes before the NOSPACE alarm
+    // appears.
     return (
       (own.status?.dbSizeBytes ?? 0) < effectiveQuota(spec.etcd) && (await own.admin.alarms()).length === 0
     );

@@ -24,8 +24,8 @@ export interface CallContext {
   readonly snapshots: Snapshots;
   readonly schedule: SnapshotSchedule;
   /**
-   * The agent's background loops. Handlers lock `reconciler.mutex` so that they never change the node at the same time
-   * as a loop.
+   * The agent's background loops. Handlers lock `reconciler.mutex` so that a handler and a loop never modify the node
+   * concurrently.
    */
   readonly reconciler: Reconciler;
   /** Notifies the agent's background loops and RPC listener that the member spec has changed. */

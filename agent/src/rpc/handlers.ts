@@ -176,8 +176,8 @@ export async function applySpec(
       `configuration generation ${spec.generation} was already applied with different content`,
     );
   }
-  // Reject a spec with a new bootstrap ID if the old cluster's data is still on this node. The exception is when the
-  // new cluster explicitly replaces the old one, as in a restore. A later step then moves the old data aside.
+  // Reject a spec with a new bootstrap ID if the old cluster's data is still on this node, unless the new cluster
+  // explicitly replaces the old one (as in a restore). In that case, a later step quarantines the old data.
   const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
   if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isFormer !== true) {
     const record = await host.store.dataDirRecord();
@@ -196,7 +196,8 @@ export async function applySpec(
   const record = await host.store.dataDirRecord();
   const view = await classifyDataDir(host.files, spec.etcd, { record, spec: applied });
   const begun = (view.kind === 'ours' && view.wal.kind === 'present') || record?.stage === 'begun';
-  // During a repair, etcd.conf contains the member list needed to rejoin and must not be overwritten.
+  // Do not overwrite etcd.conf during a repair, because it contains the member list that etcd needs to rejoin the
+  // cluster.
   const joins = (await host.heal.journal())?.bootstrapId === spec.cluster.bootstrapId;
   // Members of a restored cluster never bootstrap from an empty data directory.
   const state = begun || spec.cluster.previous !== undefined ? 'existing' : 'new';

@@ -1,6 +1,6 @@
 /**
- * RPC handlers for healing. They return status and events to other agents and the coordinator, and accept operator
- * requests. Operator requests must pass the same safety checks as automatic repairs.
+ * RPC handlers for healing. They accept operator requests and report status and events to the coordinator and other
+ * agents. Operator requests must pass the same safety checks as automatic repairs.
  */
 import { memberId } from '@etcd-agent/etcd';
 import { type AgentMethods, Fault, type Handlers } from '@etcd-agent/protocol';

@@ -1,6 +1,6 @@
 /**
  * Accepts RPC and enrolment connections. The caller's role is derived from its TLS certificate, and that role alone
- * determines which methods it may call. The agent never trusts a sender name supplied in a message.
+ * determines which methods the caller may use. The agent never trusts a sender name supplied in a message.
  */
 import { certificatePem, createAuthority, readCertificate } from '@etcd-agent/pki';
 import {

@@ -15,7 +15,7 @@ import type { CallContext } from './call-context.js';
 type OperationMethods = Pick<AgentMethods, Extract<keyof AgentMethods, `operation.${string}`>>;
 
 /**
- * Tracks restores in progress, so that a coordinator that retries after a crash or disconnect gets the result of the
+ * Tracks restores in progress. If the coordinator retries after a crash or a lost connection, it gets the result of the
  * original call instead of starting a second restore.
  */
 const restoresUnderWay = new WeakMap<

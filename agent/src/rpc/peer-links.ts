@@ -24,8 +24,8 @@ interface OpenLink {
   readonly channel: LinkChannel;
   readonly caller: RpcClient<AgentMethods>;
   /**
-   * Identifies the peer address and the two certificates that this connection was opened with. The agent reconnects if
-   * any of them changes.
+   * Identifies the peer's address and both agents' certificates at the time this connection was opened. The agent
+   * reconnects if any of these changes.
    */
   readonly key: string;
 }

@@ -7,10 +7,7 @@ import { failing, formatGuardReasons } from '../heal/plan/guards.js';
 import type { EventLog } from '../host/events.js';
 import type { CallContext } from './call-context.js';
 
-/**
- * Maps an RPC method to the rule name shown in its events. Methods that are not listed here appear under their own
- * names.
- */
+/** Maps each RPC method to the rule name shown in the event log. Unlisted methods appear under their own names. */
 const rules: Readonly<Record<string, string>> = {
   'heal.pause': 'pause',
   'member.remove': 'removeMember',

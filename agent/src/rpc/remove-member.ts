@@ -13,8 +13,8 @@ import type { AgentHost } from '../host/agent-host.js';
 import { recordRefusal } from './refusals.js';
 
 /**
- * How long to keep retrying a member removal. Must exceed 5 s, because etcd rejects membership changes with "unhealthy
- * cluster" for 5 s after a voter reconnects.
+ * How long to keep retrying a member removal. Must exceed 5 s: for that long after a voter reconnects, etcd rejects
+ * membership changes with an "unhealthy cluster" error.
  */
 const unsettledMsMax = 8_000;
 const againMs = 500;

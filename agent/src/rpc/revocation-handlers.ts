@@ -1,4 +1,4 @@
-/** RPC handlers that read and extend the node's certificate revocation lists. */
+/** RPC handlers that read the node's certificate revocation lists and add entries to them. */
 import type { AgentMethods, Handlers, Revocations } from '@etcd-agent/protocol';
 import { effectiveSpec } from '../member/effective-spec.js';
 import { installConf, viewConf } from '../member/etcd-files.js';

@@ -11,8 +11,8 @@ import { findRestoreProgram } from './restore-program.js';
 type Where = Pick<AgentHost, 'config' | 'paths' | 'services' | 'files'>;
 
 /**
- * Checks that this host can store a snapshot in `directory` and restore it. If not, throws a Fault with a suggested
- * fix. Call this before transferring a large snapshot.
+ * Checks that this host can store a snapshot in `directory` and restore from that snapshot. If it cannot, throws a
+ * Fault with a suggested fix. Call this before transferring a large snapshot.
  */
 export async function assertRestorable(host: Where, directory: string): Promise<void> {
   const closed = await explainInaccessible(directory, 'snapshots: { dir }');
@@ -21,8 +21,8 @@ export async function assertRestorable(host: Where, directory: string): Promise<
 }
 
 /**
- * Preflight check that this host can store and restore snapshots. `dir` is the snapshot directory from the topology
- * file. If it is not set, the agent's default directory is checked.
+ * Checks during preflight that this host can store and restore snapshots. `dir` is the snapshot directory from the
+ * topology file. If `dir` is not set, the agent's default directory is checked.
  */
 export async function snapshotFacts(
   host: Where,

@@ -9,7 +9,10 @@ import { Fault } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { etcdFacts } from '../member/etcd-program.js';
 
-/** Timeout for `etcdutl version` or `etcdctl version`, long enough for a slow disk with a cold page cache. */
+/**
+ * Timeout for `etcdutl version` or `etcdctl version`. Allows time to load the binary from a slow disk when the page
+ * cache is cold.
+ */
 const versionMsMax = 10_000;
 /** Environment for the restore tool. etcdctl 3.3 needs ETCDCTL_API=3 for its `snapshot` command. */
 export const restoreEnvironment = { ...plainEnvironment, ETCDCTL_API: '3' };

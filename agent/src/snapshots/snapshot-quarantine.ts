@@ -24,8 +24,8 @@ const chunkBytes = 1024 * 1024;
 const spareBytes = 128 * 1024 ** 2;
 
 /**
- * Creates a snapshot from quarantined data. `aside` is the path of the quarantined data directory. On failure, removes
- * its temporary files and throws a Fault.
+ * Creates a snapshot from the quarantined data directory at `aside`. On failure, removes any temporary files and throws
+ * a Fault.
  */
 export async function snapshotQuarantine(
   host: AgentHost,

@@ -63,8 +63,8 @@ export class SnapshotStore {
 
   /**
    * Verifies a snapshot file and moves it into the store. The file must be fully written, synced to disk and on the
-   * same file system as the store. Throws a Fault and leaves the file in place if either `sha256` or the embedded
-   * checksum does not match its contents.
+   * same file system as the store. If the contents do not match `sha256` or the embedded checksum, throws a Fault and
+   * leaves the file in place.
    */
   async add(
     from: string,

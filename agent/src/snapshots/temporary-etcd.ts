@@ -17,8 +17,8 @@ import {
 
 const key = { algo: 'ecdsa', size: 256 } as const;
 /**
- * Lifetime of the temporary etcd's certificates. It is very long so that they remain valid if the clock jumps forward.
- * This is safe because their CA is trusted only for this temporary etcd.
+ * Certificate lifetime for the temporary etcd, long enough that the certificates remain valid if the clock jumps
+ * forward. The long lifetime is safe because the issuing CA is trusted only for this instance.
  */
 const expiry = '850000h';
 /**

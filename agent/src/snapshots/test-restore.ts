@@ -97,7 +97,7 @@ async function readContent(
   try {
     const [{ dbSizeBytes }, newest] = await Promise.all([admin.status(), admin.hashKV('0')]);
     const { revision, hash, compactRevision } = newest;
-    // Count keys at the same revision that was hashed, because leases may expire and delete keys during the test.
+    // Count the keys at the revision that was hashed, because keys with expiring leases may be deleted during the test.
     const keys = await reader.countKeys(revision);
     return { revision, keys, hash, compactRevision, dbSizeBytes };
   } finally {

@@ -24,15 +24,15 @@ const watchdogsPerHeartbeat = 3;
  */
 const lateChecksMin = 5;
 /**
- * Fallback watchdog period for when systemd's watchdog is disabled. It determines how often the agent resends READY and
- * its status line.
+ * The period to use when systemd's watchdog is disabled. This value determines how often the agent resends READY and
+ * the status line.
  */
 const unwatchedMs = 90_000;
 /** Minimum interval between status line updates. */
 const statusMs = 3_000;
 /**
- * Number of pings sent in quick succession at startup. One is not enough, because systemd 239 can drop a message if the
- * sending process has already exited.
+ * Number of watchdog pings sent in quick succession at startup. A single ping could be lost, because systemd 239 can
+ * drop a message if the sending process has already exited.
  */
 const earlyPings = 3;
 

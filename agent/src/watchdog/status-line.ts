@@ -17,7 +17,7 @@ export interface StatusFacts {
   readonly waiting: readonly Waiting[];
 }
 
-/** The subset of the healing loop's results that is needed to build the status line. */
+/** The healing loop results from which the status line is built. */
 export interface StatusInputs {
   readonly spec: Pick<MemberSpec, 'generation'>;
   readonly observed: Pick<Assessment['observed'], 'journal' | 'own' | 'pause'> & {

@@ -24,8 +24,8 @@ export class Cancellation {
   }
 
   /**
-   * Calls `run` with an abort signal. The first Ctrl-C aborts the signal instead of exiting the process, so that `run`
-   * can clean up and report its progress.
+   * Calls `run` with an AbortSignal. The first Ctrl-C triggers that signal instead of terminating the process, so that
+   * `run` can clean up and report its progress.
    */
   async abortable<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const outer = this.controller;

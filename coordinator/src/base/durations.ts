@@ -3,7 +3,7 @@
 const units = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
 type Unit = keyof typeof units;
 
-/** Returns milliseconds, or undefined if the text is not a valid duration. */
+/** Returns the duration in milliseconds, or undefined if the text is invalid. */
 export function parseDuration(text: string): number | undefined {
   const match = /^(\d{1,9})(ms|s|m|h|d)$/.exec(text);
   return match === null ? undefined : Number(match[1]) * units[match[2] as Unit];

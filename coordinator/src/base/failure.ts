@@ -1,4 +1,4 @@
-/** Stable exit codes and the error type shown to users. */
+/** Defines the user-facing error type and the stable exit codes. */
 
 /** Process exit codes, as documented in docs/commands.md. Never change the meaning of an existing code. */
 export const exitCodes = {

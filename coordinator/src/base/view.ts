@@ -15,7 +15,7 @@ export interface View {
   /** Human-readable output with no trailing newline. If undefined, the table format prints nothing to stdout. */
   readonly table: string | undefined;
   readonly exit?: ExitName;
-  /** Notes and suggested commands for stderr. Not included in the JSON or YAML document. */
+  /** Notes and suggested commands to print to stderr. They are not included in the JSON or YAML output. */
   readonly notes?: readonly string[];
 }
 

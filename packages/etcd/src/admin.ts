@@ -117,7 +117,10 @@ export interface Member {
   readonly started: boolean;
 }
 
-/** An active alarm. `memberId` is all zeros if etcd does not attribute it to a member (seen with CORRUPT). */
+/**
+ * An active alarm. `memberId` is all zeros if etcd does not attribute the alarm to a member, as can happen with CORRUPT
+ * alarms.
+ */
 export interface Alarm {
   readonly memberId: MemberId;
   readonly type: 'NOSPACE' | 'CORRUPT' | (string & {});
@@ -188,8 +191,8 @@ export class EtcdError extends Error {
   /** The message without the endpoint, for callers that already display the endpoint. */
   readonly reason: string;
   /**
-   * Whether a retry may succeed without operator action. A failed write may still have been applied, so re-read the
-   * state before retrying it.
+   * Whether a retry might succeed without operator action. A failed write may still have been applied, so reread the
+   * state before retrying the write.
    */
   readonly retryable: boolean;
 

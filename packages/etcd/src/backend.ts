@@ -28,8 +28,9 @@ export interface Backend {
 }
 
 /**
- * A row in the members bucket. The role may be stale and the member may have been removed, so use raft-members.ts to
- * determine the voters. Client URLs are omitted because some 3.5 releases do not store them here (seen with 3.5.16).
+ * An entry in the database's `members` bucket. The role may be stale and the member may have been removed, so use
+ * raft-members.ts to determine the voters. Client URLs are omitted because some 3.5 releases, including 3.5.16, do not
+ * store them in this bucket.
  */
 type BackendMember = Pick<Member, 'id' | 'name' | 'peerURLs' | 'role'>;
 
@@ -80,7 +81,7 @@ async function readParts(readAt: ReadAt): Promise<Backend> {
 export interface BackendChecksum {
   /** CRC-32C of all bucket names, keys and values. */
   readonly hash: number;
-  /** The number of entries in all buckets. Since 3.6, etcdutl counts only live keys instead. */
+  /** The total number of entries across all buckets. In etcd 3.6 and later, etcdutl counts only live keys instead. */
   readonly totalKeys: number;
   readonly revision: string;
 }

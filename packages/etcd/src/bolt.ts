@@ -49,8 +49,8 @@ const flags = { branch: 1, leaf: 2, meta: 4 } as const;
 /** Maximum tree depth. This is enough for 2^64 keys even with only two keys per page. */
 const depthMax = 64;
 /**
- * Maximum size of a page, including its overflow pages. Real pages are far smaller, because an oversized page holds a
- * single value and etcd limits requests to a few MiB.
+ * Maximum size of a page, including its overflow pages. In practice, pages are far smaller, because a page that
+ * overflows holds a single value and etcd limits requests to a few MiB.
  */
 const pageBytesMax = 256 * 1024 * 1024;
 
@@ -104,8 +104,8 @@ export class BoltFile {
   }
 
   /**
-   * Validates every page of every bucket. Throws {@link BoltError} on the first invalid page. The `isLate` callback is
-   * checked before each page and can return true to stop the scan early.
+   * Validates every page of every bucket. Throws {@link BoltError} on the first invalid page. Calls `isLate` before
+   * each page and stops early if it returns true.
    */
   async check(isLate: () => boolean): Promise<'whole' | 'late'> {
     const read = new Uint8Array(Math.ceil(this.meta.end / 8));
@@ -213,7 +213,7 @@ class Page {
     if (kind !== flags.leaf && kind !== flags.branch)
       throw new BoltError(`${name} is not a branch or leaf page`);
     this.isLeaf = kind === flags.leaf;
-    // Only the root leaf of an empty bucket may have no entries.
+    // Every page must have at least one entry, except the root leaf of an empty bucket.
     if (this.count === 0 && !(isRoot && this.isLeaf)) throw new BoltError(`${name} is empty`);
     if (pageHeadBytes + this.count * elementBytes > bytes.length)
       throw new BoltError(`${name} has an invalid entry count of ${this.count}`);

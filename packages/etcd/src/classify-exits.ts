@@ -19,8 +19,8 @@ export type ProcessExit =
   | { readonly kind: 'known'; readonly code: ExitCause; readonly text: string };
 
 /**
- * Splits the log at each etcd start and classifies how each run ended, oldest first. The start of the first run may be
- * missing from the log. An empty log yields no runs.
+ * Splits the log into runs, one per etcd start, and classifies how each run ended. Runs are returned oldest first. The
+ * start of the first run may be missing from the log. An empty log yields no runs.
  */
 export function classifyExits(logTail: string): { readonly runs: readonly ProcessExit[] } {
   const runs = splitRuns(logTail);

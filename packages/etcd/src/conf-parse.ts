@@ -56,7 +56,10 @@ function splitList(text: string): string[] {
   return text.split(',').map((each) => each.trim());
 }
 
-/** Typed access to the variables. Collects problems and tracks which variables were never read. */
+/**
+ * Provides typed access to the variables in etcd.conf. Collects validation errors and tracks which variables have not
+ * been read.
+ */
 class Variables {
   private readonly asked = new Set<string>();
 

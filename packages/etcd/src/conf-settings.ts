@@ -83,7 +83,7 @@ export const electionTimeoutMsMax = 50_000;
 /** Minimum election timeout, in heartbeat intervals. etcd refuses to start with a shorter timeout. */
 export const heartbeatsPerElectionMin = 5;
 
-/** Returns every reason why etcd or etcd-agent would reject these settings; empty if they are valid. */
+/** Returns every reason why etcd or etcd-agent would reject these settings, or an empty list if the settings are valid. */
 export function checkSettings(settings: EtcdConfSettings): string[] {
   return [
     ...checkName('name', settings.name),
@@ -191,7 +191,7 @@ function checkNumbers(settings: EtcdConfSettings): string[] {
 }
 
 function countsOf({ quotaBackendBytes, snapshotCount, maxRequestBytes }: EtcdConfSettings) {
-  // Treat a quota of 0 as unset, because it selects etcd's default.
+  // Treat a quota of 0 as unset, because etcd uses its default quota in both cases.
   return {
     quotaBackendBytes: quotaBackendBytes === 0 ? undefined : quotaBackendBytes,
     snapshotCount,

@@ -1,7 +1,7 @@
 /**
- * Checks a member's database for corruption after etcd exits with an unrecognized error. Only internal inconsistencies
- * are reported. A file with no valid meta page is skipped, because etcd reports that problem itself and the file may
- * just have a different format.
+ * Checks a member's database for corruption after etcd exits with an unrecognized error. Only structural errors within
+ * the file are reported. A file with no valid meta page is skipped, because it may simply be in a different format and
+ * etcd reports that problem itself.
  */
 import { BoltError, BoltFile, lastTransaction, type ReadAt } from './bolt.js';
 

@@ -66,7 +66,7 @@ function stateIn(reply: Uint8Array) {
   return { writtenAs, target };
 }
 
-/** Decodes a DowngradeInfo. */
+/** Decodes a DowngradeInfo message. Returns the target version, or undefined if no downgrade is enabled. */
 function targetIn(message: Uint8Array): string | undefined {
   let [isEnabled, target] = [false, ''];
   for (const fields = new FieldReader(message); fields.next(); ) {

@@ -84,8 +84,8 @@ export function quoteEnvValue(value: string): string {
 }
 
 /**
- * Matches characters that are not allowed in a value: control, format, surrogate, private-use and unassigned
- * characters, line separators, and anything that would need escaping.
+ * Matches characters that are not allowed in a value: line separators, anything that would need escaping, and Unicode
+ * category C (control, format, surrogate, private-use and unassigned).
  */
 const unwritable = /[\p{C}\p{Zl}\p{Zp}"'\\$`]/u;
 

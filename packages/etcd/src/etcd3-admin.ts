@@ -95,8 +95,8 @@ class Etcd3Admin implements EtcdAdmin {
       const reply = await hashKvOf(this.client)({ revision });
       return {
         hash: Number(reply.hash),
-        // The response header contains the latest revision, not the hashed one. Use it only if the caller requested the
-        // latest revision ("0").
+        // The response header reports the latest revision, which may not be the revision that was hashed. Use the
+        // header only if the caller requested the latest revision ("0").
         revision: revision === '0' ? reply.header.revision : revision,
         compactRevision: reply.compact_revision,
       };
@@ -169,7 +169,7 @@ class Etcd3Admin implements EtcdAdmin {
         .commit();
       if (renewed.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
       await this.revoke(ID);
-      // Another owner holds the lock. Take its name from the first transaction, whose `else` branch read the key
+      // The lock is already held. Get the holder's name from the first transaction, whose `else` branch read the key
       // atomically.
       return { kind: 'busy', owner: String(taken.responses[0]?.response_range.kvs[0]?.value) };
     });
@@ -205,7 +205,8 @@ class Etcd3Admin implements EtcdAdmin {
   /** Throws unless the server supports learners. Servers older than 3.4 would silently add a voter instead. */
   private async assertKnowsLearners(): Promise<void> {
     const { version } = await this.client.maintenance.status().catch((error: unknown) => {
-      // Only etcd 3.5 and later can deny a status request, so a permission error implies that learners are supported.
+      // Only etcd 3.5 and later can deny a status request, so a permission error means that the server is new enough to
+      // support learners.
       if (toEtcdError(this.endpoint, error).kind === 'permissionDenied') return { version: '3.5.0' };
       throw error;
     });
@@ -224,8 +225,8 @@ class Etcd3Admin implements EtcdAdmin {
 }
 
 /**
- * Works around a library bug: its `hashKV` calls a gRPC client method that does not exist. The correct name is
- * "hashKv".
+ * Works around a bug in the etcd3 library, whose `hashKV` calls a nonexistent gRPC client method. The correct method
+ * name is "hashKv".
  */
 function hashKvOf(client: Etcd3): (request: { revision: string }) => Promise<IHashKVResponse> {
   const { client: pool } = client.maintenance as unknown as {

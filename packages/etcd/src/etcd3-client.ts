@@ -10,9 +10,9 @@ import { EtcdError } from './admin.js';
 export interface EtcdConnection {
   /** "https://host:port". The host name or IP address must be listed in the server's certificate. */
   readonly endpoint: string;
-  /** The CA that signed the server's certificate, in PEM. */
+  /** The PEM-encoded certificate of the CA that signed the server's certificate. */
   readonly ca: string;
-  /** The client certificate and its key, in PEM. */
+  /** The client certificate and its key, in PEM format. */
   readonly cert: string;
   readonly key: string;
   /** Timeout for each call, including the time to connect. */
@@ -72,7 +72,10 @@ export async function openEtcd3(
   }
 }
 
-/** An etcd3 retry or circuit breaker policy. `sendOnce` disables both, leaving failures to the caller. */
+/**
+ * The etcd3 library's policy type for retries and circuit breaking. `sendOnce` disables both, so the caller must handle
+ * failures.
+ */
 type FaultPolicy = NonNullable<NonNullable<IOptions['faultHandling']>['global']>;
 const sendOnce = {
   execute: async (call: (context: { signal: AbortSignal }) => unknown, signal?: AbortSignal) =>

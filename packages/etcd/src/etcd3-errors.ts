@@ -54,7 +54,8 @@ function kindOf(text: string): EtcdErrorKind {
   if (/etcdserver: /.test(text)) return kindOfServerReply(text);
   switch (code) {
     case grpcCode.deadlineExceeded:
-      // Report a timeout while connecting as `unreachable`, because the request was never sent and had no effect.
+      // If the call timed out while connecting, report `unreachable`, because the request was never sent and had no
+      // effect.
       return neverConnected.test(text) ? 'unreachable' : 'deadline';
     case grpcCode.permissionDenied:
     case grpcCode.unauthenticated:
@@ -110,8 +111,8 @@ const serverReplies: readonly (readonly [RegExp, EtcdErrorKind])[] = [
 ];
 
 /**
- * Matches a gRPC timeout that occurred before a connection was established, recognizable by the missing `remote_addr`.
- * Server-side etcd timeouts use different wording and do not match.
+ * Matches a gRPC timeout that occurred before a connection was established. The message for such a timeout has no
+ * `remote_addr`. Server-side etcd timeouts use different wording and do not match.
  */
 const neverConnected = /Deadline exceeded after(?!.*remote_addr=)/;
 

@@ -54,7 +54,7 @@ async function* snapshotOf(
     for await (const messages of openStream(call, ends)) {
       clearTimeout(watching);
       const replies = messages.map(replyIn);
-      // The idle timer does not run while we yield, so a slow consumer cannot cause a timeout.
+      // The idle timer is stopped during the `yield`, so a slow consumer cannot cause a timeout.
       yield {
         pieces: replies.map(({ bytes }) => bytes),
         remainingBytes: replies.at(-1)!.remainingBytes,

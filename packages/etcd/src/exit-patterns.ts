@@ -55,8 +55,8 @@ interface ExitPattern {
   /** Which log lines to search: `last` for fatal messages only, or `any` for everything the etcd process logged. */
   readonly where: 'last' | 'any';
   /**
-   * The etcd minor versions that were seen to log this message. Empty if the pattern was taken from the etcd source
-   * code.
+   * The etcd minor versions in which this message has been observed. Empty if the pattern was taken from the etcd
+   * source code.
    */
   readonly seen: readonly EtcdMinor[];
 }
@@ -209,8 +209,8 @@ export function describeExitCause(code: ExitCause): string {
 }
 
 /**
- * Whether an exit cause indicates corrupt data. This includes `boltFault`, which a failing disk can also cause, so
- * callers should first check that the whole database file is readable.
+ * Whether an exit cause indicates corrupt data. `boltFault` counts as corruption but can also result from a failing
+ * disk, so callers should first check that the whole database file is readable.
  */
 export function isCorruption(code: ExitCause): code is CorruptionCode {
   return Object.hasOwn(corruptions, code);

@@ -1,12 +1,12 @@
 /**
  * Hashes a member's keys at a given revision. HashKV is unreliable if the requested revision equals the compaction
- * revision, as the latest revision often does on an idle cluster. Older releases (3.3, 3.4 before 3.4.27, and 3.5
- * before 3.5.10) reject the request, and newer ones rely on a cache that is lost on restart. The workaround is to
+ * revision. On an idle cluster, this is often true of the latest revision. Older releases (3.3, 3.4 before 3.4.27, and
+ * 3.5 before 3.5.10) reject the request, and newer ones rely on a cache that is lost on restart. The workaround is to
  * request revision 0 (latest) instead.
  */
 import type { EtcdAdmin, KeyHash } from './admin.js';
 
-/** Like `hashKV`, but works for any revision that the member still has. */
+/** Like `hashKV`, but also works when the latest revision is the compaction revision. */
 export async function hashAt(
   admin: Pick<EtcdAdmin, 'status' | 'hashKV'>,
   revision: string,

@@ -1,18 +1,17 @@
 /**
- * Formats and computes member and cluster IDs. At bootstrap, etcd derives these IDs from only the peer URLs and the
- * cluster token, so they can be computed before any member starts.
- *
- * IDs assigned by `member add` cannot be predicted, because etcd includes the current time in the hash.
+ * Formats and computes member and cluster IDs. At bootstrap, these IDs depend only on the peer URLs and the cluster
+ * token, so they can be computed before any member starts. IDs assigned by `member add` cannot be predicted, because
+ * etcd includes the current time in the hash.
  */
 import { createHash } from 'node:crypto';
 
 declare const memberIdBrand: unique symbol;
 declare const clusterIdBrand: unique symbol;
 
-/** An etcd ID, formatted as 16 lowercase hex digits. */
+/** An etcd member ID, formatted as 16 lowercase hex digits. */
 export type MemberId = string & { readonly [memberIdBrand]: true };
 
-/** An etcd ID, formatted as 16 lowercase hex digits. */
+/** An etcd member ID, formatted as 16 lowercase hex digits. */
 export type ClusterId = string & { readonly [clusterIdBrand]: true };
 
 /** Parses a hex member ID as printed by etcdctl; leading zeros are optional. Throws RangeError if it is invalid. */

@@ -20,9 +20,9 @@ export interface KeyClient {
    */
   page(range: KeyRange, limit: number, revision: string): Promise<KeyPage>;
   /**
-   * Returns the lease ID of every leased key, indexed by {@link leasedKey}, at the cost of one request per lease. This
-   * is a workaround for etcd 3.7, which omits lease IDs when listing keys. On versions that include them, returns an
-   * empty map.
+   * Returns the lease ID of every leased key, indexed by {@link leasedKey}. Makes one request per lease. This is a
+   * workaround for etcd 3.7, which omits lease IDs from key listings. Returns an empty map on versions whose listings
+   * include the IDs.
    */
   leases(): Promise<ReadonlyMap<string, string>>;
   /** Fetches a key and its value with a linearizable read. */

@@ -5,7 +5,7 @@
  */
 
 export interface LogLine {
-  /** The message without timestamp and source location. */
+  /** The message without its timestamp or source location. */
   readonly text: string;
   /** Whether this is a fatal message. */
   readonly last: boolean;
@@ -37,7 +37,10 @@ export function exitMessage(log: string): string | undefined {
   return (lines.find(({ last }) => last) ?? lines.at(-1))?.text;
 }
 
-/** Startup messages in the order they are logged; no version logs all of them. The first comes from systemd. */
+/**
+ * Startup messages, in the order they are logged. The first comes from systemd. No single etcd version logs all of the
+ * others.
+ */
 const stages: readonly RegExp[] = [
   /^Starting .+\.\.\.$/,
   /recognized (and used )?environment variable/,

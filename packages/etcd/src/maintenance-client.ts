@@ -13,13 +13,13 @@ export interface MaintenanceClient {
   sizes(): Promise<DatabaseSizes>;
   /**
    * Discards the key history before `revision` on every member. Returns once the compaction has been physically applied
-   * to this member's database. Compaction continues on the server after a `deadline` error. Fails with `compacted` if
-   * the revision is already compacted, and with `futureRevision` if it does not exist yet.
+   * to this member's database. If the call times out (`deadline`), compaction continues on the server. The call fails
+   * with `compacted` if the revision is already compacted, or with `futureRevision` if the revision does not exist yet.
    */
   compact(revision: string, deadlineMs: number): Promise<void>;
   /**
-   * Rewrites this member's database to release free space. The member serves no requests in the meantime.
-   * Defragmentation continues on the server after a `deadline` error.
+   * Rewrites this member's database to release free space. The member serves no requests in the meantime. If the call
+   * fails with a `deadline` error, defragmentation still continues on the server.
    */
   defragment(deadlineMs: number): Promise<void>;
   close(): void;

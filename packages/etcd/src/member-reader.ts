@@ -76,8 +76,8 @@ export function connectReader(connection: EtcdConnection, open: OpenUnaryChannel
     hashKV: (revision) =>
       ask('Maintenance/HashKV', encodeUint64Fields([revision]), (reply) => hashIn(reply, revision)),
     async memberList({ linearizable }) {
-      // Bring the member up to date with a linearizable read first, because etcd 3.4 and older ignore `linearizable` in
-      // a member list request.
+      // etcd 3.4 and older ignore `linearizable` in a member list request, so first perform a linearizable read to
+      // bring the member up to date.
       if (linearizable) await linearizableRead();
       return ask('Cluster/MemberList', linearizable ? firstFieldTrue : noFields, membersIn);
     },
@@ -112,7 +112,7 @@ const emptyRange = Uint8Array.from(
   [1, 2].flatMap((field) => [(field << 3) | 2, probeKey.length, ...probeKey]),
 );
 
-/** Decodes a StatusResponse. Fields default to their zero values, because protobuf omits those on the wire. */
+/** Decodes a StatusResponse. Missing fields default to zero values, which protobuf omits on the wire. */
 function statusIn(reply: Uint8Array): MemberStatus {
   let header: Header = { clusterId: '0', memberId: '0', revision: '0' };
   let version = '';

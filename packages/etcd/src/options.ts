@@ -41,7 +41,8 @@ export const optionPattern = /^ETCD_[A-Z][A-Z0-9_]{1,80}$/;
 
 /** Returns the reason why this variable cannot be set as an option, or undefined if it is allowed. */
 export function whyReserved(variable: string, value = ''): string | undefined {
-  // Treat the InitialCorruptCheck feature gate like the reserved experimental option that it replaces.
+  // The InitialCorruptCheck feature gate replaces an experimental option that users are not allowed to set, so apply
+  // the same restriction.
   const name = /\bInitialCorruptCheck=true/.test(value)
     ? 'EXPERIMENTAL_INITIAL_CORRUPT_CHECK'
     : variable.slice('ETCD_'.length);

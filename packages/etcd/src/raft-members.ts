@@ -61,7 +61,10 @@ export function readSnapMembers(bytes: Uint8Array): RaftMembers & { readonly sto
   return { index, roles, store: bytesOf(snapshot, 1) };
 }
 
-/** Decodes a membership change. Returns undefined if it only updates addresses. Throws {@link Malformed}. */
+/**
+ * Decodes a membership change. Returns undefined if the change only updates addresses. Throws {@link Malformed} if the
+ * entry is invalid.
+ */
 function readConfChange({ index, data }: ConfChangeEntry): ConfChange | undefined {
   let [type, id]: [number | bigint, number | bigint] = [0, 0];
   let context: Uint8Array = new Uint8Array();
@@ -75,7 +78,10 @@ function readConfChange({ index, data }: ConfChangeEntry): ConfChange | undefine
   return kind === undefined ? undefined : { index, kind, id: memberIdFromUint64(BigInt(id)), peerURLs };
 }
 
-/** Applies the membership changes in `entries` up to index `commit`. Throws {@link Malformed}. */
+/**
+ * Applies the membership changes in `entries` up to and including index `commit`. Throws {@link Malformed} if an entry
+ * cannot be decoded.
+ */
 export function membersAfter(
   before: RaftMembers,
   entries: readonly ConfChangeEntry[],
@@ -98,7 +104,8 @@ export function membersAfter(
 
 /**
  * Whether etcd rejected a `member add` request (for example, because the peer URL was already in use). The raft log
- * does not record this, so it is inferred from the database, which lists only members that were added successfully.
+ * does not record rejections, so they are inferred from the database, which lists only members that were added
+ * successfully.
  */
 function wasRefused(
   { index, id, peerURLs }: ConfChange,
@@ -116,7 +123,7 @@ const kinds = ['addVoter', 'remove', undefined, 'addLearner'] as const;
 function contextOf(context: Uint8Array): { isPromote: boolean; peerURLs: string[] } {
   if (context.length === 0) return { isPromote: false, peerURLs: [] };
   try {
-    // The member ID in this JSON is ignored, because JSON.parse would round it.
+    // Ignore the member ID in this JSON, because JSON.parse loses precision on 64-bit integers.
     const { isPromote, peerURLs } = JSON.parse(Buffer.from(context).toString()) as Record<string, unknown>;
     return {
       isPromote: isPromote === true,

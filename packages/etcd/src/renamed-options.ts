@@ -8,7 +8,7 @@ import { type EtcdVersion, isAtLeast } from './versions.js';
 type Options = Readonly<Record<string, string>>;
 
 interface Rename {
-  /** The first etcd version for which the new name must be used. */
+  /** The first etcd version that requires the new name. */
   readonly since: `${number}.${number}.${number}`;
   /** The feature gate that replaces the option. If unset, the new name is the old one without `EXPERIMENTAL_`. */
   readonly gate?: string;
@@ -18,8 +18,8 @@ const prefix = 'ETCD_EXPERIMENTAL_';
 const featureGates = 'ETCD_FEATURE_GATES';
 
 /**
- * Options that dropped the `EXPERIMENTAL_` prefix. They are listed explicitly, because stripping the prefix from
- * arbitrary names would let users set reserved options.
+ * Options that etcd has renamed by dropping the `EXPERIMENTAL_` prefix. They are listed explicitly, because stripping
+ * the prefix from arbitrary names would let users set reserved options.
  */
 const graduated =
   `BOOTSTRAP_DEFRAG_THRESHOLD_MEGABYTES COMPACT_HASH_CHECK_TIME COMPACTION_BATCH_LIMIT COMPACTION_SLEEP_INTERVAL
@@ -39,7 +39,10 @@ const renames = new Map<string, Rename>([
   ...graduated.map((name): [string, Rename] => [name, { since: '3.7.0' }]),
 ]);
 
-/** Translates options to the names that `version` accepts. If both names of an option are set, the new one wins. */
+/**
+ * Translates option names to those that `version` accepts. If an option is set under both its old and new names, the
+ * new name takes precedence.
+ */
 export function optionsFor(options: Options, version: EtcdVersion): Options {
   const result = { ...options };
   for (const [name, { since, gate }] of renames) {

@@ -31,7 +31,10 @@ export interface SnapshotClient {
    * with a `deadline` error if no data arrives for `stallMs`, or an `unreachable` error if `signal` is aborted.
    */
   snapshot(stallMs: number, signal?: AbortSignal): AsyncIterable<SnapshotChunk>;
-  /** Counts the keys at `revision` with a local read. Fails with `compacted` if the revision is too old. */
+  /**
+   * Uses a local read to count the keys at `revision`. Fails with a `compacted` error if that revision has been
+   * compacted.
+   */
   countKeys(revision: string): Promise<number>;
   close(): void;
 }

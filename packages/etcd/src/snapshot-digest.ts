@@ -1,7 +1,7 @@
 /**
  * Verifies a snapshot's checksum incrementally as the caller supplies the bytes. A snapshot consists of the database
  * (always a multiple of 512 bytes) followed by a SHA-256 checksum. A plain copy of a member's `db` file has no
- * checksum, so the two can be told apart by size.
+ * checksum, so its size distinguishes it from a snapshot.
  */
 import { createHash } from 'node:crypto';
 

@@ -10,7 +10,10 @@ import { commandWords } from './unit-words.js';
 
 /** The unit settings that affect etcd's configuration. */
 export interface EtcdUnit {
-  /** Command lines as written, or as `systemctl show` prints them (`{ path=… ; argv[]=… ; … }`). */
+  /**
+   * The `ExecStart=` command lines, either as written in the unit file or as printed by `systemctl show` (`{ path=… ;
+   * argv[]=… ; … }`).
+   */
   readonly execStart: readonly string[];
   /** Variables set with `Environment=`. */
   readonly environment: Readonly<Record<string, string>>;
@@ -19,8 +22,8 @@ export interface EtcdUnit {
 }
 
 /**
- * How the unit starts etcd. `flags` lists flag names in order, without leading dashes. `conflicts` lists options set as
- * both a flag and a variable.
+ * How the unit starts etcd. `flags` lists flag names in order, without leading dashes. `conflicts` lists options that
+ * are set by both a flag and an environment variable.
  */
 export interface UnitStyle {
   readonly style: 'environment' | 'flags' | 'configFile';

@@ -1,6 +1,7 @@
 /**
- * Splits a command line into arguments, just accurately enough to identify flags. Handles quotes, backslashes,
- * systemd's `$NAME` and `${NAME}`, and one level of `sh -c "…"`. Command substitutions are not evaluated.
+ * Splits a command line into arguments in order to identify its flags. This is not a complete parser: it handles
+ * quotes, backslashes, systemd's `$NAME` and `${NAME}`, and one level of `sh -c "…"`. Command substitutions are not
+ * evaluated.
  */
 
 /** Splits a command line from a unit file or from `systemctl show`. Undefined variables expand to nothing. */

@@ -35,7 +35,10 @@ const methodField = 0x12;
  */
 const ownPath = /^\/0\/(members\/[0-9a-f]+\/attributes|version)$/;
 
-/** Whether a log entry is a request from a v2 API client. Must be fast: it can run on half a million entries. */
+/**
+ * Whether a log entry is a request from a v2 API client. This check must be fast, because a log can hold half a million
+ * entries.
+ */
 export function isV2Request(proposal: Uint8Array): boolean {
   if (proposal[0] !== idField) return false;
   let at = 1;

@@ -48,7 +48,10 @@ export interface MinorFeatures {
   readonly gatewayPaths: readonly string[];
   /** The API version that etcdctl uses if `ETCDCTL_API` is not set. */
   readonly etcdctlApiDefault: 2 | 3;
-  /** Whether MemberList honors its `linearizable` field. If false, it always responds from local state. */
+  /**
+   * Whether MemberList honors the request's `linearizable` field. If false, the member always responds from its local
+   * state.
+   */
   readonly memberListLinearizable: boolean;
   /** Whether etcd supports passwordless users, who authenticate with a client certificate. */
   readonly passwordless: boolean;
@@ -65,8 +68,9 @@ export interface MinorFeatures {
 /** The features of a specific release: those of its minor version, plus changes made in patch releases. */
 export interface VersionFeatures extends MinorFeatures {
   /**
-   * The connectivity that etcd requires before it adds a member. For the last five seconds, the member handling the
-   * request must have been connected to all voters (`everyVoter`) or to a quorum of the resulting cluster (`quorum`).
+   * The connectivity that etcd requires before it adds a member. The member handling the request must have been
+   * connected for at least five seconds, either to all voters (`everyVoter`) or to a quorum of the enlarged cluster
+   * (`quorum`).
    */
   readonly addNeeds: 'everyVoter' | 'quorum';
   /** Whether etcd exposes the backend quota as a metric. */
@@ -149,13 +153,16 @@ export function parseEtcdVersion(text: string): EtcdVersion | undefined {
   return { major: Number(match[2]), minor: Number(match[3]), patch: Number(match[4]), text: match[1]! };
 }
 
-/** Returns a negative number if `a` is older than `b`, zero if equal, and positive if newer. Ignores suffixes. */
+/**
+ * Returns a negative number if `a` is older than `b`, a positive number if it is newer, and zero if they are equal.
+ * Ignores suffixes such as `-rc.1`.
+ */
 export function compareVersions(a: EtcdVersion, b: EtcdVersion): number {
   return a.major - b.major || a.minor - b.minor || a.patch - b.patch;
 }
 
 /**
- * Whether upgrading from `last` to `next` skips a minor version. etcd does not support such an upgrade, but does not
+ * Whether upgrading from `last` to `next` skips a minor version. Such an upgrade is unsupported, but etcd does not
  * prevent it.
  */
 export function skipsMinor(last: EtcdVersion, next: EtcdVersion): boolean {

@@ -71,7 +71,10 @@ export interface WalRecord {
   readonly data: Uint8Array;
 }
 
-/** Decodes a record; `bytes` must exclude the length field and padding. Throws {@link Malformed}. */
+/**
+ * Decodes a record. `bytes` must exclude the length field and padding. Throws {@link Malformed} if the record is
+ * invalid.
+ */
 export function readRecord(bytes: Uint8Array): WalRecord {
   let type: number | bigint | undefined;
   let crc: number | bigint | undefined;
@@ -102,7 +105,10 @@ export class FieldReader {
 
   constructor(private readonly message: Uint8Array) {}
 
-  /** Advances to the next field, or returns false at the end of the message. Throws {@link Malformed}. */
+  /**
+   * Advances to the next field, or returns false at the end of the message. Throws {@link Malformed} if the field is
+   * invalid.
+   */
   next(): boolean {
     if (this.at >= this.message.length) return false;
     const tag = this.varint();

@@ -21,13 +21,16 @@ import {
   recordType,
 } from './wal-record.js';
 
-/** A position in the raft log. Both fields are uint64 values as decimal strings. */
+/** A position in the raft log. Each field is a uint64 encoded as a decimal string. */
 export interface RaftPosition {
   readonly term: string;
   readonly index: string;
 }
 
-/** The end position of a WAL. All fields are uint64 values as decimal strings; "0" if nothing was recorded yet. */
+/**
+ * The end position of a WAL. Each field is a uint64 encoded as a decimal string, and is "0" if nothing has been
+ * recorded yet.
+ */
 export interface WalPosition {
   /** The term and commit index from the last hard state that this member persisted. */
   readonly term: string;
@@ -90,7 +93,8 @@ export class WalTailReader {
   /** Advances to the next segment. Call this between segments, but not after the last one. */
   nextSegment(): void {
     const broken = this.brokenEnd();
-    // Only the newest segment can have a torn write, so damage at the end of this segment is corruption.
+    // A torn write can occur only in the newest segment. This segment is older, so treat damage at its end as
+    // corruption.
     if (broken !== undefined)
       this.stopped = {
         torn: false,
@@ -334,8 +338,8 @@ export function comparePositions(a: RaftPosition, b: RaftPosition): number {
 }
 
 /**
- * Whether the WAL is behind a position that the member previously reported, in either term or index. That can happen
- * only if the disk was rolled back.
+ * Whether the WAL's term or index is lower than the member previously reported. That can happen only if the disk was
+ * rolled back.
  */
 export function isBehind(wal: WalPosition, seen: RaftPosition): boolean {
   return BigInt(wal.term) < BigInt(seen.term) || BigInt(wal.lastIndex) < BigInt(seen.index);

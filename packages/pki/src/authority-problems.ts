@@ -103,7 +103,8 @@ function* algorithms({ x509: { publicKey }, extensions, issuer }: Link): Problem
       'has a key encoding that etcd cannot read, such as explicit curve parameters or a compressed point',
       reissue('with a named curve and an uncompressed point'),
     );
-  // Skip the signature check for a root certificate, because verifiers ignore its signature.
+  // Skip the signature algorithm check for root certificates, because TLS implementations do not verify a root's
+  // signature.
   const rejected = issuer && rejectedSignature(extensions.signatureAlgorithm);
   if (rejected !== undefined)
     yield fatal(

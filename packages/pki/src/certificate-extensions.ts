@@ -20,11 +20,11 @@ export interface CertificateExtensions {
   readonly signatureAlgorithm: Tlv;
   /** All extensions in undecoded form, keyed by OID. */
   readonly all: ReadonlyMap<string, Extension>;
-  /** Unrecognized critical extensions. A certificate that has any must not be trusted (RFC 5280, 4.2). */
+  /** Unrecognized critical extensions. A certificate with such an extension must not be trusted (RFC 5280, 4.2). */
   readonly unknownCritical: readonly string[];
 }
 
-/** Reads the extensions of a DER certificate that node:crypto has already parsed. Throws DerError. */
+/** Reads the extensions of a DER certificate that node:crypto has already parsed. Throws DerError if they are malformed. */
 export function readExtensions(der: Buffer): CertificateExtensions {
   const certificate = children(readSingleTlv(der, tags.sequence));
   const fields = children(expectTag(certificate[0], tags.sequence));

@@ -175,7 +175,8 @@ function unknownKeyMessage(key: string): string {
   if (cfsslOnlyKeys.split(' ').includes(key)) {
     return 'etcd-agent does not support this cfssl key; remove it if you do not need it';
   }
-  // cfssl ignores case in JSON keys but we do not, so suggest the documented spelling if the key differs only in case.
+  // JSON keys are case-insensitive in cfssl but case-sensitive here, so suggest the documented spelling if a key
+  // differs only in case.
   const meant = knownKeys
     .split(' ')
     .find((known) => known !== key && known.toLowerCase() === key.toLowerCase());

@@ -12,7 +12,10 @@ export interface Tlv {
   readonly content: Buffer;
 }
 
-/** The tag bytes used by this package, including the class and constructed bits. */
+/**
+ * The DER tags used by this package. Each value is the full tag byte, including the class bits and the "constructed"
+ * bit.
+ */
 export const tags = {
   boolean: 0x01,
   integer: 0x02,

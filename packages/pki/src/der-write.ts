@@ -1,7 +1,7 @@
 /**
- * Encodes DER with node-forge's ASN.1 module, the only part of node-forge that we use. It is loaded lazily, so agents
- * that only verify certificates never load it. Never use node-forge to make trust decisions or parse untrusted input:
- * any DER passed to `embed` must first be validated by node:crypto.
+ * Encodes DER with node-forge's ASN.1 module, the only part of node-forge that we use. The module is loaded lazily, so
+ * agents that only verify certificates never load it. Never use node-forge to make trust decisions or parse untrusted
+ * input: any DER passed to `embed` must first be validated by node:crypto.
  */
 import type { asn1 as Asn1Lib } from 'node-forge';
 

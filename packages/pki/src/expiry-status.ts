@@ -11,7 +11,7 @@ export interface CertificateLifetime {
   readonly notAfter: Date;
 }
 
-/** How close a certificate is to expiry. `soon` means that renewal is due, and `urgent` that it is overdue. */
+/** How close a certificate is to expiry. `soon` means that renewal is due; `urgent` means that renewal is overdue. */
 export type ExpiryStatus = 'good' | 'soon' | 'urgent' | 'expired';
 
 export function classifyExpiry(life: CertificateLifetime, now: Date): ExpiryStatus {

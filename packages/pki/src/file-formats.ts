@@ -125,7 +125,7 @@ function certificatesIn(value: Tlv, what: string): string[] {
   const all = (type?.tag === tags.oid ? pkcs7Certificates(content) : [value]).map(
     ({ der }) => parseCertificate(certificatePem(der), what).x509,
   );
-  // Certificates in a PKCS#7 bundle are unordered, so sort the leaf before its issuers.
+  // Certificates in a PKCS#7 bundle are unordered, so put the leaf ahead of its issuers.
   const rank = (one: crypto.X509Certificate) =>
     Number(all.some((other) => other !== one && other.issuer === one.subject));
   return [...all].sort((a, b) => rank(a) - rank(b)).map(({ raw }) => certificatePem(raw));

@@ -53,7 +53,7 @@ export function readPrivateKey(pem: string): crypto.KeyObject {
   try {
     key = crypto.createPrivateKey(pem);
   } catch {
-    // Omit the cause so that key material cannot leak through the error.
+    // Omit the underlying error, because it could contain key material.
     throw new PkiError(
       'badKey',
       'the private key cannot be read: it is damaged, encrypted, or not a PEM private key',
@@ -68,7 +68,7 @@ export function signingKey(key: crypto.KeyObject, what: string): crypto.KeyObjec
   throw new PkiError('badKey', `${what} is ${describeKey(key)}; a key must be ${signingKinds}`);
 }
 
-/** Converts a private key to PKCS#8 PEM. Throws PkiError `badKey`. */
+/** Converts a private key to PKCS#8 PEM. Throws PkiError `badKey` if the key is unreadable or unsupported. */
 export function toPkcs8(pem: string): string {
   return pkcs8Pem(readPrivateKey(pem));
 }

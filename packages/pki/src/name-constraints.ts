@@ -5,7 +5,7 @@ import { generalNameTags } from './oids.js';
 
 /**
  * Formats name constraints for display. `isKnownToGo` is true if they use only the name types that Go supports: DNS
- * names, IP addresses, email addresses and URIs. Throws DerError.
+ * names, IP addresses, email addresses and URIs. Throws DerError if the extension is malformed.
  */
 export function describeNameConstraints(value: Buffer): { text: string; isKnownToGo: boolean } {
   const groups = children(readSingleTlv(value, tags.sequence)).map((group) => ({

@@ -46,7 +46,10 @@ export function splitCertificates(text: string): string[] {
   return parseCertificates(text, 'the certificate').map(({ x509 }) => certificatePem(x509.raw));
 }
 
-/** Lower-case hex SHA-256 of the DER certificate. Throws PkiError `badCertificate`. */
+/**
+ * Returns the SHA-256 hash of the DER-encoded certificate in lowercase hex. Throws PkiError `badCertificate` if the
+ * certificate cannot be parsed.
+ */
 export function certificateSha256(pem: string): string {
   return fingerprint(parseCertificate(pem).x509);
 }
@@ -98,7 +101,7 @@ function parseOne(pem: string, what: string): ParsedCertificate {
   try {
     const x509 = new crypto.X509Certificate(der);
     if (!x509.raw.equals(der)) throw new DerError('unexpected trailing bytes');
-    // Access the key now so that an unusable key fails at parse time.
+    // Access the public key now so that an unusable key is detected during parsing.
     void x509.publicKey;
     return { x509, extensions: readExtensions(der) };
   } catch (cause) {

@@ -67,7 +67,10 @@ const digestBytes: Readonly<Record<string, number>> = {
   '2.16.840.1.101.3.4.2.3': 64,
 };
 
-/** Returns the signature algorithm's name if Go or OpenSSL rejects it, or undefined if both accept it. Throws DerError. */
+/**
+ * Returns the signature algorithm's name if Go or OpenSSL rejects the algorithm, or undefined if both accept it. Throws
+ * DerError if the identifier is malformed.
+ */
 export function rejectedSignature(identifier: Tlv): string | undefined {
   const [id, parameters] = children(identifier);
   const oid = oidText(id);

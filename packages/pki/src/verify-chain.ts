@@ -180,8 +180,8 @@ function pathFault({ of, between, trusted, now, below }: Path): Fault | undefine
     if (fault === undefined) return undefined;
     faults.push(fault);
   }
-  // Prefer an error about the actual issuer, such as an expired certificate. It is more useful than a signature
-  // mismatch with an unrelated CA.
+  // Prefer an error about the actual issuer, such as an expired certificate, to a less useful signature mismatch with
+  // an unrelated CA.
   return faults.find((fault) => fault!.kind !== 'foreign') ?? faults.at(-1);
 }
 

@@ -80,8 +80,8 @@ export const logBytesMax = 512 * 1024;
 
 export const agentMethods = defineMethods({
   /**
-   * Returns the agent's identity, version and spec generation. The coordinator calls this first on every connection.
-   * The call proves that enrolment succeeded, so the agent also invalidates its join token.
+   * Returns the agent's identity, version and spec generation. This is the coordinator's first call on every
+   * connection. Receiving the call proves that enrolment succeeded, so the agent also invalidates its join token.
    */
   'agent.hello': {
     roles: ['coordinator'],
@@ -144,7 +144,7 @@ export const agentMethods = defineMethods({
     params: z.strictObject({ settings: rehearsedSettingsSchema, program: etcdChoiceSchema.optional() }),
     result: rehearsalResultSchema,
   },
-  /** Reports which etcd is installed and which installation methods are available. */
+  /** Reports which etcd version is installed and which installation methods are available. */
   'install.look': { roles: ['coordinator'], params: z.strictObject({}), result: etcdInstallationSchema },
   /**
    * Starts or resumes the upload of an etcd release. Returns the number of bytes already received; send the next chunk
@@ -192,9 +192,9 @@ export const agentMethods = defineMethods({
   },
   'snapshot.piece': { roles: ['coordinator'], params: pieceSchema, result: receivedSchema },
   /**
-   * Verifies a snapshot's SHA-256 and embedded checksum. A newly uploaded snapshot is then added to the host's stored
-   * snapshots. If `trial` is set, also runs a test restore in a temporary directory and reads the data back through
-   * etcd, which takes minutes for a large snapshot. Idempotent.
+   * Verifies a snapshot's SHA-256 hash and its embedded checksum. A newly uploaded snapshot is then added to the host's
+   * stored snapshots. If `trial` is set, also runs a test restore in a temporary directory and reads the data back
+   * through etcd. The test takes minutes for a large snapshot. Idempotent.
    */
   'snapshot.verify': {
     roles: ['coordinator'],
@@ -247,7 +247,7 @@ export const agentMethods = defineMethods({
     roles: ['coordinator'],
     params: z.strictObject({
       key: keyRequest,
-      /** Subjects and hosts to include in the CSRs. Needed if the CA takes these values from the CSR. */
+      /** Subjects and hosts to include in the CSRs, for CAs that copy these values from the CSR into the certificate. */
       names: z.strictObject({ etcd: namedSchema, peer: namedSchema }).optional(),
     }),
     result: z.strictObject({
@@ -256,8 +256,8 @@ export const agentMethods = defineMethods({
       /** The CSR for the agent's own etcd client certificate. */
       client: pemSchema.optional(),
       /**
-       * The current peer certificate and the host's addresses. The coordinator carries an address over to the new
-       * certificate if the host still has that address.
+       * The current peer certificate and the host's addresses. The coordinator copies an address from this certificate
+       * to the new one if the address is still assigned to the host.
        */
       present: z
         .strictObject({ peer: pemSchema, addresses: z.array(z.string().max(64)).max(256) })
@@ -378,8 +378,9 @@ export const agentMethods = defineMethods({
        */
       stopsService: z.literal(true).optional(),
       /**
-       * The etcd binary to switch to: either a release staged with `forLater` or the distribution's package. If set,
-       * even an unresponsive member is restarted, because a different binary may fix it.
+       * The etcd binary to switch to, from either the distribution's package or a release uploaded in advance with
+       * `forLater`. If this field is set, the member is restarted even if it is unresponsive, because a different
+       * binary may fix the problem.
        */
       program: etcdChoiceSchema.optional(),
       /** If true, reboot the host instead of restarting only etcd. */
@@ -475,9 +476,9 @@ export const agentMethods = defineMethods({
     result: operationViewSchema,
   },
   /**
-   * Stops etcd and quarantines its data. The data's cluster ID must be listed in the spec as a previous cluster ID.
-   * This method and the `operation.*` methods below are idempotent, and accept only the operation named in this node's
-   * spec.
+   * Stops etcd and quarantines its data. The data must belong to one of the previous clusters listed in the member
+   * spec. This method and the `operation.*` methods below are idempotent, and accept only the operation named in this
+   * node's spec.
    */
   'operation.quarantine': {
     roles: ['coordinator'],

@@ -68,7 +68,7 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
   try {
     body = document.toJS({ maxAliasCount: 0 });
   } catch {
-    // The document parsed successfully, so the error must be caused by an alias.
+    // The document parsed successfully, so only a YAML alias can have caused this error.
     const alias = /^[^#]*?\*\w/m.exec(text);
     const where =
       alias === null ? label : `${label}:${lines.linePos(alias.index + alias[0].length - 1).line}`;

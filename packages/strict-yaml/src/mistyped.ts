@@ -14,7 +14,10 @@ export interface Cause {
  */
 const strangeSpace = /^[ \t]*(?:- *)?(?:[\w.-]+:)?[ \t]*([\u00a0\u2000-\u200b\u202f\u205f\u3000\ufeff])/;
 
-/** Characters that resemble YAML punctuation. They typically come from word processors, chat apps and input methods. */
+/**
+ * Characters that resemble YAML punctuation. They typically come from word processors, chat apps and input method
+ * editors (IMEs).
+ */
 const lookalikes: readonly (readonly [where: RegExp, advice: string])[] = [
   [strangeSpace, 'type a plain space instead'],
   [/^[ \t]*(?:- *)?[\w.-]+ *(：)/, 'type a plain colon and a space instead'],

@@ -8,8 +8,8 @@ import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, type HealStep, nothing, report } from './step.js';
 
 /**
- * Reports that the agent's etcd user lacks permissions. This does not block other healing rules, so the agent can still
- * start or restart a member whose data is intact.
+ * Reports that the agent's etcd user lacks the root role. This rule does not block the other healing rules, so the
+ * agent can still start or restart a member whose data is intact.
  */
 export function accessDenied({ access, me }: ObservedState): HealOutcome {
   if (access.kind === 'allowed') return nothing;

@@ -28,8 +28,8 @@ export function disarmCorrupt(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Removes a learner or unstarted member whose node has been unreachable for `orphanMs`, provided that quorum is
- * preserved.
+ * Removes a learner or unstarted member whose node has been unreachable for `orphanMs`, unless the removal would cause
+ * a loss of quorum.
  */
 export function removeOrphan(observed: ObservedState): HealOutcome {
   const { cluster, durations, policy } = observed;
@@ -50,8 +50,8 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
 }
 
 /**
- * Returns true if this agent is responsible for cluster-wide healing steps. Among the reachable, unpaused agents on
- * healthy voters, the agent whose node name sorts first is responsible.
+ * Returns true if this agent is responsible for cluster-wide healing steps. An agent is eligible if it is reachable, is
+ * not paused and manages a healthy voter. The eligible agent whose node name sorts first is chosen.
  */
 function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
   if (cluster.kind === 'unknown') return false;

@@ -112,8 +112,8 @@ export function myId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId
 }
 
 /**
- * Returns true if this member has been removed from the cluster. The local member list may be stale, so two other
- * members must confirm the removal. If there is only one other voter, its confirmation is enough.
+ * Returns true if this member has been removed from the cluster. The local member list may be stale, so the removal
+ * must be confirmed by two other members, or by the only other voter if there is just one.
  */
 function isRemoved({ cluster, data, me, journal }: Seen): boolean {
   if (journal !== undefined || cluster.kind === 'unknown' || !data.begun) return false;
@@ -126,7 +126,7 @@ function isRemoved({ cluster, data, me, journal }: Seen): boolean {
   );
 }
 
-/** Returns true if the member's node is unreachable and the member is a learner or has never started. */
+/** Returns true for a learner or never-started member whose node is unreachable. */
 function isOrphan(observed: Seen, member: ClusterMember): boolean {
   if (member.started && member.role === 'voter') return false;
   if (member.node === observed.me.node) return false;

@@ -89,8 +89,8 @@ export function continueRepair(observed: ObservedState, journal: Journal): HealO
 }
 
 /**
- * Returns the new member ID if an operator has replaced the member manually. This is the case if the ID in the WAL is
- * not in the repair journal but appears in etcd's member list with this node's peer URLs.
+ * Returns the new member ID if an operator has replaced the member manually. A manual replacement is detected when the
+ * ID in the WAL is absent from the repair journal but appears in etcd's member list with this node's peer URLs.
  */
 function replacedByHand(
   { data, me }: ObservedState,
@@ -364,8 +364,8 @@ function startsLate(
 
 /**
  * Rolls back a failed join by stopping and removing the new member, provided that the other voters have quorum without
- * it. If the member is a learner and disk space is low, its data is also deleted. This must happen before the member is
- * removed, while the agent can still verify that it is a learner.
+ * it. If the member is a learner and disk space is low, its data is also deleted. The data must be deleted before the
+ * member is removed, while the agent can still verify the member's role.
  */
 function takeBack(
   observed: ObservedState,
@@ -392,7 +392,7 @@ function takeBack(
 
 /**
  * Starts the new member once it has replaced the old member in every reachable peer's member list. etcd gets its member
- * ID from the first peer that responds, so starting any sooner could give it the old ID.
+ * ID from the first peer that responds, so it could receive the old ID if started sooner.
  */
 function firstStart(
   observed: ObservedState,
@@ -440,8 +440,8 @@ function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState):
 
 /**
  * Returns a reason to resume rolling back a failed join, or undefined if no rollback is in progress or the new member
- * is needed for quorum. The original failure cannot be detected again, because the member has been stopped and its data
- * may be partially deleted.
+ * is needed for quorum. Relies on the repair journal, because the original failure can no longer be observed: the
+ * member has been stopped and its data may be partially deleted.
  */
 function isAbandoned(
   observed: ObservedState,

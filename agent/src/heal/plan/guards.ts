@@ -29,7 +29,7 @@ export function ownEntry(
   return members.find(({ peerURLs }) => peerURLs.some((url) => me.peerURLs.includes(url)));
 }
 
-/** Returns members on other nodes that are still joining, that is, learners and members that have not started. */
+/** Returns the members that are still joining (learners and unstarted members), excluding this node's own member. */
 export function othersInFlight(
   cluster: KnownClusterFacts,
   { me }: Pick<ObservedState, 'me'>,
@@ -153,9 +153,9 @@ export function guardsToBegin(observed: ObservedState, oldId: MemberId, alarmed:
 }
 
 /**
- * Checks that there is enough disk space to receive the leader's database. etcd 3.3 through 3.7 sends the entire file,
- * including free pages, and renames it into place, so space for one copy is enough. The check runs before every join
- * attempt, because data from failed attempts stays on the same disk.
+ * Checks that there is enough disk space to receive the leader's database. In etcd 3.3 through 3.7, the leader sends
+ * the entire file, including free pages. The receiving member renames the file into place, so it needs space for only
+ * one copy. The check runs before every join attempt, because data from failed attempts stays on the same disk.
  */
 export function guardFreeSpace({ me }: ObservedState, { leaderDbBytes }: KnownClusterFacts): Guard {
   const room = leaderDbBytes + freeSpaceBytesMin;
@@ -184,7 +184,7 @@ export function guardPause({ pause }: ObservedState): Guard {
 
 /**
  * Checks whether etcd will allow the member to be added back after it is removed. Older etcd versions accept a new
- * member only if every voter is connected. A disconnected voter is ignored if its agent is about to replace it too,
+ * member only if every voter is connected. This check ignores a disconnected voter that is also about to be replaced,
  * because both members will be removed before either is added back.
  */
 export function guardForecast(
@@ -224,7 +224,7 @@ export function guardForecast(
 const coolDownMs = 60_000;
 const dayMs = 24 * 60 * 60 * 1000;
 
-/** Limits repeated repairs, because a fault that recurs quickly is unlikely to be fixed by another repair. */
+/** Limits repeated repairs, because another repair is unlikely to fix a fault that recurred soon after the last one. */
 export function guardFlapping(observed: ObservedState): Guard {
   const { policy, wallMs } = observed;
   const { recent, broken } = pastRepairs(observed);
@@ -258,7 +258,7 @@ function pastRepairs({ history, policy, wallMs }: ObservedState) {
   return { recent, broken };
 }
 
-/** Guards whose failures normally clear without intervention. */
+/** Safety checks whose failures normally clear without intervention. */
 const passing: readonly WaitCause[] = ['quorum', 'forecast', 'nothingInFlight', 'watched'];
 
 /** Returns true if all of the failed checks are transient and need no operator action. */

@@ -9,8 +9,8 @@ import type { Journal } from '../../host/journal.js';
 
 export interface ObservedState {
   /**
-   * Wall-clock time in milliseconds. Used only for healing pause deadlines, certificate validity and the repair
-   * history.
+   * Wall-clock time in milliseconds. Used only for certificate validity, the repair history and the time at which
+   * paused healing resumes.
    */
   readonly wallMs: number;
   /** How long this agent has been monitoring the cluster without interruption. */
@@ -32,7 +32,10 @@ export interface ObservedState {
   readonly crashes: CrashFacts;
   readonly journal: Journal | undefined;
   readonly history: readonly PastRepair[];
-  /** Set if this node is fenced because its cluster has been replaced. The value is the new cluster's spec generation. */
+  /**
+   * Set if this node is fenced (its etcd must stay stopped) because the cluster has been replaced. The value is the
+   * generation number of the new cluster's member spec.
+   */
   readonly fencedBy: number | undefined;
   /** Set if an operator has requested a repair of this node. */
   readonly order: { readonly by: string } | undefined;
@@ -66,7 +69,7 @@ export interface LocalNodeFacts {
   readonly unwantedBy: string | undefined;
   /** Nodes that an operator has permanently removed. */
   readonly unwanted: readonly string[];
-  /** If this host was reinstalled, the ID of the old member that it replaces. */
+  /** The ID of the member that ran on this host before the host was reinstalled, if any. */
   readonly replaces: MemberId | undefined;
   readonly addressHere: boolean;
   readonly certificate: { readonly usable: boolean; readonly why: string };
@@ -132,7 +135,7 @@ export interface DataFacts {
    */
   readonly begun: boolean;
   /**
-   * True if this member has had a WAL, according to the agent's stored state. Unlike `begun`, this ignores etcd's
+   * True if the agent's stored state shows that this member has ever had a WAL. Unlike `begun`, this ignores etcd's
    * member list.
    */
   readonly begunHere: boolean;
@@ -163,7 +166,7 @@ export type DiskCheck =
       readonly position: Position | undefined;
       readonly damaged?: true;
       readonly why: string;
-      /** The highest position recorded for this member, and the agent that recorded it. */
+      /** The highest raft position recorded for this member, and the agent that recorded it. */
       readonly remembered: (Position & { readonly by: string }) | undefined;
       readonly behind: boolean;
       readonly forMs: number;
@@ -195,7 +198,10 @@ export type RowFacts =
       readonly writes: boolean;
     };
 
-/** Whether the agent's etcd user has the required permissions. The username is the CN of the agent's client certificate. */
+/**
+ * Whether the agent's etcd user is allowed to change the cluster membership. The user name is the CN of the agent's
+ * client certificate.
+ */
 export type AccessFacts =
   | { readonly kind: 'allowed' }
   | { readonly kind: 'refused'; readonly user: string; readonly why: string };
@@ -248,7 +254,7 @@ export type ClusterFacts =
       /** The highest raft index reported by any member. */
       readonly leaderIndex: string;
       readonly alarms: readonly Alarm[];
-      /** Each peer's local member list, which may be stale. A joining etcd gets its member ID from one of these. */
+      /** Each peer's local member list, which may be stale. A joining member gets its ID from one of these lists. */
       readonly local: readonly { readonly node: string; readonly ids: readonly MemberId[] }[];
     };
 
@@ -265,7 +271,7 @@ export type HashFacts =
   /** A quorum of voters agrees on the hash. The members in `others` have a different hash. */
   | { readonly kind: 'differ'; readonly others: readonly MemberId[]; readonly agreeing: number };
 
-/** The causes of recent etcd exits, according to its log. */
+/** The causes of recent etcd exits, according to the etcd log. */
 export interface ExitFacts {
   /** How many times in a row etcd has exited with a known corruption error. */
   readonly corruptInARow: number;

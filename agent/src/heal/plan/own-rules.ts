@@ -16,7 +16,7 @@ import { guardPromote, guardQuorumWithout } from './guards.js';
 import type { ObservedState } from './observed-state.js';
 import { block, type HealOutcome, nothing, report, step } from './step.js';
 
-/** Maximum age of a WAL check. If the last check is older, it is repeated before etcd starts. */
+/** How long the result of a WAL check remains valid. After that, the check is repeated before etcd starts. */
 const comparedMsMax = 10_000;
 /**
  * How long to wait for another agent to respond before starting etcd, if the rest of the cluster has quorum. A short
@@ -31,8 +31,8 @@ const askMsMax = 5_000;
  */
 const unaskedMsMax = 5 * 60_000;
 /**
- * If only some agents have responded, how long to wait for the rest before starting etcd. The agents that responded may
- * not know about this member's latest writes.
+ * How long to wait for the remaining agents before starting etcd, if only some have responded. Those that responded may
+ * have no record of this member's latest writes.
  */
 const someUnaskedMsMax = 60_000;
 const backoffMsMax = 60_000;
@@ -43,11 +43,14 @@ const ioPressureMax = 60;
  * crash automatically.
  */
 const unknownCrashesMin = 3;
-/** Uptime after which etcd is assumed to have started successfully, even on a busy host. */
+/**
+ * etcd is assumed to have started successfully once it has been running for this long. The value allows for a busy
+ * host.
+ */
 const crashMsMax = 5_000;
 /**
- * Maximum number of times to double the grace period before a hung etcd is restarted. This caps a one-minute grace
- * period at 32 minutes.
+ * Maximum number of times that the grace period for a hung etcd is doubled. With a one-minute grace period, the wait
+ * before a restart is capped at 32 minutes.
  */
 const hangDoublingsMax = 5;
 
@@ -62,9 +65,9 @@ export function foreignData({ data, me }: ObservedState): HealOutcome {
 }
 
 /**
- * Updates the stored member ID to match the WAL after an operator has replaced the member manually. To rule out a data
- * directory copied from another node, a linearizable read of the member list must show the new ID with exactly this
- * node's peer URLs.
+ * Updates the stored member ID to match the WAL after an operator has replaced the member manually. A linearizable read
+ * of the member list must confirm that the new member's peer URLs exactly match this node's. This rules out a data
+ * directory copied from another node.
  */
 export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
   if (data.wal.kind !== 'present' || data.wal.memberId === me.memberId) return nothing;
@@ -90,7 +93,10 @@ export function adoptMember({ data, me, cluster }: ObservedState): HealOutcome {
       );
 }
 
-/** Detects when the node's advertised address is not assigned to this host. Such a host may be a clone of the real node. */
+/**
+ * Checks that the node's advertised address is assigned to this host. If it is not, the host may be a clone of the real
+ * node.
+ */
 export function wrongAddress(observed: ObservedState): HealOutcome {
   if (observed.me.addressHere) return nothing;
   const reason = `${observed.me.peerURLs.join(', ')} is not an address of this host; the host may be a clone, or its address may have changed`;
@@ -115,10 +121,9 @@ export function restoreFiles(observed: ObservedState): HealOutcome {
 
 /**
  * Starts etcd if it is down and no automatic restart is pending. A manually stopped service is started only after
- * `stoppedMs`, and a disabled or masked service is never started.
- *
- * The WAL must belong to this member and must not be behind the raft position that any agent has recorded for the
- * member. The agent therefore waits a limited time for enough peers to report that position.
+ * `stoppedMs`, and a disabled or masked service is never started. The WAL must belong to this member and must not be
+ * behind any raft position that an agent has recorded for the member. The agent therefore waits, with a timeout, for
+ * its peers to report those positions.
  */
 export function startEtcd(observed: ObservedState): HealOutcome {
   const { service, data, policy } = observed;

@@ -8,8 +8,8 @@ import type { ObservedState } from './observed-state.js';
 
 const hourMs = 60 * 60_000;
 /**
- * Base delay before comparing hashes with a newly started member. Each agent multiplies it by its position in the
- * sorted node list, so that the agents do not all query the member at once.
+ * Base delay before comparing hashes with a newly started member. The delay is multiplied by the agent's position in
+ * the sorted node list, so that the agents do not all query the member at once.
  */
 const settledMs = 10_000;
 

@@ -16,13 +16,16 @@ import type { PeerView } from '@etcd-agent/protocol';
 import type { Guard } from './guard.js';
 import type { ObservedState, PeerFacts } from './observed-state.js';
 
-/** An agent's announced intent to stop its member. The values are listed in order of precedence. */
+/**
+ * An agent's announcement that it is about to stop its local member. The values are listed from highest to lowest
+ * priority.
+ */
 export type Claim = 'ofSilent' | 'ofServing' | 'none';
 const order: readonly Claim[] = ['ofSilent', 'ofServing', 'none'];
 
 /**
- * This agent's announced intent to stop its member. `forMs` is how long the other agents have been able to see this
- * claim or a higher-priority one.
+ * This agent's claim: its announcement that it is about to stop the local member. `forMs` is how long the claim has
+ * been visible to the other agents at its current priority or higher.
  */
 export interface OwnClaim {
   readonly claim: Claim;
@@ -30,14 +33,15 @@ export interface OwnClaim {
 }
 
 /**
- * The claim used when an operator restarts a member. It has the lowest priority, because such restarts are not
+ * The priority of a restart requested by an operator. It is the lowest priority, because such restarts are not
  * announced to the other agents.
  */
 export const noClaim: OwnClaim = { claim: 'none', forMs: 0 };
 
 /**
- * If several agents want to stop their members, the winner must wait this long after announcing its intent. The value
- * equals the lock TTL. It covers the time that another agent may need to start a step (4.5 s) and to stop etcd (2 s).
+ * If several agents want to stop their members, the agent with the highest priority must wait this long after
+ * announcing its intent. The delay equals the cluster lock's TTL, and allows time for another agent to start a step
+ * (4.5 s) and stop etcd (2 s).
  */
 export const claimMsMin = 10_000;
 
@@ -70,8 +74,8 @@ export function guardPrecedence(
 type Heard = Extract<PeerFacts, { kind: 'up' }>;
 
 /**
- * Returns true if the peer agent is reachable and has polled the cluster at least once. Until then, it cannot report
- * whether it intends to stop its member.
+ * Returns true if the peer agent is reachable and has polled the cluster at least once. Before its first poll, an agent
+ * cannot report whether it intends to stop its member.
  */
 function hasLooked(peer: PeerFacts): peer is Heard {
   return peer.kind === 'up' && peer.view.bootstrapId !== null;

@@ -23,14 +23,14 @@ export interface RejoinEvidence {
   readonly why: string;
   readonly evidence: Evidence;
   /**
-   * True if a CORRUPT alarm is blocking writes. The repair then runs without the lock and skips `guardForecast`,
-   * because the cluster is unusable until it is repaired.
+   * True if a CORRUPT alarm is blocking writes. The repair then runs without the cluster lock and skips
+   * `guardForecast`, because the cluster is unusable until the member is repaired.
    */
   readonly alarmed: boolean;
 }
 export type RejoinFinding = RejoinEvidence | HealOutcome;
 
-/** Number of starts that must fail with a corruption error before the data is considered corrupt. */
+/** Number of times that etcd must fail to start with a corruption error before its data is considered corrupt. */
 export const corruptExitsMin = 3;
 /** How often to recheck a stale WAL, in case an operator has since attached the correct disk. */
 const readAgainMs = 60_000;
@@ -66,8 +66,8 @@ function rejoinFormer(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Detects that etcd joined this cluster by accident and has an existing member's ID but none of its data. This happens
- * if etcd was joining the previous cluster with an empty data directory when that cluster was replaced.
+ * Detects that the local etcd accidentally joined this cluster with an existing member's ID but none of that member's
+ * data. This happens if the previous cluster was replaced while etcd was joining it with an empty data directory.
  */
 function rejoinMisled({ data, me }: ObservedState): RejoinFinding {
   const { wal } = data;
@@ -103,8 +103,8 @@ function rejoinReplaced({ me, data, durations, cluster, policy }: ObservedState)
 }
 
 /**
- * Detects data loss: the WAL has been missing for `evidenceMs`, and the data directory is still on the same file
- * system.
+ * Detects data loss. The data is considered lost if the WAL has been missing for `evidenceMs` and the data directory is
+ * on the same file system as before.
  */
 function rejoinDataGone(observed: ObservedState): RejoinFinding {
   const { durations, policy, data, service } = observed;
@@ -263,8 +263,8 @@ function rejoinRemoved(observed: ObservedState): RejoinFinding {
 }
 
 /**
- * Returns true if a peer agent reports that this node has been dropped from the topology. A dropped node cannot ask
- * etcd, because its certificates are revoked.
+ * Returns true if a peer agent reports that this node has been dropped from the topology. A dropped node's certificates
+ * are revoked, so the node cannot query etcd directly.
  */
 function isDropped({ me, cluster, peers }: ObservedState): boolean {
   if (me.unwantedBy === undefined || cluster.kind !== 'unknown') return false;
@@ -277,14 +277,14 @@ function isDropped({ me, cluster, peers }: ObservedState): boolean {
 }
 
 /**
- * Detects that the local member's data has diverged. Its keyspace hash must differ from the majority's for at least
- * `evidenceMs`, and it must be the only member that differs.
+ * Detects whether the local member's data has diverged. It must be the only member whose keyspace hash differs from the
+ * majority's, and the mismatch must last for at least `evidenceMs`.
  */
 function rejoinHashDiffers(observed: ObservedState): RejoinFinding {
   const { hashes, durations, policy, cluster } = observed;
   const alarmed = hasCorruptAlarm(cluster);
-  // Report a mismatch even though the comparison of all voters was inconclusive. Without an alarm, that comparison runs
-  // only after two members have been found to differ.
+  // The comparison across all voters was inconclusive, but report a mismatch anyway. When no alarm is active, that
+  // comparison runs only if two members are already known to have different data.
   if (hashes.kind === 'unclear' && !alarmed)
     return report('corruptAlarm', `the data differs between members; ${hashes.why}`);
   if (hashes.kind !== 'differ') return nothing;
@@ -327,8 +327,8 @@ function memberToReplace(observed: ObservedState): MemberId | undefined {
   const id = myId(observed);
   const entry = observed.cluster.kind === 'known' ? ownEntry(observed.cluster, observed) : undefined;
   if (entry === undefined || entry.id === id || !entry.started || entry.role === 'learner') return id;
-  // If the local etcd is running as this unexpected member, an operator must have replaced the member manually before
-  // the data was lost.
+  // If the unexpected member ID belongs to the running local etcd, an operator must have replaced the member manually
+  // before the data was lost.
   if (observed.own.kind === 'answers' && observed.own.memberId === entry.id) return entry.id;
   return (observed.durations[`inactive:${entry.id}`] ?? 0) >= observed.policy.replaceMs
     ? entry.id

@@ -28,8 +28,8 @@ export function memberRows({ rows, cluster, durations, journal }: ObservedState)
   ].join(' and ');
   const why = `this member's database lists ${what}`;
   const evidence = { learners: learners.length, former: former.length };
-  // If no voter is incorrectly recorded as a learner, pick any voter. Any member update makes etcd delete the leftover
-  // records of removed members.
+  // Prefer a voter that is incorrectly recorded as a learner. Otherwise, any voter will do, because updating any member
+  // makes etcd delete the leftover records of removed members.
   const voter =
     cluster.members.find(({ id, role }) => role === 'voter' && learners.includes(id)) ??
     cluster.members.find(({ role }) => role === 'voter');

@@ -41,7 +41,7 @@ export type HealStep =
   | { readonly kind: 'disarm'; readonly alarms: readonly Alarm[] }
   | { readonly kind: 'removeOrphan'; readonly id: MemberId }
   /**
-   * Make every member rewrite this voter's record in its database. As a side effect, etcd deletes leftover records of
+   * Make each member rewrite its own database record for this voter. As a side effect, etcd deletes leftover records of
    * removed members.
    */
   | { readonly kind: 'writeRow'; readonly id: MemberId };

@@ -5,7 +5,10 @@
 
 /** A command that systemd runs for the agent. */
 export interface PackageStep {
-  /** Transient unit name. It is unique per command, so that a restarted agent can find a command that is still running. */
+  /**
+   * The name of the transient systemd unit. Each command has its own name so that a restarted agent can find a command
+   * that is still running.
+   */
   readonly name: string;
   readonly argv: readonly [string, ...string[]];
   readonly timeoutMs: number;

@@ -31,8 +31,8 @@ interface Versions {
 }
 
 /**
- * Roll back after this many consecutive crashes. A single crash is not enough, because the process may simply have been
- * killed.
+ * Roll back after this many consecutive crashes. A single crash does not justify a rollback, because the process may
+ * simply have been killed.
  */
 const crashesMin = 2;
 /**
@@ -53,8 +53,8 @@ export function planRollback(facts: TrialFacts): string | undefined {
 }
 
 /**
- * Whether a correctly configured etcd could serve requests right now. If not, failed requests do not indicate a bad
- * configuration.
+ * Whether etcd could serve requests right now, assuming that its configuration is correct. If it could not, failed
+ * requests are not evidence of a bad configuration.
  */
 export function canServe(observed: ObservedState): boolean {
   const { cluster, peers, me, data, journal } = observed;
@@ -91,7 +91,7 @@ function crashReason({ observed, versions }: TrialFacts): string | undefined {
 
 /**
  * Returns true if etcd is crash-looping after a restore. Crashes are ignored until the restored data is in place,
- * because a configuration rollback would start etcd too early.
+ * because an earlier configuration rollback would start etcd without that data.
  */
 function crashesOnRestoredData({ data: { wal }, me, crashes }: ObservedState): boolean {
   return wal.kind === 'present' && wal.clusterId === me.clusterId && crashes.inARow >= crashesMin;

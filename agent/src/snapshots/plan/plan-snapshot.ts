@@ -43,10 +43,7 @@ export type SnapshotDecision =
   /** Do not take a snapshot now. `notable` is true if the reason should be reported to the operator. */
   | { readonly kind: 'wait'; readonly why: string; readonly notable: boolean };
 
-/**
- * Extra disk space needed for a test restore. It covers the WAL segments and the growth of the database when etcd opens
- * it.
- */
+/** Extra disk space for a test restore, to allow for the WAL segments and for database growth when etcd starts. */
 const testRestoreBytes = 192 * 1024 ** 2;
 /**
  * When a snapshot is due, each agent waits one time slot for every agent ahead of it in line. A slot is 1/20 of the

@@ -6,7 +6,7 @@
 import { shellWord } from './shell-word.js';
 import { ownCommand } from './user-shell.js';
 
-/** The `--state` value as the user typed it, or undefined if the option was not given. */
+/** The `--state` value exactly as typed, or undefined if the option was not given. */
 let stateFlag: string | undefined;
 
 /** Arguments of the running command, excluding the program name. */

@@ -11,8 +11,8 @@ const { COORDINATOR_CHECKOUT: named, PATH: path = '', npm_lifecycle_event: npmSc
 const checkout = named === '' ? undefined : named;
 const ownPrograms = checkout === undefined ? undefined : join(checkout, 'node_modules', '.bin');
 /**
- * The directories on the user's PATH. Excludes the directory that npm adds when it runs a script, because the user's
- * shell does not search it.
+ * The directories on the user's PATH. Excludes node_modules/.bin if npm added it to run a script, because the user's
+ * shell does not search that directory.
  */
 const directories = path
   .split(delimiter)

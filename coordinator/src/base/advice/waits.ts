@@ -39,8 +39,8 @@ const lostQuorum = () => [
 const accessCause =
   'etcd authentication is rejecting the agents, so they cannot run repairs; etcd is still serving clients';
 /**
- * Returns the commands that give the agents access to etcd. Older agents authenticate with the node's etcd certificate
- * instead of their own, so the etcd user in that certificate needs the root role.
+ * Returns the commands that give the agents access to etcd. Older agents have no client certificate of their own and
+ * use the node's etcd certificate, so the user named in that certificate needs the root role.
  */
 const giveRole = ({ evidence }: AdviceContext) => {
   const user = shellWord(String(evidence?.user ?? 'etcd'));

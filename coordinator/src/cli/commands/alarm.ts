@@ -1,4 +1,4 @@
-/** `coordinator alarm list` and `alarm disarm`. */
+/** Implements `coordinator alarm list` and `coordinator alarm disarm`. */
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';

@@ -1,4 +1,4 @@
-/** `coordinator apply -f FILE` */
+/** Implements `coordinator apply -f FILE`. */
 import { resolve } from 'node:path';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';

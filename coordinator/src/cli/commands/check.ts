@@ -1,4 +1,4 @@
-/** `coordinator check`. */
+/** Implements `coordinator check`. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';

@@ -1,4 +1,4 @@
-/** `coordinator certs client|list`. */
+/** Implements `coordinator certs client` and `coordinator certs list`. */
 import { join } from 'node:path';
 import { readCertificate } from '@etcd-agent/pki';
 import { coordinator } from '../../base/advice/coordinator.js';

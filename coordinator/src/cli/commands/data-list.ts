@@ -1,4 +1,4 @@
-/** `coordinator data list`. */
+/** Implements `coordinator data list`. */
 import { once } from 'node:events';
 import type { KeyMetadata } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';

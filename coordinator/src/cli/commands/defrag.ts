@@ -1,4 +1,4 @@
-/** `coordinator defrag [NODE...]`. */
+/** Implements `coordinator defrag [NODE...]`. */
 import { sameCommand } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';

@@ -1,4 +1,4 @@
-/** `coordinator heal status|pause|resume`. */
+/** `coordinator heal status|pause|resume`: monitors, pauses or resumes self-healing. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';

@@ -1,4 +1,4 @@
-/** `coordinator node accept-disk NODE`. */
+/** `coordinator node accept-disk NODE`: confirms that the node's data directory is meant to be on a new file system. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';

@@ -1,4 +1,4 @@
-/** `coordinator certs revoke`. */
+/** Implements `coordinator certs revoke`. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';

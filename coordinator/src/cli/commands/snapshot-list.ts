@@ -1,4 +1,4 @@
-/** `coordinator snapshot list`: lists snapshots saved locally and on each agent. */
+/** `coordinator snapshot list`: lists local snapshots and those stored by each agent. */
 import type { StoredSnapshot } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';

@@ -1,4 +1,4 @@
-/** `coordinator snapshot prune`. */
+/** Implements `coordinator snapshot prune`. */
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import { failedAgentNotes } from '../../cluster/core/ask-agents.js';

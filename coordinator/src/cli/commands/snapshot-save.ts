@@ -1,4 +1,4 @@
-/** `coordinator snapshot save`. */
+/** `coordinator snapshot save`: saves an etcd snapshot to a local file. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';

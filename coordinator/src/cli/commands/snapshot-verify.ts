@@ -1,4 +1,4 @@
-/** `coordinator snapshot verify`. */
+/** `coordinator snapshot verify`: checks a snapshot by running a test restore. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { Progress } from '../../base/progress.js';

@@ -2,7 +2,7 @@
 import type { AuditRecord } from '../../store/audit/audit-log.js';
 import { table } from './table.js';
 
-/** Number of ID characters to display, enough to identify an operation. */
+/** Length of the abbreviated operation ID shown in the output. */
 const shortIdLength = 8;
 
 export function shortId(id: string): string {

@@ -1,4 +1,4 @@
-/** Formats events as a table, or individually for streaming. */
+/** Formats events either as a table or, when streaming, one at a time. */
 import { stringify } from 'yaml';
 import { apiVersion, type OutputFormat } from '../../base/view.js';
 import type { NodeEvent } from '../../cluster/events/read-events.js';

@@ -58,7 +58,10 @@ function detailOf({ failure, before, version, kept }: HostOutcome): string {
   return [...from, ...(kept.length === 0 ? [] : [`unchanged: ${keptText(kept)}`]), 'reachable'].join('; ');
 }
 
-/** Display labels for the `kept` values. The values themselves cannot be reworded because they appear in JSON output. */
+/**
+ * Display labels for the items that an installation left unchanged (`kept`). The underlying values cannot be reworded,
+ * because they appear in JSON output.
+ */
 const keptLabels: Readonly<Record<string, string>> = {
   runs: 'running',
   'has the join token': 'join token installed',
@@ -69,8 +72,8 @@ function keptText(kept: readonly string[]): string {
 }
 
 /**
- * Picks one exit code for several failures. An interruption takes precedence, followed by an identity error (as in
- * `check`), then the first failure in the list.
+ * Picks one exit code for several failures. The order of precedence is an interruption, an identity error (as in
+ * `check`), and then the first failure in the list.
  */
 function exitOf(failures: readonly Failure[]): ExitName {
   const exits = failures.map(({ parts }) => parts.exit);
@@ -92,7 +95,8 @@ function nextNotes(exit: ExitName, bootstrapped: boolean, results: readonly Inst
   if (exit === 'interrupted') return [`interrupted; ${runAgainToResume}`];
   if (exit !== 'ok') return [];
   if (!bootstrapped) return [`next: ${coordinator()} check, then ${coordinator()} bootstrap`];
-  // If a host just received a join token, suggest `bootstrap`, which tells its agent which etcd member to replace.
+  // If a host has just received a join token, suggest `bootstrap`. That command tells the host's agent which etcd
+  // member to replace.
   const newcomers = results.some(({ outcome }) => outcome.done.includes('token'));
   return [`next: ${coordinator()} ${newcomers ? 'bootstrap' : 'status'}`];
 }

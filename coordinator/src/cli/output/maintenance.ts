@@ -28,7 +28,7 @@ export function memberSizeTable(members: readonly MemberState[]): string {
   );
 }
 
-/** Returns advice on database size, most urgent first. */
+/** Returns recommendations about database size, starting with the most urgent. */
 export function sizeNotes({ members, alarms }: ClusterState): string[] {
   const silent = members.filter(({ answers }) => !answers);
   const full = members.some((member) => ratioOf(member) >= fullRatio);
@@ -52,7 +52,7 @@ export function alarmLineTable(lines: readonly AlarmLine[]): string {
   );
 }
 
-/** Returns the steps to clear a NOSPACE alarm, in the order they must run. */
+/** Returns the steps for clearing a NOSPACE alarm, in the order in which they must be run. */
 export function noSpaceSteps(): readonly string[] {
   const steps: readonly (readonly [string, string])[] = [
     [

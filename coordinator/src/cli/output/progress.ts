@@ -6,8 +6,8 @@ const columnsMin = 40;
 
 export function chooseProgress(environment: NodeJS.ProcessEnv = process.env): Progress {
   const { isTTY, columns } = process.stderr;
-  // Serial consoles and script(1) do not report a terminal width. Use plain output for them, or the spinner would print
-  // one character per line.
+  // Use plain output if no terminal width is reported, as on a serial console or under script(1). Otherwise, the
+  // spinner would print one character per line.
   const plain =
     !isTTY || !(columns >= columnsMin) || environment.NO_COLOR !== undefined || environment.TERM === 'dumb';
   return plain ? plainProgress : spinnerProgress;

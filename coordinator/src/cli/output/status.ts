@@ -129,8 +129,8 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   if (status.trust.stateOutdated) return remedy;
   if (status.stale !== undefined) return [`next: ${refusals.stateStale().next}`];
   if (record === undefined) return [...agentNotes, `next: ${refusals.notBootstrapped().next}`];
-  // During a TLS failure, most other problems are only symptoms, so omit their advice. The exceptions are unreachable
-  // agents, which block the fix, and an unfinished operation, which may be the cause.
+  // During a TLS failure, most other problems are only symptoms, so give no advice about them. The exceptions are
+  // unreachable agents, which block the fix, and an unfinished operation, which may be the cause.
   if (verdict === 'identity')
     return [
       ...new Set([
@@ -139,7 +139,7 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
         ...remedy,
       ]),
     ];
-  // If an operation is unfinished, suggest resuming it before anything else. That operation may have caused a loss of
+  // If an operation is unfinished, make resuming it the first suggestion. That operation may have caused a loss of
   // quorum, and resuming it also performs any pending restarts.
   const upgrade = versionLines(status).length === 0 ? [] : [refusals.upgradeInstead().next];
   const resume = [
@@ -195,8 +195,8 @@ function underWayText(
 }
 
 /**
- * Reports an unfinished upgrade if the members have different etcd versions. A member that is down counts too, because
- * it may be crashing on data from an upgraded peer. Its version is taken from the stored cluster record.
+ * Reports an unfinished upgrade if the members have different etcd versions. Members that are down are included,
+ * because they may be crashing on data from an upgraded peer. Their versions are taken from the stored cluster record.
  */
 function versionLines({ members, record }: ClusterStatus): readonly string[] {
   const versions = runningVersions(

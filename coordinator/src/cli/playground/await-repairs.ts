@@ -13,8 +13,8 @@ const repairMsMax = 60_000;
 const pollMs = 250;
 
 /**
- * Waits until all members are healthy. A timeout is not an error, because bootstrap runs next and reports any remaining
- * problems.
+ * Waits until all members are healthy. A timeout is not an error, because `bootstrap` runs afterward and reports any
+ * remaining problems.
  */
 export async function awaitRepairs({ state, nodeAddresses }: Cluster, progress: Progress): Promise<void> {
   if ((await readClusterRecord(state))?.completedAt === undefined) return;

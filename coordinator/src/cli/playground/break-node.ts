@@ -49,7 +49,7 @@ export interface Victim {
   readonly memberId: MemberId;
   /** The etcd process that was running before the fault was injected. */
   readonly etcd: ProcessIdentity;
-  /** Another member, to which the `remove` fault sends its removal request. */
+  /** The member that receives the request to remove the victim when the `remove` fault is injected. */
   readonly other: NodeAddress | undefined;
 }
 
@@ -91,8 +91,8 @@ export async function breakNode(fault: Fault, victim: Victim, credentials: Admin
       await signalProcess(etcd, 'SIGSTOP');
       return;
     case 'wipe':
-      // Suspend etcd before deleting its data. If we killed etcd first, the agent could restart it while the data still
-      // exists.
+      // Suspend etcd before deleting its data. If etcd were killed instead, the agent could restart it before the data
+      // was gone.
       await signalProcess(etcd, 'SIGSTOP');
       await linuxFiles.move(nodeAddress.dataDir, goneDir(nodeAddress));
       await signalProcess(etcd, 'SIGKILL');
@@ -138,10 +138,7 @@ async function flipInWal({ dataDir, name }: NodeAddress): Promise<void> {
   throw new Failure({ exit: 'failed', what: `the WAL of ${name} has no records to corrupt` });
 }
 
-/**
- * Finds the record halfway through a WAL segment and returns the offset of its last byte. Returns undefined if the
- * segment is empty.
- */
+/** Returns the offset of the last byte of the middle record in a WAL segment, or undefined if the segment is empty. */
 export function middleRecordOffset(segment: Uint8Array): number | undefined {
   const ends: number[] = [];
   for (let at = 0; at + frameHeadBytes <= segment.length; ) {

@@ -1,13 +1,13 @@
 /**
- * Handles Ctrl-C during playground startup. Startup stops only between phases, so that the caller can find and stop
- * every process that was started.
+ * Handles Ctrl-C during playground startup. The interruption takes effect only between phases, so that the caller can
+ * find and stop every process that was started.
  */
 import { systemClock } from '@etcd-agent/platform';
 import type { Progress } from '../../base/progress.js';
 
 /**
- * How long to wait for the current startup phase to finish after Ctrl-C. Only the final phase can take longer, and it
- * is safe to abandon because it writes no files.
+ * How long to wait after Ctrl-C for the current startup phase to finish. Only the final phase can exceed this limit,
+ * and that phase is safe to abandon because it writes no files.
  */
 const settleMsMax = 3_000;
 

@@ -72,7 +72,7 @@ export async function runningAgents(mark: PlaygroundMarker): Promise<ReadonlyMap
 
 /** Returns true if the playground has been stopped, removed or recreated since the given marker was read. */
 export async function isStoppedSince(at: Layout, { createdAt }: PlaygroundMarker): Promise<boolean> {
-  // Treat an unreadable marker as a removed playground.
+  // If the marker file is unreadable, assume that the playground was removed.
   const mark = await readPlaygroundMarker(at).catch(() => undefined);
   return mark?.createdAt !== createdAt || mark.nodes.every(({ agent }) => agent === undefined);
 }

@@ -45,8 +45,8 @@ const agentStartMsMax = 30_000;
 const agentAcceptMsMax = 1_000;
 const agentStopMsMax = 10_000;
 /**
- * Timeout for a graceful etcd shutdown, used only when the data is being kept. A leader first tries to transfer
- * leadership, which takes several seconds if the other members are also stopping.
+ * Timeout for a graceful etcd shutdown, used only when the data is being kept. Before exiting, the leader tries to
+ * transfer leadership, which takes several seconds if the other members are also stopping.
  */
 const etcdStopMsMax = 15_000;
 const tokenMs = 10 * 60 * 1000;

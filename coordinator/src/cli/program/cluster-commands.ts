@@ -11,8 +11,8 @@ import {
 } from './program.js';
 
 /**
- * The default lifetime of a join token. It is long enough to deliver the token manually, but short enough that a
- * forgotten token file soon becomes harmless.
+ * The default lifetime of a join token. It gives an operator time to deliver the token manually, while limiting the
+ * risk from a forgotten token file.
  */
 const tokenMsDefault = 24 * 60 * 60 * 1000;
 

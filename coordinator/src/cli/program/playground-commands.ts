@@ -2,7 +2,7 @@
 import type { Fault } from '../playground/break-node.js';
 import { command, commandGroup, context, duration, print, runCommand, wholeNumber } from './program.js';
 
-/** Writes live progress to stderr, leaving stdout for data. */
+/** Writes a progress message to stderr. Stdout is reserved for command output. */
 const tell = (text: string) => void process.stderr.write(`${text}\n`);
 
 export function playgroundCommands(): void {

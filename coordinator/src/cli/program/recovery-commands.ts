@@ -2,7 +2,7 @@
 import { Option } from 'commander';
 import { command, context, duration, program, runCommand } from './program.js';
 
-/** The default timeout for members to start. It is several minutes because etcd reads its whole database at startup. */
+/** How long to wait for members to start, by default. Startup can take minutes, because etcd reads its entire database. */
 const timeoutMsDefault = 5 * 60_000;
 
 interface RecoverOptions {

@@ -84,8 +84,8 @@ function undoHelpOptions(restore: Command): Option[] {
 }
 
 /**
- * Separates the snapshot file name from the node names. This is needed because `--without NODE...` consumes all
- * following arguments, including a trailing file name.
+ * Separates the snapshot file name from the node names, because `--without NODE...` consumes all remaining arguments,
+ * including a trailing file name.
  */
 export function fileAndNodes(
   file: string | undefined,

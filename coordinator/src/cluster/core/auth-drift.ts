@@ -47,9 +47,9 @@ export function recordAuthBeforeRestore(state: StateDir, { enabled, users }: Kno
 }
 
 /**
- * Reports how a restore changed the authentication settings. Skips the etcd query if the settings have already been
- * confirmed. If `confirmIfSame` is true, unchanged settings are saved as confirmed, so the caller must hold the state
- * lock.
+ * Reports how a restore changed the authentication settings. Does not query etcd if the settings have already been
+ * confirmed. If `confirmIfSame` is true and nothing changed, marks the settings as confirmed. Callers that set this
+ * option must hold the state lock.
  */
 export async function authDrift(
   cluster: Cluster,

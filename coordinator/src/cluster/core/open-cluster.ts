@@ -47,7 +47,10 @@ export function storedName(name: string): string {
   return name.replace(/[^A-Za-z0-9._-]/g, '_').replace(/^\.+/, '_');
 }
 
-/** Looks up a node by name. If it does not exist, throws a Failure that suggests rerunning `command` with a valid name. */
+/**
+ * Looks up a node by name. If there is no such node, throws a Failure that suggests rerunning `command` with a valid
+ * name.
+ */
 export function nodeAddressOf({ nodeAddresses }: Cluster, name: string, command: string): NodeAddress {
   const nodeAddress = nodeAddresses.find((each) => each.name === name);
   if (nodeAddress !== undefined) return nodeAddress;

@@ -33,7 +33,10 @@ export interface EndpointView {
 
 export interface ClusterView {
   readonly endpoints: readonly EndpointView[];
-  /** etcd's member list, from the first endpoint that returns it. The read is linearizable if the cluster has quorum. */
+  /**
+   * etcd's member list, taken from the first endpoint that returns one. The read is linearizable if the cluster has
+   * quorum.
+   */
   readonly members: readonly Member[] | undefined;
 }
 

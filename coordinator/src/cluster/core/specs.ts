@@ -98,7 +98,10 @@ function replacesOf(
   return former === undefined ? {} : { replaces: former.memberId };
 }
 
-/** Hashes of the member specs, ignoring the generation number. The specs need to be resent only if the hashes change. */
+/**
+ * Hashes of the member specs, excluding the generation number. The specs need to be sent to the agents again only if
+ * the hashes change.
+ */
 export interface SpecDigests {
   readonly specsSha256: string;
   /** A hash of the etcd settings alone. Policy changes, re-enrolment and member removal do not affect it. */

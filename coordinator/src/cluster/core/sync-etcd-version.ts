@@ -1,4 +1,4 @@
-/** Publishes the running etcd version to the agents after an upgrade, including upgrades done outside the coordinator. */
+/** Sends the running etcd version to the agents after an upgrade, even if the coordinator did not perform the upgrade. */
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { Reached } from '../link/connect.js';
 import { currentEtcdVersion } from './etcd-versions.js';
@@ -7,8 +7,8 @@ import { type Cluster, openCluster, readClusterRecord } from './open-cluster.js'
 import { publish } from './publish-specs.js';
 
 /**
- * If the running etcd version has changed, saves it in the cluster record and sends it to the agents. Returns the
- * current record, or undefined if the cluster has never been bootstrapped.
+ * If the running etcd version has changed, saves the new version in the cluster record and notifies the agents. Returns
+ * the current record, or undefined if the cluster has never been bootstrapped.
  */
 export async function syncEtcdVersion(
   cluster: Cluster,

@@ -10,8 +10,8 @@ const sentences = ['reason', 'why', 'text', 'message'];
 const usersOwn = ['pause', 'evidence'];
 
 /**
- * Returns a copy of an agent's response with the user's `--state` option, if any, added to each suggested `coordinator`
- * command.
+ * Returns a copy of an agent's response in which every suggested `coordinator` command includes the user's `--state`
+ * option, if one was given.
  */
 export function rewriteAgentCommands<T>(answer: T): T {
   if (Array.isArray(answer)) return answer.map(rewriteAgentCommands) as T;

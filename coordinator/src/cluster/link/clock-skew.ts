@@ -1,10 +1,10 @@
-/** Reports clock skew that is large enough for a host to reject valid certificates and tokens. */
+/** Reports clock skew that would cause a host to reject valid certificates and tokens. */
 import { refusals } from '../../base/advice/refusals.js';
 import { ageText } from '../../base/durations.js';
 import type { FailureParts } from '../../base/failure.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 
-/** Certificates are backdated by five minutes, so a smaller clock skew cannot cause them to be rejected. */
+/** Certificates are backdated by five minutes, so they tolerate up to five minutes of clock skew. */
 const offMsMax = 5 * 60_000;
 
 /**

@@ -53,8 +53,8 @@ export async function runOnAllAgents<T>(
 }
 
 /**
- * Combines node failures into one Failure, keeping each message. An identity error determines the exit code. If there
- * is none, the first failure does.
+ * Combines node failures into one Failure, keeping each message. The exit code comes from an identity error if there is
+ * one, or from the first failure otherwise.
  */
 export function combineNodeFailures(failures: Reached['failures'], next?: string): Failure {
   const [first, ...rest] = failures;

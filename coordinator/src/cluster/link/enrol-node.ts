@@ -111,8 +111,8 @@ export async function enrolNode(
 }
 
 /**
- * Issues the agent's certificate. Before returning, stores the certificate and public key hash alongside the join
- * token, so that the token cannot be reused with a different key.
+ * Issues the agent's certificate. Before returning, saves the certificate and the hash of its public key in the join
+ * token's record, so that the token cannot be reused with a different key.
  */
 async function certify(
   state: StateDir,

@@ -12,7 +12,10 @@ export async function saveNodeRecord(state: StateDir, record: NodeRecord): Promi
   await state.writeJson(record, 'nodes', `${record.name}.json`);
 }
 
-/** Identifies an agent by its latest enrolment certificate and by its public key, which does not change on renewal. */
+/**
+ * Identifies an agent by its public key and the certificate from its latest enrolment. Renewing the certificate does
+ * not change the key.
+ */
 export interface Enrolled {
   readonly certificateSha256: string;
   readonly publicKeySha256: string;

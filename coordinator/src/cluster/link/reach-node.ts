@@ -21,7 +21,7 @@ export interface ReachOptions {
   readonly credentials: LinkCredentials;
   /** Whether a node with a pending join token may be enrolled. False for read-only commands. */
   readonly mayEnrol: boolean;
-  /** If true, accept expired agent certificates so that they can be renewed. */
+  /** If true, accept expired agent certificates, so that the coordinator can connect and renew them. */
   readonly mayBeExpired?: boolean;
 }
 
@@ -39,8 +39,8 @@ export async function reachNode(nodeAddress: NodeAddress, options: ReachOptions)
     if (node === undefined) throw notEnrolled(nodeAddress, token !== undefined);
     return dialNode(nodeAddress, cluster, credentials, node.certificate, options.mayBeExpired);
   }
-  // The token was used by an interrupted run, so the agent may already be enrolled. Try connecting before enrolling
-  // again.
+  // The token was used by an interrupted run, so the agent may already be enrolled. Try to connect before attempting
+  // enrolment again.
   if (token.bound !== undefined) {
     const link = await tryDial(nodeAddress, cluster, credentials, token.bound.certificate);
     if (link !== undefined) return burnt(state, nodeAddress, link, token.bound.certificate);

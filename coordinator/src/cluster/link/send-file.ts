@@ -5,7 +5,7 @@ import { Failure } from '../../base/failure.js';
 import type { NodeLink } from './dial-node.js';
 import type { LocalFile } from './local-file.js';
 
-/** Timeout for one chunk. It allows enough time to send 1 MiB at 1 Mbit/s or to write it to a slow disk. */
+/** Timeout for one chunk, long enough to send 1 MiB at 1 Mbit/s or to write the chunk to a slow disk. */
 const pieceMsMax = 60_000;
 /**
  * Abort the upload if more than this many consecutive requests make no progress. A stall suggests that another process

@@ -54,7 +54,7 @@ export interface NodeReport {
 /** Values saved by an earlier bootstrap run. When bootstrap is rerun, the nodes are checked against these values. */
 export interface Expectation {
   readonly bootstrapId: string;
-  /** The oldest etcd version among the members when they were last checked. */
+  /** The oldest etcd version on any member, as of the last check. */
   readonly etcdVersion: string;
   /** The time at which all members became healthy. Undefined if the bootstrap has not finished. */
   readonly completedAt?: string | undefined;

@@ -7,8 +7,8 @@ import { type Finding, finding, type NodeReport } from './findings.js';
 const clockWarnMs = 1_000;
 const clockFailMs = 5_000;
 /**
- * Minimum free disk space. With less, etcd could fill the disk within hours, because its two preallocated WAL segments
- * alone take 128 MB by default.
+ * Minimum free disk space. Below this threshold, the disk could fill up within hours: etcd's two preallocated WAL
+ * segments alone take 128 MB by default.
  */
 const freeFailBytes = 256 * 1024 ** 2;
 /** The recommended free disk space: enough for two copies of a database that has reached etcd's default 2 GiB quota. */

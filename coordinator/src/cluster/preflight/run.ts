@@ -68,8 +68,8 @@ export async function runPreflight(
 }
 
 /**
- * Adds any previous addresses that are still in the node's certificate to its preflight report. This lets the source
- * address check pass if the member still connects from an old address.
+ * Updates the node's preflight report with any previous addresses that its certificate still lists. This lets the
+ * source address check pass if the member still connects from an old address.
  */
 async function withKeptAddresses(
   report: NodeReport,

@@ -25,7 +25,7 @@ export function alarmsOf({ status }: Pick<EndpointView, 'status'>): Omit<AlarmRo
 
 /**
  * Maps self-healing rules to etcd alarm types, so that an active alarm can be inferred from the rule that an agent
- * reports. With etcd older than 3.4, the result can lag, because agents poll for alarms only once a minute.
+ * reports. Before etcd 3.4, the inferred alarms can be out of date, because agents poll for alarms only once a minute.
  */
 const waitingRules: Readonly<Record<string, string>> = {
   noSpace: 'NOSPACE',
@@ -74,7 +74,7 @@ export function withAlarmHealth(view: EndpointView): EndpointView {
 
 function tellsAlarms(version: string): boolean {
   const parsed = parseEtcdVersion(version);
-  // Use learner support to detect etcd 3.4 or later. That release added both learners and alarm reporting in the status
-  // response.
+  // Use learner support to detect etcd 3.4 or later. That release introduced learners and also added alarms to the
+  // status response.
   return parsed !== undefined && featuresOf(parsed).learners;
 }

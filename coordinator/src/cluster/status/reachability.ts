@@ -38,8 +38,8 @@ export function etcdTrouble({ etcd }: Reachability): string {
 }
 
 /**
- * Returns a message for each node that a peer reports as unhealthy. If all peers agree, the message points to a problem
- * on the node itself. Otherwise it points to the network.
+ * Returns a message for each node that a peer reports as unhealthy. The message attributes the problem to the node if
+ * all peers agree, and to the network otherwise.
  */
 export function reachabilityProblems(names: readonly string[], rows: readonly Reachability[]): string[] {
   return names.flatMap((node) => {
@@ -71,7 +71,7 @@ function disagreement(node: string, what: string, opinions: readonly Opinion[]):
   const longest = Math.max(...troubled.map(({ forMs }) => forMs));
   const state = `${[...new Set(troubled.map(({ trouble }) => trouble))].join(' or ')} for ${ageText(longest)}`;
   const who = troubled.map(({ by }) => by).join(', ');
-  // With a report from only one agent, we cannot tell a node failure from a network failure, so do not suggest a cause.
+  // A report from a single agent cannot distinguish a node failure from a network failure, so do not suggest a cause.
   if (opinions.length === 1) return [`${what}: ${state} according to ${who} (no other agent is responding)`];
   if (troubled.length === opinions.length) return [`${what}: ${state} according to all peers; check ${node}`];
   const well = opinions.filter(({ trouble }) => trouble === '').map(({ by }) => by);

@@ -12,7 +12,7 @@ export interface ScheduledSnapshots {
   readonly overdue: boolean;
 }
 
-/** Snapshots are overdue if no agent has taken one for this many intervals. */
+/** A scheduled snapshot is overdue once this many snapshot intervals have passed without any agent taking one. */
 const overduePeriods = 2;
 
 export function scheduledSnapshots(

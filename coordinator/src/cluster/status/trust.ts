@@ -10,7 +10,7 @@ export type HashedCertificate = CertificateRow & { readonly sha256: string };
 
 export interface TrustFacts {
   readonly members: readonly Contact[];
-  /** The certificates and CAs reported by the nodes, excluding removed members. */
+  /** The certificates and CAs reported by the nodes. Reports from removed nodes are excluded. */
   readonly reported: readonly HashedCertificate[];
   /** All CA certificates in the state directory. If several share a name, the one used for signing comes first. */
   readonly known: readonly HashedCertificate[];
@@ -69,7 +69,7 @@ function peerError({ node, answers, healthy }: Contact, { reported, at }: TrustF
 
 /**
  * Returns true if the nodes have a newer version of this CA than the state directory does. A mismatch alone does not
- * prove that, because an interrupted renewal can leave the state directory ahead of every node.
+ * show which is newer, because an interrupted renewal can leave the state directory ahead of every node.
  */
 function isSuperseded(ca: string, { reported, known, members, at }: TrustFacts): boolean {
   const own = known.find(({ name }) => name === ca);

@@ -44,7 +44,7 @@ export interface VerdictInputs {
   readonly anyAnswers: boolean;
   /** True if all agents are reachable, not counting those on removed nodes. */
   readonly allAgents: boolean;
-  /** The number of nodes that should be voting members but are not. */
+  /** The number of nodes that are expected to be voting members but are not. */
   readonly missing: number;
   readonly alarms: readonly AlarmRow[];
   /** True if a certificate has expired or urgently needs renewal, or if a compromised CA may still be trusted. */

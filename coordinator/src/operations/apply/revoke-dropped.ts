@@ -1,4 +1,4 @@
-/** Revokes the certificates of nodes that are removed from the topology. */
+/** Revokes a node's certificates when the node is removed from the topology. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { failedAgentNotes, withAgents } from '../../cluster/core/ask-agents.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -38,8 +38,8 @@ export async function recordCertificatesBeforeRemoval(
 ): Promise<void> {
   const { state, nodeAddresses } = cluster;
   await recordInstalledCertificates(state, links);
-  // Also query nodes whose members were removed earlier. They need new connections, because `apply` has not contacted
-  // them yet.
+  // Also query nodes whose members were removed earlier. `apply` has not contacted those nodes yet, so open new
+  // connections.
   const dialled = [...links, ...failures].map(({ nodeAddress }) => nodeAddress.name);
   const ledger = await readLedger(state);
   const others = nodeAddresses.filter(

@@ -66,8 +66,8 @@ function describe(
 }
 
 /**
- * Returns a suffix that labels a member as unstarted or as a learner. Expected members have no suffix, so a member in
- * either state is reported as a mismatch.
+ * Returns a suffix that labels a member as unstarted or as a learner. Entries in the expected member list never have a
+ * suffix, so a member in either state is reported as a mismatch.
  */
 function stateOf({ started, role }: Entry): string {
   if (!started) return ' (unstarted)';

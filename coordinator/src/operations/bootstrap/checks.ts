@@ -15,7 +15,7 @@ export class BootstrapChecks {
 
   constructor(private readonly context: CommandContext) {}
 
-  /** Runs the checks that can be done before the first bootstrap step. Returns any warnings. */
+  /** Runs the checks that do not have to wait for any bootstrap step. Returns any warnings. */
   async inAdvance(steps: readonly BootstrapStep[], observed: Observed): Promise<string[]> {
     const [first] = steps;
     if (first?.kind === 'preflight') await this.preflight(first.nodes, observed);
@@ -52,8 +52,8 @@ export class BootstrapChecks {
   }
 
   /**
-   * Tests the etcd settings once on each node that will start a new member, and returns any warnings. Existing members
-   * are skipped because their settings do not change.
+   * Tests the etcd settings on each node that will start a new member, and returns any warnings. Each node is tested
+   * only once. Existing members are skipped because their settings do not change.
    */
   async rehearse(
     { cluster: { topology }, links, situation }: Observed,

@@ -1,7 +1,7 @@
 /**
- * Asks etcd whether the cluster has quorum and which members have run before. Bootstrap must never start such a member
- * with an empty data directory. Members publish their client URLs when they first serve requests, so any member that
- * has client URLs has run before.
+ * Asks etcd whether the cluster has quorum and which members have previously run. Bootstrap must never start those
+ * members with an empty data directory. They can be recognized by their client URLs, which a member publishes when it
+ * first serves requests.
  */
 import { hasQuorum } from '@etcd-agent/etcd';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -13,8 +13,8 @@ import type { NodeSituation } from './plan/situation.js';
 const answerMsMax = 2_000;
 
 /**
- * Returns the names of members that have started before, or an empty list if the member list is unavailable. Also
- * returns an empty list if all nodes are running, because no member then needs to be started.
+ * Returns the names of members that have started at least once, or an empty list if the member list is unavailable.
+ * Also returns an empty list if etcd is running on every node, because there is nothing to start.
  */
 export async function everStarted(
   cluster: Cluster,
@@ -28,7 +28,8 @@ export async function everStarted(
     credentials,
     answerMsMax,
   );
-  // Check the client URLs rather than the name, because initial members have a name even before they start.
+  // A member has started if it has client URLs. Its name is not a reliable indicator, because initial members have a
+  // name even before they start.
   return (members ?? []).filter(({ clientURLs }) => clientURLs.length > 0).map(({ name }) => name);
 }
 

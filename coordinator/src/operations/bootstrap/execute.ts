@@ -43,9 +43,9 @@ export class BootstrapExecution {
   }
 
   /**
-   * Starts issuing certificates in parallel with the I/O-bound preflight checks. The certificates are installed only
-   * after the checks pass. Does nothing for RSA, because generating RSA keys would saturate the CPUs of a small host
-   * and skew the disk latency measurement.
+   * Starts issuing certificates while the I/O-bound preflight checks run. The certificates are installed only after the
+   * checks pass. Does nothing if the key type is RSA, because generating RSA keys would saturate the CPUs of a small
+   * host and skew the disk latency measurement.
    */
   issueEarly(steps: readonly BootstrapStep[]): void {
     const { cluster, links } = this.parts;
@@ -178,8 +178,8 @@ export class BootstrapExecution {
   }
 
   /**
-   * Clears the `replaces` list in the cluster record once the replacement hosts have joined. A leftover entry would let
-   * a host rejoin without approval if it is reinstalled later.
+   * Clears the `replaces` list in the cluster record once the replacement hosts have joined. Otherwise, a host that was
+   * later reinstalled could rejoin without approval.
    */
   private async endReplacements(record: ClusterRecord): Promise<void> {
     const { cluster, links, context } = this.parts;

@@ -27,7 +27,7 @@ export async function startMembers(links: readonly NodeLink[], bootstrapId: stri
   const [first] = [...links].sort((a, b) => (a.nodeAddress.peerURL < b.nodeAddress.peerURL ? -1 : 1));
   if (first === undefined) return;
   const begun = start(first);
-  // While waiting for the WAL, preload the etcd client for the verification step that follows.
+  // While the first member creates its WAL, preload the etcd client for the verification step that follows.
   const hasLog = begun.then(() => Promise.all([waitForLog(first), loadEtcdClient()])).catch(() => {});
   // Use a separate timer, so that a hung agent on the first node cannot block the other members.
   const answers = Promise.race([hasLog, systemClock.sleep(logMsMax)]);

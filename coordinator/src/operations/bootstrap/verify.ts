@@ -26,7 +26,7 @@ import { assertCluster, assertMembers } from './assert-members.js';
 const tryMsMax = 2_000;
 /** How often to check whether etcd is listening on its client port. */
 const portMs = 25;
-/** Delay between retries on an endpoint. */
+/** Delay between retries against the same endpoint. */
 const retryMs = 50;
 /**
  * How often to check whether the agent has updated etcd.conf. The interval is relatively long because polling competes
@@ -52,7 +52,7 @@ export interface VerifyOptions {
    * test write. The caller must handle the alarm.
    */
   readonly underAlarm?: true;
-  /** The command to suggest for resuming. Defaults to `coordinator bootstrap`. */
+  /** The command that the operator is told to run to resume. Defaults to `coordinator bootstrap`. */
   readonly again?: string;
 }
 
@@ -70,7 +70,7 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
   const { nodeAddresses, links, record, credentials } = options;
   const untilMs = systemClock.monotonicMs() + options.timeoutMs;
   // Wait for the agents to set the initial cluster state to `existing` in etcd.conf. They do so as soon as a WAL
-  // exists, long before a leader is elected, so this can run in parallel with the health checks.
+  // exists, long before a leader is elected, so this wait can overlap with the health checks.
   const flips = Promise.allSettled(links.map((link) => waitFlipped(link, untilMs)));
   const clients = await Promise.all(
     nodeAddresses.map(async (nodeAddress): Promise<MemberClient> => {
@@ -95,8 +95,8 @@ export async function verify(options: VerifyOptions): Promise<ClusterView> {
 }
 
 /**
- * Returns the members that accept a test write. By default, throws Failure if the write fails on any member. If
- * `anyMembers` is set, one successful write is enough, because it proves that the cluster has a quorum.
+ * Returns the members that accept a test write. By default, throws a Failure if the write fails on any member. If
+ * `anyMembers` is set, only one write has to succeed, because that proves that the cluster has quorum.
  */
 async function healthyOf(
   clients: readonly MemberClient[],
@@ -174,7 +174,7 @@ async function waitPort({ address, clientPort, name }: NodeAddress, untilMs: num
   if (!listens) throw new Error(`etcd on ${name} is not listening on ${address} port ${clientPort}`);
 }
 
-// Polls until every endpoint is healthy, because a leader election may have started since the test writes.
+// Polls until every endpoint is healthy, because a leader election may have started after the test writes completed.
 async function viewSettled(clients: readonly MemberClient[], untilMs: number): Promise<ClusterView> {
   return observeUntil(
     () => viewClusterWithClients(clients),

@@ -42,8 +42,8 @@ export async function enterStage(draft: Draft, record: RotationRecord, stage: Ro
       if (name !== 'agent') await recordAbandoned(state, name, current);
       await promote(state, name, standby[name]!, current, '');
     } else if (stage === 'trusting') {
-      // The agent CA skips the `trusting` stage. Agents do not need to trust a new CA in advance, because it is always
-      // cross-signed and they load it without restarting.
+      // The agent CA skips the `trusting` stage. A new agent CA is always cross-signed and is loaded without a restart,
+      // so agents do not need to trust it in advance.
       if (name === 'agent') continue;
       standby[name] ??= await successorOf(draft, name, current);
       await saveCaBundle(state, name, current.known + rootOf(standby[name].certificate));

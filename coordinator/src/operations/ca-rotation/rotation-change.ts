@@ -30,7 +30,7 @@ interface Observed extends RotationFacts {
   readonly maintenance: Maintenance;
   readonly reached: Reached;
   readonly restarts: RestartFacts;
-  /** Applications whose certificates come from the previous etcd CA. */
+  /** Applications whose certificates were issued by the previous etcd CA. */
   readonly behind: readonly string[];
   /** The addresses of the connected clients. */
   readonly connected: readonly string[];
@@ -132,8 +132,7 @@ export class RotationChange implements Change<Observed, RotationPlan, readonly I
           operation,
         );
       };
-      // Reconnect to the agents, because the previous stage may have replaced both their certificates and the
-      // coordinator's.
+      // Reconnect to the agents, because the previous stage may have replaced the agent and coordinator certificates.
       await withAgents(cluster, nodeAddresses, run, true).catch(async (error: unknown) => {
         throw await withWayBack(error, cluster);
       });

@@ -119,8 +119,7 @@ async function draftStage(
   const isResumed = (await readRotation(cluster.state))?.stage === stage;
   const next = { ...cluster, state: cluster.state.draft() };
   await enterStage(next, record, stage);
-  // Request all certificates at once. If they must be signed manually, the operator then gets all the CSRs from a
-  // single run.
+  // Request all certificates at once, so that a single run produces every CSR that the operator must sign manually.
   const members = stage === 'overlapping' ? [] : issueForMembers({ ...parts, cluster: next }, report);
   await awaitAllIssued<unknown>([
     reissueLocalCertificates(next, record.stolen === true && stage === 'issuing' && !isResumed),

@@ -28,8 +28,8 @@ export interface IssuedNode {
 }
 
 /**
- * Issues certificates for the given nodes without installing them. Throws a Failure for the first node that cannot
- * generate its keys.
+ * Issues certificates for the given nodes, but does not install the certificates. Throws a Failure for the first node
+ * that cannot generate its keys.
  */
 export async function issue(
   { state, topology, nodeAddresses }: Cluster,
@@ -42,8 +42,8 @@ export async function issue(
     readAuthority(state, 'peer', now),
   ]);
   const { pkiSettings } = topology;
-  // The operator certificate may still be an untrusted placeholder (see authority.ts). If the etcd CA did not issue it,
-  // it is reissued below.
+  // The operator certificate may still be an untrusted placeholder (see authority.ts). The code below reissues the
+  // certificate unless it was issued by the etcd CA.
   const isKnown = isIssuedBy((await state.text('admin', 'etcd-client.pem'))!, etcdCa.known);
   const { algo, size } = pkiSettings.leaf.key;
   const pending = new Set(links.map(({ nodeAddress }) => nodeAddress.name));
@@ -142,7 +142,7 @@ export async function issueMissing(
   return (await awaitAllIssued(perNode)).flat();
 }
 
-/** Returns the node's installed certificates, or undefined if it has none or its agent is too old to report them. */
+/** Returns the node's installed certificates, or undefined if there are none or the agent is too old to report them. */
 export async function readInstalledCertificates(
   link: NodeLink,
 ): Promise<IssuedNode['certificates'] | undefined> {

@@ -1,4 +1,4 @@
-/** Installs certificates on the nodes after they have passed the rehearsal. */
+/** Tests certificates and installs them on the nodes. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';

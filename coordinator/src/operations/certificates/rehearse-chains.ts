@@ -1,4 +1,4 @@
-/** Tests new certificates before installation by running real TLS handshakes on the nodes. */
+/** Tests new certificates with real TLS handshakes on the nodes before the certificates are installed. */
 import { requestRejection } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { ignoreUnknownMethod } from '../../cluster/core/agent-level.js';
@@ -22,8 +22,8 @@ const memberMsMax = 2_000;
 
 interface ExtraTrust {
   /**
-   * The root CAs from before the rotation. If set, certificates are also tested against these, because applications may
-   * not trust the new roots yet.
+   * The root CAs in use before the rotation. If set, certificates are also tested against these roots, because
+   * applications may not trust the new ones yet.
    */
   readonly previous?: Trust | undefined;
   /** If true, also test the certificates against the CAs currently loaded by each running member. */
@@ -31,8 +31,8 @@ interface ExtraTrust {
 }
 
 /**
- * Tests the new certificates on each node against the current root CAs and any additional CAs requested. Per-node
- * errors are returned rather than thrown.
+ * On each node, tests the new certificates against the current root CAs and any other CAs that the caller specifies.
+ * Per-node errors are returned rather than thrown.
  */
 export async function rehearseOnNodes(
   { state, topology }: Cluster,
@@ -63,7 +63,7 @@ export async function rehearseOnNodes(
   return { warnings: answered.flatMap(({ value }) => value), rejected: silent };
 }
 
-/** Tests the new certificates and returns any warnings. Throws a Failure for the first node that rejects one. */
+/** Tests the new certificates and returns any warnings. Throws a Failure for the first node that rejects a certificate. */
 export async function requireAccepted(...request: Parameters<typeof rehearseOnNodes>): Promise<string[]> {
   const { warnings, rejected } = await rehearseOnNodes(...request);
   if (rejected[0] !== undefined) throw rejected[0].failure;
@@ -96,8 +96,8 @@ export async function rehearseOperator(
 }
 
 /**
- * Checks that the members accept `credentials`, which may not be the case if the state directory is out of date. Throws
- * Failure if the TLS handshake fails on more than half of the running members.
+ * Checks that the members accept `credentials`. They may not if the state directory is out of date. Throws Failure if
+ * the TLS handshake fails with more than half of the running members.
  */
 export async function rehearseOnMembers(
   members: readonly NodeAddress[],

@@ -55,7 +55,10 @@ export async function localCertificateFacts(
   };
 }
 
-/** Renews the certificates in the state directory and returns them. The CAs go first, because they sign the rest. */
+/**
+ * Renews the certificates in the state directory and returns them. The CAs are renewed first, because they sign the
+ * other certificates.
+ */
 export async function renewLocalCertificates(
   { state, topology }: Parts,
   plan: Pick<Renewal, 'authorities' | 'operator' | 'coordinator'>,

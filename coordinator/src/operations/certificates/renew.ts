@@ -188,9 +188,9 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       certificates.push(...renewed.answered.flatMap(({ value }) => value));
       missed.push(...renewed.silent);
     }
-    // Renew the operator certificate last, because other commands check it to decide whether renewal is due.
-    // With `--due`, if any node was missed, renew it only if it is about to expire. Leaving it unchanged makes those
-    // commands retry the renewal.
+    // Renew the operator certificate last, because other commands check it to decide whether renewal is due. If a
+    // `--due` run missed any node, leave this certificate unchanged so that those commands retry the renewal, unless
+    // the certificate is about to expire.
     if (
       plan.operator &&
       (!due || missed.length === 0 || classifyExpiry(observed.operator, this.now) !== 'good')
@@ -221,8 +221,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
 }
 
 /**
- * Whether the certificates are due for renewal. Checking the operator certificate is enough, because it is the same age
- * as the node certificates.
+ * Whether the certificates are due for renewal. Only the operator certificate is checked, because it is the same age as
+ * the node certificates.
  */
 export async function isRenewalDue({ stateDir }: CommandContext): Promise<boolean> {
   const operator = await (await StateDir.open(stateDir)).text('admin', 'etcd-client.pem');

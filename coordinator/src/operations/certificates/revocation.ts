@@ -30,8 +30,8 @@ export async function syncRevocations(
   await revokeDeparted(state);
   await revokeAbandoned(state);
   const { revoked, agents, silent } = await learnRevocations(state, members);
-  // Earlier releases did not record the certificates they issued. Add those certificates to the ledger now, because we
-  // cannot retrieve them once a host has failed permanently.
+  // Earlier releases did not record the certificates they issued. Add those certificates to the ledger now, because
+  // they cannot be retrieved later if the host fails permanently.
   const ledger = await readLedger(state);
   const unrecorded = agents.filter(
     ({ link, lists }) => lists !== undefined && !isRecorded(ledger, link.nodeAddress.name),

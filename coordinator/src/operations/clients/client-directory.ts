@@ -1,4 +1,4 @@
-/** Reads and writes an application's CA, certificate and key files on the coordinator host. */
+/** Reads and writes an application's certificate, private key and CA certificate on the coordinator host. */
 import { join } from 'node:path';
 import { isLeafKey, PkiError, readCertificate } from '@etcd-agent/pki';
 import { FileError, linuxFiles } from '@etcd-agent/platform';
@@ -7,8 +7,8 @@ import { fileNames } from './plan/settings.js';
 
 /**
  * Reads an application's private key from the directory at `path`, and checks that the directory belongs to that
- * application. The certificate there must have the same public key as one in `issued`. If an interrupted run left no
- * certificate, the CA file must match `ca` instead.
+ * application. The directory's certificate must have the same public key as a certificate in `issued`. If an
+ * interrupted run left no certificate, the CA file must match `ca` instead.
  */
 export async function readClientDirectory(
   path: string,

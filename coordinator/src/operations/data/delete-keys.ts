@@ -23,7 +23,7 @@ export interface Deletion {
 }
 
 export interface DeletionResult {
-  /** The number of keys that were listed and then deleted. */
+  /** The number of keys deleted. */
   readonly deleted: number;
   /**
    * The number of keys remaining. This can be nonzero if a client is still writing keys or the deletion was
@@ -93,8 +93,8 @@ async function* deleteRange(
   const call = reach.call.bind(reach);
   for await (const { keys } of walkKeys({ range, limit: () => pace.keys, revision: '0', call })) {
     const began = clock.monotonicMs();
-    // Delete from the first key on this page through the last, including any keys written between them since the page
-    // was read. A single large range delete would remove those too.
+    // Delete the range from this page's first key through its last. This also deletes any keys added to that range
+    // since the page was read, just as a single delete of the whole range would.
     const page = { from: keys[0]!.key, end: keyAfter(keys.at(-1)!.key) };
     await call((client) => client.deleteRange(page));
     const tookMs = clock.monotonicMs() - began;

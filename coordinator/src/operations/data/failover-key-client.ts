@@ -13,7 +13,7 @@ import { pickFollower } from './plan/pick-follower.js';
 
 /** Timeout for a single request. It is generous because counting ten million keys takes several seconds. */
 const callMsMax = 30_000;
-/** How long to keep retrying a failed request. This is enough for a leader election or a member restart. */
+/** How long to keep retrying a failed request. This allows time for a leader election or a member restart. */
 const patienceMs = 30_000;
 const againMs = 500;
 

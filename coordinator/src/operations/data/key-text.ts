@@ -26,7 +26,7 @@ export function parseEscapedKey(text: string): Uint8Array {
   );
 }
 
-/** Returns undefined if the bytes are not valid UTF-8. */
+/** Decodes `bytes` as UTF-8. Returns undefined if the encoding is invalid. */
 export function utf8(bytes: Uint8Array): string | undefined {
   try {
     return decoder.decode(bytes);

@@ -2,7 +2,7 @@
 import { EtcdError, type KeyClient, type KeyPage, type KeyRange, keyAfter } from '@etcd-agent/etcd';
 import { nextStride, type Stride, windowAt } from './plan/window.js';
 
-/** Maximum response size for one page. This fits a few thousand typical keys, or fewer if the keys are long. */
+/** Maximum response size for one page. A page of this size holds a few thousand keys of typical length. */
 export const pageBytesMax = 4 * 1024 * 1024;
 
 export interface WalkKeysOptions {

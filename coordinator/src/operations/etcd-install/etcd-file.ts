@@ -1,7 +1,7 @@
 /**
- * Manages the etcd installation file. `init` and `apply` keep a copy in the state directory, named after its SHA-256
- * checksum, so that replacement hosts later get exactly the same file. Uploads read that copy in chunks, so concurrent
- * uploads share the page cache instead of each buffering the file.
+ * Manages the archive or binary that etcd is installed from. `init` and `apply` keep a copy in the state directory so
+ * that replacement hosts get exactly the same file. The copy is named after its SHA-256 checksum. It is read in chunks,
+ * so concurrent uploads share the page cache instead of each buffering the file.
  */
 import { constants } from 'node:fs';
 import { copyFile, mkdir, open, rename, rm, stat } from 'node:fs/promises';
@@ -57,8 +57,8 @@ export async function storeEtcdFile(state: StateDir, { path, sha256 }: VerifiedE
 }
 
 /**
- * Opens the etcd installation file in the state directory. Verifies the checksum again to detect corruption on disk.
- * Throws Failure if the file is missing or corrupt.
+ * Opens the etcd archive or binary stored in the state directory, and verifies its checksum again to detect corruption
+ * on disk. Throws Failure if the file is missing or corrupt.
  */
 export async function openEtcdFile(state: StateDir, sha256: string): Promise<LocalFile> {
   const path = state.file('etcd', sha256);

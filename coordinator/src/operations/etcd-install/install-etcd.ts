@@ -1,7 +1,4 @@
-/**
- * Installs etcd from the source specified in the topology. Skips hosts where it is already installed. Does not start
- * etcd.
- */
+/** Installs etcd from the source specified in the topology, but does not start etcd. Skips hosts that already have it. */
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import { shellWord } from '../../base/advice/shell-word.js';
@@ -107,7 +104,7 @@ async function observe(
   };
   if (reached.failures.length === nodeAddresses.length) throw combineNodeFailures(reached.failures);
   const decisions = await decideInstalls(reached.links, source);
-  // Check the stored etcd installation file now, so that a missing file is also reported in a dry run.
+  // Open the stored etcd installation file now, so that even a dry run detects a missing file.
   if (source.from === 'file' && file === undefined && decisions.some(needsEtcdInstall))
     await (await openEtcdFile(cluster.state, source.sha256)).close();
   return { cluster, source, file, reached, toEnrol, decisions };

@@ -11,7 +11,10 @@ import { decideInstall, type InstallDecision, needsEtcdInstall, type Source } fr
 
 /** Timeout for installing from an archive. It allows time to unpack and sync 70 MB on a slow disk. */
 const fileMsMax = 5 * 60_000;
-/** Timeout for installing from a package. It must exceed the agent's own package manager timeouts. */
+/**
+ * Timeout for installing etcd from a package. It must exceed the timeouts that the agent applies to the package
+ * manager.
+ */
 const packageMsMax = 20 * 60_000;
 /** Interval between upload progress reports, in percentage points. */
 const percentStep = 25;

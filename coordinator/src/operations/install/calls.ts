@@ -16,7 +16,7 @@ import { type Call, type SshHost, type SshSettings, scpCall, scriptCall, sshCall
 
 const observeMsMax = 30_000;
 const shortMsMax = 60_000;
-/** Timeout for uploading the package, which can mean sending tens of megabytes over a slow link. */
+/** Timeout for uploading the package. Allows time to send tens of megabytes over a slow link. */
 const copyMsMax = 15 * 60_000;
 /** Timeout for installing the package. It allows for slow mirrors and for waiting on the package manager's lock. */
 const installMsMax = 15 * 60_000;

@@ -12,7 +12,7 @@ import type { DesiredState, InstallStep } from './plan/plan.js';
  * troubleshoot if the agent is unreachable.
  */
 const tokenMs = 60 * 60_000;
-/** An outstanding token is reused only if it remains valid for at least this long. */
+/** An outstanding join token is reused only if it has at least this much time left before it expires. */
 const tokenLeftMsMin = 5 * 60_000;
 
 export async function desiredStateFor(

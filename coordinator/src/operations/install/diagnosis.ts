@@ -13,7 +13,7 @@ export function diagnose(nodeAddress: NodeAddress, told: string, refused: boolea
       .split('\n')
       .flatMap((line) => (line.startsWith(`${key} `) ? [line.slice(key.length + 1).trim()] : []));
   const unit = values('unit')[0];
-  // The log is useful only if the agent is not running.
+  // Show the agent's log only if the agent is not running.
   const log = unit === 'active' ? [] : values('log').map((line) => `agent log: ${line}`);
   const where = [`${nodeAddress.name} (${nodeAddress.address} port ${nodeAddress.agentPort})`, ...log];
   return new Failure({

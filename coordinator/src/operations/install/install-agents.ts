@@ -89,8 +89,8 @@ export function installAgentsChange(
 const stepOf = ({ nodeAddress }: Target) => `install on ${nodeAddress.name}`;
 
 /**
- * Installs the agent on one host as an audited step. Failures are thrown inside the step so that they are logged, then
- * caught and returned so that the other hosts can continue.
+ * Installs the agent on one host and records the step in the audit log. Failures are thrown inside the step so that
+ * they are logged, then caught and returned so that installation continues on the other hosts.
  */
 async function installAsStep(
   { target, observation }: HostPlan,

@@ -119,7 +119,7 @@ export const installScript = `install_package() {
 install_package "$@" </dev/null
 `;
 
-/** Installs the latest version from the host's repositories. Runs as root. Argument: apt|dnf|yum. */
+/** Installs the latest agent package from the host's repositories. Runs as root. Argument: apt|dnf|yum. */
 export const installFromRepositoryScript = `install_newest() {
   LC_ALL=C DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
   export LC_ALL DEBIAN_FRONTEND NEEDRESTART_SUSPEND

@@ -7,7 +7,10 @@ import { type ProgramResult, runProgram } from '@etcd-agent/platform';
 import { checkedRemoteArgs, quoteForDisplay } from './remote-shell.js';
 
 export interface SshSettings {
-  /** Extra `-o` options for ssh and scp. Passed before the defaults, because ssh uses the first value given. */
+  /**
+   * Extra `-o` options for ssh and scp. These are passed before the defaults, because ssh uses the first value given
+   * for each option.
+   */
   readonly options: readonly string[];
   readonly configFile: string | undefined;
   readonly user: string | undefined;
@@ -20,7 +23,10 @@ export type SshHost = string;
 export interface Call {
   readonly program: 'ssh' | 'scp';
   readonly args: readonly string[];
-  /** The data to send on stdin. A join token is filled in only when the command runs, so it is never displayed. */
+  /**
+   * The data to send on stdin. For `joinToken`, the token is not supplied until the command runs, so it is never
+   * displayed.
+   */
   readonly input:
     | { readonly kind: 'none' }
     | { readonly kind: 'script'; readonly text: string }

@@ -1,4 +1,4 @@
-/** Defragments members one at a time, finishing with the leader. */
+/** Defragments members one at a time, leaving the leader for last. */
 import { EtcdError } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
@@ -101,8 +101,8 @@ async function observeNodes(
 }
 
 /**
- * Defragments one member. First tells the member's agent not to restart etcd, which is unresponsive during
- * defragmentation.
+ * Defragments one member. etcd is unresponsive during defragmentation, so the member's agent is first told not to
+ * restart it.
  */
 async function defragOne(
   { progress }: CommandContext,

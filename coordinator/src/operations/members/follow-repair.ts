@@ -7,7 +7,7 @@ import type { HealStatus } from '@etcd-agent/protocol';
 import { repairText, waitingText } from '../../cluster/status/healing-text.js';
 
 const pollMs = 1_000;
-/** How long an accepted repair may be missing from the agent's status before the repair is considered failed. */
+/** An accepted repair is considered to have failed if the agent's status does not show it for this long. */
 const quietMsMax = 30_000;
 
 export interface FollowRepairOptions {
@@ -33,7 +33,8 @@ export async function followRepair(options: FollowRepairOptions): Promise<Repair
   while (clock.monotonicMs() - beganMs < timeoutMs) {
     const status = await ask().catch((error: unknown) => error as Error);
     if (status instanceof Error) {
-      // An unreachable agent does not mean that the repair failed: etcd and the journal survive an agent restart.
+      // An unreachable agent does not mean that the repair failed. If the agent restarts, etcd keeps running and the
+      // repair's progress is preserved.
       quietFromMs = clock.monotonicMs();
       last = status.message;
     } else if (status.repair !== null) {

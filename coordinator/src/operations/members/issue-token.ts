@@ -44,8 +44,8 @@ const recordStep = 'record the member to replace';
 const issueStep = 'issue a join token';
 
 /**
- * Builds the operation that issues a join token. If `replace` is set, it also marks the old member for replacement in
- * the cluster record, which the next bootstrap sends to the agents.
+ * Builds the operation that issues a join token. If `replace` is set, the operation also updates the cluster record to
+ * mark the old member for replacement. The next bootstrap sends this change to the agents.
  */
 export function tokenChange(
   { stateDir }: CommandContext,

@@ -46,7 +46,7 @@ export interface RemovalFacts {
 
 export type RemovalOutcome = { readonly facts: RemovalFacts } & (
   | { readonly kind: 'planned' | 'declined' | 'refused' }
-  /** The node's member ID changed to `nowId` after the operator confirmed. Nothing was changed. */
+  /** No action was taken, because the node's member ID changed to `nowId` after the operator confirmed the removal. */
   | { readonly kind: 'changed'; readonly nowId: string }
   /**
    * In these outcomes, the node has already been marked for removal. `stillThere` means that a safety check failed or
@@ -75,8 +75,7 @@ export async function removeMember(
         ...record,
         unwanted: [...new Set([...record.unwanted, node])],
         replaces: record.replaces.filter((each) => each.node !== node),
-        // Cancel any pending removals of other members, because the node being removed may have been meant to replace
-        // them.
+        // This node may have been added to replace other members, so cancel their pending removals.
         ...(record.leaving?.includes(node) === true ? {} : { leaving: undefined }),
       },
       reached,
@@ -107,7 +106,7 @@ interface Ended {
 }
 
 /**
- * Removes the node from etcd's member list. Looks up the member ID again first, because a repair may have re-added the
+ * Removes the node from etcd's member list. Refreshes the member ID first, because a repair may have re-added the
  * member under a new ID before the node's agent learned of the removal.
  */
 async function removeListed(removal: Removal, reached: Reached, confirmed: RemovalFacts): Promise<Ended> {
@@ -164,8 +163,8 @@ async function readList({ observe, cluster }: Removal): Promise<ClusterView> {
 }
 
 /**
- * Reads the member list. Throws Failure if there is no quorum, because a potentially stale list cannot confirm a
- * removal.
+ * Reads the member list. Throws Failure if there is no quorum, because the list could then be stale and cannot be used
+ * to confirm a removal.
  */
 async function readCurrentList(removal: Removal): Promise<ClusterView> {
   const seen = await readList(removal);
@@ -182,7 +181,7 @@ async function remove(voter: NodeLink, memberId: string, dryRun: boolean) {
 }
 
 function noVoter({ failures }: Reached, { endpoints }: ClusterView): Failure {
-  // Quorum loss takes precedence over unreachable agents when choosing the exit code.
+  // If quorum is lost and agents are also unreachable, use the exit code for quorum loss.
   const hasQuorum = endpoints.some(({ health }) => health.kind === 'healthy');
   return new Failure({
     exit: hasQuorum && failures.length > 0 ? 'unreachable' : 'noQuorum',

@@ -34,8 +34,8 @@ interface Requested {
 const wantedStep = 'allow the removed node to rejoin';
 
 /**
- * Builds the operation that replaces a member. Its plan consists of the safety checks that failed. The operation only
- * starts the replacement, so call `followRepair` to wait for it to finish.
+ * Builds the operation that replaces a member. The operation's plan is the list of failed safety checks. The operation
+ * only starts the replacement; call `followRepair` to wait for completion.
  */
 export function replaceChange(
   { stateDir }: CommandContext,

@@ -15,7 +15,7 @@ const againMs = 500;
 export interface WaitForVoterOptions {
   readonly observe: () => Promise<ClusterView>;
   readonly nodeAddresses: readonly NodeAddress[];
-  /** The node being changed, which must not be selected as the voter. */
+  /** The node being changed. It is ignored when looking for a healthy voter. */
   readonly except: string;
   readonly note: (text: string) => void;
   readonly clock: Clock;

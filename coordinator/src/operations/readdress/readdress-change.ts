@@ -1,6 +1,6 @@
 /**
- * Changes the addresses of a cluster that has lost quorum. Updating the member list requires quorum, so this operation
- * instead stops all members, takes a snapshot and restores it at the new addresses.
+ * Changes the member addresses in a cluster that has lost quorum. The member list cannot be updated without quorum, so
+ * this operation stops all members, takes a snapshot and restores the cluster with the new addresses.
  */
 import { parseEtcdVersion } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
@@ -63,11 +63,11 @@ export function readdressChange(
         question: `${name} has no quorum. This stops all members and rebuilds the cluster at the new addresses.`,
       },
     }),
-    // `replacesData` skips the quota check, because a full database cannot be compacted without a quorum.
+    // Set `replacesData` to skip the quota check: without quorum, a full database cannot be compacted to fit the quota.
     rehearse: ({ nodes }, { reached }) => rehearse(context, { reached, nodes, topology, replacesData: true }),
     async execute({ nodes, sources, quorum }, { cluster, record, reached, moves, restore, etcd }, audited) {
-      // Issue certificates for both the old and new addresses, so that the old cluster is still usable if the command
-      // is interrupted after this step.
+      // Issue certificates that cover both the old and new addresses, so that the old cluster remains usable if the
+      // command is interrupted after this step.
       const moving = moves.flatMap((move) =>
         linksOf(reached, [move.after.name]).map((link) => ({
           ...link,

@@ -16,8 +16,8 @@ import type { ObservedNode, RecoveryInputs } from './plan/inputs.js';
  */
 const reportMsMax = 30_000;
 /**
- * Timeout for etcd requests. A short timeout is enough because a healthy member responds immediately unless an election
- * is in progress.
+ * Timeout for etcd requests. It can be short because a healthy member responds immediately unless an election is in
+ * progress.
  */
 const answerMsMax = 3_000;
 

@@ -54,7 +54,10 @@ export async function observeDisks({
   return { ...seen, givenUp: options.giveUp, from: options.from };
 }
 
-/** Saves a snapshot of each survivor that is running or can be started. Returns the one to restore as `file`. */
+/**
+ * Saves a snapshot of each surviving member that is running or can be started. In the result, `file` is the snapshot to
+ * restore.
+ */
 export async function saveSurvivors(
   work: RecoveryContext,
   plan: Recovery,

@@ -24,8 +24,8 @@ import type { Survivor } from './plan/survivors.js';
 const startMsMax = 30_000;
 const againMs = 250;
 /**
- * The database is considered fully loaded once it is unchanged for this many consecutive polls. Each poll takes at
- * least 2 s (20 etcd commit intervals).
+ * The database is considered fully loaded once it has remained unchanged for this many consecutive polls. Each poll
+ * takes at least 2 s (20 etcd commit intervals).
  */
 const sameMin = 2;
 /** Timeout for copying the database, long enough for 8 GiB on a slow disk. */
@@ -54,7 +54,10 @@ export async function startSurvivors(
   );
 }
 
-/** Waits until etcd responds or, without a quorum, until it has applied its log and its database stops changing. */
+/**
+ * Waits until etcd responds. etcd may never respond without quorum, so the wait also ends once the database stops
+ * changing, which indicates that the raft log has been applied.
+ */
 async function settlesInTime(link: NodeLink): Promise<boolean> {
   let same = 0;
   let before = '';

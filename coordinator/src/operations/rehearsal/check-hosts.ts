@@ -7,7 +7,7 @@ import { runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { Topology } from '../../store/topology/read.js';
 
-/** Maximum number of connectivity probes. Retries are needed because a probe can time out on an overloaded host. */
+/** Maximum number of connectivity probes. A probe is retried because it can time out on an overloaded host. */
 const probesMax = 3;
 
 export interface HostFindings {

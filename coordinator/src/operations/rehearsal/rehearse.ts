@@ -26,9 +26,12 @@ export interface Rehearsal {
   readonly reached: Reached;
   /** The target topology. */
   readonly topology: Topology;
-  /** The nodes that will start with the target topology. Defaults to all reachable nodes. */
+  /** The nodes on which etcd will be started with the target topology's settings. Defaults to all reachable nodes. */
   readonly nodes?: readonly string[];
-  /** SHA-256 of the etcd archive or binary to test (must already be on the hosts). Defaults to the installed etcd. */
+  /**
+   * SHA-256 of the etcd archive or binary to test. The file must already be on the hosts. If omitted, the installed
+   * etcd is tested.
+   */
   readonly program?: string | undefined;
   /** Whether the current databases will be replaced. If so, their size is not checked against the quota. */
   readonly replacesData?: boolean;
@@ -75,9 +78,8 @@ export async function rehearse(
 }
 
 /**
- * Validates the settings locally and throws if a value is unsafe. An unsafe value that the cluster already uses is
- * returned as a warning instead, because earlier releases accepted such values and rejecting them now could block a
- * repair.
+ * Validates the settings locally and throws if a value is unsafe. If the cluster already uses that value, returns a
+ * warning instead, because earlier releases accepted such values and rejecting them now could block a repair.
  */
 export async function refuseHarmfulSettings(
   stateDir: string,

@@ -51,8 +51,8 @@ export async function checkMembers({
     again,
     underAlarm: true,
   };
-  // When undoing a restore, require only a quorum, because some members may have been damaged before the restore. The
-  // agents resume repairing them afterward.
+  // When undoing a restore, require only a quorum of members to be healthy, because some may have been damaged before
+  // the restore. The agents resume repairing those members after the undo.
   if (underWay?.kind !== 'restore') return verify({ ...options, record, anyMembers: true });
   const members = expected(record, underWay.nodes);
   const alarms = await disarmStaleAlarms(

@@ -142,8 +142,8 @@ export async function observeOrigin(
       losses: [`the snapshot is from this cluster: ${same.node} had identical keys at that revision`],
       warnings: [],
     };
-  // If the KV hashes cannot be compared (for example, after a compaction or restore), identify the snapshot's cluster
-  // by its member addresses instead.
+  // If the KV hashes cannot be compared (for example, after a compaction or restore), use the member addresses in the
+  // snapshot to determine whether it came from this cluster.
   if (same === undefined && isFromCluster(backend, cluster.nodeAddresses))
     return { losses: [], warnings: [] };
   const warning =

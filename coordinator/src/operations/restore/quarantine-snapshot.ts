@@ -19,7 +19,7 @@ import { sendAndTest } from './send-and-test.js';
 const snapshotMsMax = 30 * 60_000;
 const busyPollMs = 500;
 
-/** Downloads a snapshot of a node's quarantined data, passes it to `use`, and then deletes it. */
+/** Downloads a snapshot of a node's quarantined data, passes it to `use`, and then deletes the downloaded file. */
 export async function withQuarantineSnapshot<T>(
   state: StateDir,
   link: NodeLink,
@@ -43,8 +43,8 @@ export async function withQuarantineSnapshot<T>(
 
 /**
  * Takes a snapshot of the member with the most up-to-date raft log and sends the snapshot to every node. On failure,
- * falls back to the next member as long as the remaining members form a quorum. This is safe because the newest log in
- * any quorum contains all acknowledged writes.
+ * falls back to the next member as long as the remaining members form a quorum. This is safe because the most
+ * up-to-date log in any quorum contains all acknowledged writes.
  */
 export async function distributeLatestSnapshot(
   state: StateDir,

@@ -51,7 +51,10 @@ export function buildRestoreRecord(
   };
 }
 
-/** Returns the pre-restore cluster record, with the restored cluster added to its list of previous clusters. */
+/**
+ * Builds the cluster record for undoing a restore. Starts from the pre-restore record and adds the restored cluster to
+ * the list of previous clusters.
+ */
 export function buildUndoRecord(
   before: ClusterRecord,
   former: ClusterRecord,

@@ -161,8 +161,8 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
 }
 
 /**
- * Reads the cluster record, and throws Failure if an operation is in progress. Address changes are exempt, because one
- * can get stuck with no usable data, and a restore is then the way out.
+ * Reads the cluster record. Throws Failure if any operation other than an address change is in progress. A failed
+ * address change can leave the cluster with no usable data, so a restore must remain possible.
  */
 export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);

@@ -14,7 +14,7 @@ import { chooseEtcd, type EtcdBinary, type RestoreEtcd } from './plan/choose-etc
 
 /**
  * Determines which etcd version the restore will use. If the topology specifies an etcd build that is not yet
- * installed, uploads it to the hosts first, because the only way to get its version is to run it.
+ * installed, the build is first uploaded to the hosts, because it must be run to find out its version.
  */
 export async function observeRestoreEtcd(
   { state, topology }: Cluster,
@@ -54,7 +54,7 @@ export function savePreviousEtcd(state: StateDir, operation: string, programs: E
   return state.writeJson(programs, fileOf(operation));
 }
 
-/** Returns the etcd binaries in use before the given restore, or undefined if the restore did not change them. */
+/** Returns the etcd binaries that were in use before the given restore, or undefined if the restore did not change them. */
 export function readPreviousEtcd(state: StateDir, operation: string): Promise<EtcdPrograms | undefined> {
   return state.json(etcdProgramsSchema, fileOf(operation));
 }

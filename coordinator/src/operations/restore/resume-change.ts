@@ -1,6 +1,6 @@
 /**
  * Resumes an interrupted `restore`, `restore undo` or `recover`. If the operation has already finished, updates any
- * agents that were unreachable while it ran.
+ * agents that were unreachable at the time.
  */
 import type { CommandContext } from '../../base/context.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';

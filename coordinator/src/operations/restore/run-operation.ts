@@ -1,6 +1,6 @@
 /**
  * Runs or resumes `restore` or `restore undo` across the cluster. Every step is idempotent, and agents skip work they
- * have already done, so resuming needs no saved state beyond the cluster record.
+ * have already done, so the cluster record is the only saved state required to resume.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { type ClusterOperation, Fault } from '@etcd-agent/protocol';
@@ -29,7 +29,7 @@ import { withOperationCleared } from './record.js';
 export const restoreCommand = 'coordinator restore --resume';
 export const recoverCommand = 'coordinator recover --resume';
 
-/** Timeout for one step on an agent, which may have to finish a health check and then wait 10 s for etcd to exit. */
+/** Timeout for one step. It allows time for the agent to finish a health check and then wait 10 s for etcd to exit. */
 const stepMsMax = 60_000;
 /**
  * Timeout for restoring the snapshot on a node. Restoring a few gigabytes typically takes about a minute, but can take
@@ -81,8 +81,8 @@ export async function beginRecord(
 }
 
 /**
- * Runs the in-progress operation stored in the cluster record. On error, throws a Failure that tells the operator how
- * to resume.
+ * Runs the operation that the cluster record lists as in progress. On error, throws a Failure that tells the operator
+ * how to resume.
  */
 export async function runOperation(
   context: OperationContext,
@@ -165,7 +165,8 @@ export async function runOperation(
 
 /**
  * Starts the members after a restore is undone. An agent may refuse to start a member whose pre-restore data is
- * damaged. That member is repaired automatically later, so a refusal is fatal only if the rest cannot form a quorum.
+ * damaged. That member will be repaired automatically, so a refusal is fatal only if the remaining members cannot form
+ * a quorum.
  */
 async function startQuorum(
   links: readonly NodeLink[],

@@ -14,7 +14,7 @@ import { sendFile } from '../../cluster/link/send-file.js';
 import { testRestoreMsMax } from '../snapshots/test-restore-on-agent.js';
 import type { RestorableFile } from './restorable-file.js';
 
-/** The progress reporting interval, in percent. */
+/** Progress is reported each time the upload advances by this many percentage points. */
 const percentStep = 10;
 
 /**

@@ -59,7 +59,7 @@ export function undoChange(
       if (source !== undefined)
         return undoByRestoring(context, { id, of, source, without, record, etcd, auth });
       await recordAuth(cluster, auth, audited);
-      // Ignore the restored cluster's revisions if it never served requests, because no client has seen them.
+      // If the restored cluster never served requests, no client has seen its revisions, so ignore them.
       const { highest } = goesBack ? revisions : (record.revisions ?? revisions);
       return undoRestore(
         context,
@@ -81,7 +81,7 @@ async function observe(scope: Scope, stateDir: string, without: readonly string[
   const { state, nodeAddresses } = cluster;
   for (const node of without) nodeAddressOf(cluster, node, 'restore undo --without');
   const record = await bootstrappedRecord(state);
-  // An interrupted undo must be continued with `restore --resume`, unless the operator is now excluding nodes.
+  // An interrupted undo must be resumed with `restore --resume`, unless this run uses `--without` to exclude nodes.
   if (isUndoing(record) && without.length === 0) refuseDuringRestore(record);
   const of = await restoreOf(state, record);
   const former = await recordBefore(state, of);

@@ -1,7 +1,7 @@
 /**
- * Applies new settings and addresses during a rollout. A member's spec does not change until the rollout reaches it, so
- * if the member crashes earlier, it restarts with its last working configuration. Progress is saved before any agent is
- * updated, so that the rollout can be resumed and other commands do not revert it.
+ * Applies new settings and addresses during a rollout. Each member keeps its old spec until its turn, so a member that
+ * crashes before then restarts with its last working configuration. Progress is saved before any agent is updated, so
+ * that the rollout can be resumed and is not reverted by other commands.
  */
 import { saveClusterRecord } from '../../cluster/core/cluster-record.js';
 import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';

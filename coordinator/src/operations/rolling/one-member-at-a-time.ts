@@ -12,7 +12,10 @@ import { blockers, nextMember } from './plan/next-member.js';
 import { RestartRejected } from './restart-member.js';
 import { type Connect, transferLeadership } from './transfer-leadership.js';
 
-/** How long to wait for the cluster to become healthy again after each member. On timeout, the operation fails. */
+/**
+ * How long to wait for the cluster to become healthy again after each member is processed. On timeout, the operation
+ * fails.
+ */
 const settleMsMax = 60_000;
 const againMs = 500;
 

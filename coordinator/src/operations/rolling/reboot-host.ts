@@ -43,7 +43,10 @@ export interface RebootWaitOptions extends Pick<RestartMember, 'member' | 'obser
   readonly before: string | undefined;
 }
 
-/** Throws Failure if the host does not shut down, does not come back, or comes back with an unhealthy member. */
+/**
+ * Waits for the host to reboot. Throws Failure if it does not shut down, does not come back up, or has an unhealthy
+ * member afterward.
+ */
 export async function waitForHostReboot({
   member,
   observe,

@@ -13,7 +13,7 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { operatorName } from '../../store/audit/operator.js';
 
-/** Timeout for a restart request, during which the agent stops etcd, verifies its data and starts it again. */
+/** Timeout for a restart request. Covers stopping etcd, verifying the data and starting etcd again. */
 const restartMsMax = 90_000;
 /** How long to wait for a restarted member to become healthy, including the time to replay its WAL. */
 const readyMsMax = 120_000;
@@ -82,8 +82,8 @@ export async function requestMemberRestart(
       });
       return { ...answer, against: answer.guards.filter(({ ok }) => !ok) };
     },
-    // Retry while the cluster lock is held. Even if the holder has crashed, the lock is released when its lease
-    // expires.
+    // Retry while another process holds the cluster lock. Even if that process has crashed, the lock is released when
+    // the lease expires.
     (answer) =>
       answer.restarted ||
       !answer.against.every(

@@ -133,7 +133,7 @@ class Rollout {
         const after = await this.takeTurn(members, before);
         this.refuseNewAlarms(after);
         // Compare the KV hashes of large databases only during a version change, when members might interpret the data
-        // differently. At other times, the agents' own consistency check is enough.
+        // differently. At other times, rely on the agents' own consistency check.
         const versions = new Set([...before.members, ...after.members].map(({ version }) => version));
         const bytesMax = versions.size > 1 ? comparedBytesMax : quickHashBytesMax;
         await requireConsistentData(after, this.stored.credentials, systemClock, bytesMax);
@@ -162,12 +162,13 @@ class Rollout {
       await this.reload();
       return after!;
     } catch (error) {
-      // Roll back only if the change was rejected. A slow start or quorum loss does not prove that the change is bad.
-      // The member must also have been healthy beforehand, or there is no working configuration to roll back to.
+      // Roll back only if the change was rejected. Neither a slow start nor a loss of quorum proves that the change is
+      // bad. The member must also have been healthy beforehand; otherwise, there is no working configuration to roll
+      // back to.
       const isRejected = !isRequested || error instanceof RestartRejected;
       if (topology === undefined || !isRejected || !members[0]!.healthy) throw error;
-      // Do not roll back if the agent is unreachable, because it may already have the new spec. Its member would then
-      // start at the new address, while the state directory would list only the old one.
+      // Do not roll back if the agent is unreachable, because it may already have the new spec. The member would then
+      // start at the new address, but the state directory would list only the old address.
       if (!(await agentLevels(reached)).has(members[0]!.node)) throw error;
       await rollBackMemberUpdate(before, reached);
       await this.reload();
@@ -198,8 +199,9 @@ class Rollout {
     };
     if (hosts === true) return rebootHost(cluster, order);
     if ((await agentLevel(link)) >= 3) return restartMember({ ...order, repair: !member.healthy });
-    // Older agents start a stopped member automatically, so a configuration change needs a restart request only if the
-    // member is healthy. They also cannot roll back a failed binary switch, so the coordinator does it for them.
+    // Older agents start a stopped member automatically, so for a configuration change, request a restart only if the
+    // member is healthy. These agents cannot roll back a failed switch to a different etcd binary, so the coordinator
+    // performs the rollback.
     if (program === undefined) return member.healthy ? restartMember(order) : waitUntilServing(order);
     return restartMember(order).catch((error: unknown) =>
       revertProgram(error, { ...order, program: program.former.get(member.node) }),
@@ -251,7 +253,7 @@ function waitForPort({ address, clientPort }: NodeAddress): Promise<boolean> {
 async function revertProgram(error: unknown, order: RestartMember): Promise<never> {
   if (!(error instanceof Failure) || error.parts.exit === 'refused') throw error;
   const { members } = await order.observe();
-  // Do not roll back if all other members run the new minor version, because etcd may have raised the cluster version.
+  // Do not roll back if all other members run the new minor version: etcd may already have raised the cluster version.
   const others = members.filter(({ node }) => node !== order.member.node);
   if (others.length > 0 && others.every(({ version }) => isUpgrade({ etcd: version }, order.member.version)))
     throw error;

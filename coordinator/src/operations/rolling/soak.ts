@@ -1,4 +1,7 @@
-/** Monitors the cluster after the canary is updated, to catch a bad change before it reaches the other members. */
+/**
+ * Monitors the cluster after the first member (the canary) is updated, to catch a bad change before it reaches the
+ * other members.
+ */
 import { type Clock, observeUntil } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
@@ -10,7 +13,10 @@ const everyMs = 2_000;
 /** How long a problem must persist before the canary is considered to have failed. This allows for brief slowdowns. */
 const troubleMsMax = 10_000;
 
-/** Returns a health check for the soak period. The check reports a canary crash even if etcd restarts at once. */
+/**
+ * Returns a health check for the canary member's soak period. The check detects a crash even if etcd restarts
+ * immediately.
+ */
 export async function watchCanary(
   link: NodeLink,
   observe: () => Promise<ClusterState>,

@@ -38,7 +38,8 @@ export async function transferLeadership({
   try {
     await admin.moveLeader(memberId(to.memberId ?? ''));
   } catch (error) {
-    // The transfer may have succeeded anyway, or a new leader may have been elected, so check before failing.
+    // The transfer may have succeeded despite the error, or a new leader may have been elected, so check the current
+    // leader before reporting a failure.
     if (!(error instanceof EtcdError)) throw error;
     why = error.message;
   } finally {

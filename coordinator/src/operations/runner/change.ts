@@ -22,8 +22,8 @@ export interface Change<Observed, Plan, Result> {
   /** Summarizes the plan for the prompt and the audit log. Must be pure. */
   outline(plan: Plan, observed: Observed): Outline;
   /**
-   * Tests the plan without modifying any member. Called once if the plan has steps, even in a dry run. Returns
-   * warnings, or undefined if there is nothing to test.
+   * Tests the plan without modifying any member. If the plan has any steps, this method is called exactly once, even in
+   * a dry run. Returns warnings, or undefined if there is nothing to test.
    */
   rehearse?(plan: Plan, observed: Observed): Promise<readonly string[]> | undefined;
   /**
@@ -83,7 +83,7 @@ export type Outcome<Observed, Plan, Result> = {
   readonly observed: Observed;
   readonly plan: Plan;
   readonly steps: readonly string[];
-  /** Messages for stderr if the change was not executed: any warnings, and the "nothing was changed" notice. */
+  /** Messages to print to stderr if the change was not executed: any warnings and the "nothing was changed" notice. */
   readonly notes: readonly string[];
 } & (
   | { readonly kind: 'planned' }

@@ -44,8 +44,8 @@ export function declined(): Failure {
 }
 
 /**
- * Returns the result of a change, or throws Failure if the operator declined it. Use this only for changes that always
- * have steps and do not support a dry run.
+ * Returns the result of a change, or throws a Failure if the operator declined the change. Use this only for changes
+ * that always have at least one step and do not support a dry run.
  */
 export function resultOfChange<R>(outcome: Outcome<unknown, unknown, R>): R {
   if (outcome.kind !== 'done') throw declined();

@@ -1,6 +1,6 @@
 /**
- * Saves an on-demand snapshot and records it in the audit log. This does not modify the cluster, so it needs neither
- * the change runner nor the state lock.
+ * Saves an on-demand snapshot and records it in the audit log. Taking a snapshot does not modify the cluster, so the
+ * state directory is not locked and `runChange` is not used.
  */
 import { FileError } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';

@@ -30,8 +30,8 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
 }
 
 /**
- * Uses the member that the operator specified as the snapshot source. A partitioned member is allowed, but its `role`
- * is reported as `out of touch`.
+ * Returns the snapshot source for the member that the operator selected. The member may be partitioned from the
+ * cluster, in which case its `role` is reported as `out of touch`.
  */
 function named({ name, endpoint, health, status }: EndpointView): Source {
   if (status === undefined)

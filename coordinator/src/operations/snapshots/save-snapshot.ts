@@ -55,8 +55,8 @@ export async function saveSnapshot(order: SaveSnapshotRequest): Promise<SavedSna
     if (seal !== 'right') throw cutShort(node, sum.bytes);
     const { revision } = await backendOf(part);
     const keys = await client.countKeys(revision).catch((error: unknown) => {
-      // Counting the keys fails if the revision was compacted or the member is partitioned. Ignore the error, because
-      // the snapshot is still valid.
+      // The keys cannot be counted if the revision has been compacted or the member is cut off from the cluster. Ignore
+      // the error, because the snapshot is still valid.
       if (error instanceof EtcdError) return null;
       throw error;
     });

@@ -66,7 +66,10 @@ export function backendOf(path: string): Promise<Backend> {
   return readSnapshot(path, readBackend);
 }
 
-/** Opens a snapshot file and gives `read` random access to it. Throws Failure if the database is corrupt. */
+/**
+ * Opens a snapshot file and calls `read` with a function that reads from any offset. Throws Failure if the database is
+ * corrupt.
+ */
 export async function readSnapshot<T>(path: string, read: (readAt: ReadAt) => Promise<T>): Promise<T> {
   const handle = await open(path, 'r');
   try {

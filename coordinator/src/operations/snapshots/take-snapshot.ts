@@ -13,7 +13,7 @@ import { type Source, sourceRoleLabels } from './plan/pick-source.js';
 import { saveSnapshot } from './save-snapshot.js';
 import { testRestoreFromFile } from './test-restore-on-agent.js';
 
-/** The progress reporting interval, in percent. */
+/** Interval between progress reports, in percentage points. */
 const percentStep = 10;
 
 export interface TakeSnapshotRequest {

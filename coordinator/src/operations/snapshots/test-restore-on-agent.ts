@@ -17,8 +17,8 @@ import { sendFile } from '../../cluster/link/send-file.js';
 import { checkSnapshotFile, isTooOldFor, refuseNewerSnapshot, type SnapshotFile } from './snapshot-file.js';
 
 /**
- * Time allowed per GiB for a test restore, excluding the upload. This is generous, since a typical disk needs only
- * seconds.
+ * Time allowed per GiB for a test restore, excluding the upload. The limit is generous: restoring 1 GiB takes only
+ * seconds on a typical disk.
  */
 const testRestoreMsPerGb = 10 * 60_000;
 const testRestoreMsMin = 10 * 60_000;
@@ -50,7 +50,7 @@ export async function testRestoreFromFile(
   nodeAddresses.sort((a, b) => Number(b.name === rather) - Number(a.name === rather));
   return withAgents(cluster, nodeAddresses, async ({ links, failures }) => {
     const refused: Failure[] = failures.map(({ failure }) => failure);
-    // During an upgrade, the etcd version on some hosts may be too old for the snapshot.
+    // During an upgrade, etcd on some hosts may be too old to restore the snapshot.
     const etcds = await installedEtcds({ links });
     const newest = newestOf([...etcds.values()]);
     if (newest !== undefined) refuseNewerSnapshot(file, newest);
@@ -95,7 +95,7 @@ async function tryOn(link: NodeLink, file: SnapshotFile, progress: Progress): Pr
   }
 }
 
-/** The timeout for a test restore of a snapshot of this size. */
+/** Returns the test restore timeout for a snapshot of the given size. */
 export function testRestoreMsMax(bytes: number): number {
   return testRestoreMsMin + (bytes / 1024 ** 3) * testRestoreMsPerGb;
 }

@@ -52,7 +52,7 @@ export async function readSpecs(cluster: Cluster, start: readonly NodeAddress[])
 
   await Promise.all(links.map((link) => ask(link.nodeAddress, link)));
   let newest: MemberSpec | undefined;
-  // Repeat, because a newly discovered agent may have an even newer spec.
+  // Repeat until no newer spec is found, because a spec may list another agent that has an even newer one.
   for (
     let next = newestOf(answers);
     next !== undefined && next.generation > (newest?.generation ?? 0);

@@ -25,7 +25,10 @@ import { recordFromSpecs, type SpecFacts, unknownDigest } from './plan/record-fr
 import { type AgentSpecs, isPinned, readSpecs } from './read-specs.js';
 
 export interface RefreshRequest {
-  /** A topology file with the agents' current addresses. Needed if all stored addresses are out of date. */
+  /**
+   * A topology file with the agents' current addresses, for reaching the agents when all stored addresses are out of
+   * date.
+   */
   readonly file?: string | undefined;
   readonly dryRun?: boolean;
 }
@@ -152,7 +155,8 @@ async function store({ state }: Cluster, update: Update, record: ClusterRecord):
     await deleteJoinToken(state, node.name);
     await saveNodeRecord(state, node);
   }
-  // Delete outdated agent certificates so that they are not sent to the other agents and trusted again.
+  // Delete outdated agent certificates. Otherwise, they would be sent to the other agents, which would trust them
+  // again.
   for (const name of update.unidentified) await state.remove('nodes', `${name}.json`);
   await state.write(update.text, 'cluster.yaml');
   await saveClusterRecord(state, record, update.stored?.bootstrapId === record.bootstrapId ? 'next' : 'new');

@@ -42,7 +42,10 @@ export async function disableDowngrade({ observe, credentials }: Maintenance): P
   if (endpoint !== undefined) await cancelDowngrade({ endpoint, ...credentials, deadlineMs }, openGrpc);
 }
 
-/** Enables downgrade mode and waits until every member has converted its data to the given minor version's format. */
+/**
+ * Enables downgrade mode and waits until every member has converted its data to the format used by the given minor
+ * version.
+ */
 export async function enableDowngrade(
   maintenance: Maintenance,
   minor: string,
@@ -73,12 +76,14 @@ export async function enableDowngrade(
 async function convert({ observe, credentials }: Maintenance, minor: string): Promise<string[]> {
   const state = await observe();
   const [endpoint] = capableEndpoints(state);
-  // Skip this if a member already runs the older version, because the cluster version has already been lowered.
+  // Do not enable downgrade mode if a member is running the older version, because the cluster version has already been
+  // lowered.
   if (endpoint !== undefined && !runningVersions(state.members).map(minorOf).includes(minor))
     await withClient(endpoint, credentials, async (member) => {
       const { target } = await member.state();
       if (target === minor) return;
-      // Downgrade mode stays enabled for a few seconds after a downgrade completes, so cancel the previous one first.
+      // Cancel the previous downgrade first, because etcd stays in downgrade mode for a few seconds after a downgrade
+      // completes.
       if (target !== undefined) await member.cancel();
       await member.enable(minor);
     });

@@ -87,8 +87,8 @@ export async function readMembers({
 }
 
 /**
- * Determines the etcd version to upgrade to. An archive is first unpacked on the hosts, alongside the active etcd,
- * because the only way to get its version is to run the binary.
+ * Determines the etcd version to upgrade to. If the topology specifies an archive, it is first unpacked on the hosts,
+ * alongside the active etcd, because the version can be determined only by running the binary.
  */
 async function findTarget(
   { progress }: CommandContext,

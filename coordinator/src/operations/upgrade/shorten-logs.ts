@@ -19,8 +19,8 @@ import { inParallel } from '../install/in-parallel.js';
 const snapshotCountDefault = 100_000;
 const writesAtOnce = 200;
 /**
- * Number of writes between checks for remaining v2 requests. Checks are infrequent because each one makes the agents
- * read their raft logs.
+ * Number of writes between checks for remaining v2 requests. Checks are infrequent because each one requires the agents
+ * to read etcd's raft log.
  */
 const writesARound = 10_000;
 const key = `${ownKeyPrefix}upgrade`;
@@ -37,7 +37,7 @@ export async function shortenLogs(
   { maintenance, reached, operation, resume }: ShortenLogs,
 ): Promise<void> {
   const { cluster, credentials, observe } = maintenance;
-  // If a raft snapshot was just taken, up to 2 * `snapshotCount` writes may be needed.
+  // If a raft snapshot was just taken, it can take up to 2 * `snapshotCount` writes before etcd truncates the log.
   const writesMax = 2 * (cluster.topology.etcd.snapshotCount ?? snapshotCountDefault) + writesARound;
   const title = 'Truncate the raft logs';
   await operation.step(title, () =>

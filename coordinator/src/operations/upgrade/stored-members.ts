@@ -1,4 +1,4 @@
-/** Reads the member list from a member's database. etcd 3.5 does not use this list, so it may be out of date. */
+/** Reads the member list from a member's database. The list may be out of date, because etcd 3.5 does not use it. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * Upgrades etcd on all members. The new version comes from either the file specified in the topology or the package
- * installed on the hosts.
+ * Upgrades etcd on all members. The new version comes either from the file specified in the topology or from the
+ * package installed on the hosts.
  */
 import { minorOf } from '@etcd-agent/etcd';
 import type { CommandContext } from '../../base/context.js';
@@ -68,8 +68,8 @@ export function upgradeChange(
     },
     async execute({ members, steps }, observed, operation) {
       const { downgradeTarget, target } = observed;
-      // Cancel any leftover downgrade. The plan omits this step because etcd may exit downgrade mode by itself at any
-      // time.
+      // Cancel any downgrade left over from an earlier run. This step is not in the plan, because etcd may leave
+      // downgrade mode on its own at any time.
       if (members.length > 0 && downgradeTarget !== undefined && downgradeTarget !== minorOf(target.version))
         await executeStep(context, request, observed, operation, { kind: 'cancelDowngrade' });
       for (const step of steps) await executeStep(context, request, observed, operation, step);

@@ -61,7 +61,7 @@ interface AuditStep {
 
 /** A single action or a multi-step operation. */
 export interface AuditRecord {
-  /** The operation's UUID, or the line number (such as `12`) for a single-line entry. */
+  /** For a multi-step operation, its UUID. For a single action, its line number in the audit log. */
   readonly id: string;
   readonly action: string;
   readonly nodes: readonly string[];

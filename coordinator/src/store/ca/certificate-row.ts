@@ -13,7 +13,7 @@ export interface CertificateRow {
   readonly isClient?: true;
   /** Set for a client certificate that no longer chains to a trusted CA. */
   readonly isUntrusted?: true;
-  /** The serial number of a client certificate that was renewed but may still be deployed. */
+  /** The serial number of a client certificate that has been superseded by a renewal but may still be deployed. */
   readonly replacedSerial?: string;
 }
 

@@ -11,7 +11,7 @@ const linkUsages = ['signing', 'key encipherment', 'server auth', 'client auth']
 
 /** The lifetime of the coordinator's and agents' identity certificates. */
 export const linkExpiry = '87600h';
-/** The lifetime of the agent CA. This is twice the lifetime of the certificates it issues. */
+/** The lifetime of the agent CA: twice that of the certificates it issues. */
 export const agentCaExpiry = '175200h';
 
 /** Issues the certificate that identifies an agent to the coordinator and to other agents. */

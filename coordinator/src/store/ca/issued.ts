@@ -25,7 +25,7 @@ function inUse(all: readonly Issued[]): Issued[] {
   );
 }
 
-/** Returns each application's latest certificate. Skips the application if that certificate is revoked or expired. */
+/** Returns each application's latest certificate, unless that certificate has been revoked or has expired. */
 export function stillValid(all: readonly Issued[], now: Date): Issued[] {
   return inUse(all).filter(({ certificate }) => readCertificate(certificate).notAfter > now);
 }

@@ -86,8 +86,8 @@ export async function addRevocations(
 }
 
 /**
- * Revokes the first certificate in `pem`. If that is an intermediate CA, etcd rejects every client whose chain includes
- * it.
+ * Revokes the first certificate in `pem`. If that certificate belongs to an intermediate CA, etcd will reject every
+ * client whose chain includes that CA.
  */
 export async function revokeCertificate(state: StateDir, list: ListName, pem: string): Promise<void> {
   await addRevocations(state, { [list]: serialsOf(pem).slice(0, 1) });
@@ -103,8 +103,9 @@ export async function revokePreviousOperatorKeys(state: StateDir): Promise<Ledge
 }
 
 /**
- * Adds the matching certificates to both the client and peer revocation lists, because the two CAs may share a root.
- * Returns the entries that could not be revoked because another certificate uses the same serial number.
+ * Adds the matching certificates to both the client and peer revocation lists, because the client and peer CAs may
+ * share a root. Skips any entry that shares its serial number with a certificate still in use, and returns the skipped
+ * entries.
  */
 export async function revokeRecorded(
   state: StateDir,

@@ -1,4 +1,7 @@
-/** Imports user-provided CAs. A CA's key is read from the path in the topology when that CA is first used for signing. */
+/**
+ * Imports user-provided CAs. The first time a CA is used for signing, its key is read from the path given in the
+ * topology.
+ */
 import {
   type Authority,
   authorityProblems,

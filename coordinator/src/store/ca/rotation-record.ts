@@ -1,4 +1,4 @@
-/** Stores the state of a CA rotation: its progress and the standby CAs. */
+/** Stores the state of a CA rotation: its progress and the inactive (standby) CAs. */
 import * as z from 'zod';
 import { refusals } from '../../base/advice/refusals.js';
 import { type RotationRecord, rotationRecordSchema } from '../state/records.js';

@@ -28,7 +28,7 @@ export interface CertificateRejection {
   readonly why: string;
 }
 
-/** Finds the certificate for this public key anywhere in the signer's response. */
+/** Searches the signer's response for the certificate that matches the given public key. */
 export function findLeafForKey(answer: Uint8Array, publicKeySha256: string): string | CertificateRejection {
   try {
     const leaf = decodeCertificateFile(answer, "the signer's response").find(
@@ -41,7 +41,10 @@ export function findLeafForKey(answer: Uint8Array, publicKeySha256: string): str
   }
 }
 
-/** Checks that the current signing CA issued `leaf` with the requested names and usages. Returns the problem, if any. */
+/**
+ * Checks that `leaf` was issued by the current signing CA and has the requested names and usages. Returns the problem,
+ * if any.
+ */
 export function checkSignedCertificate(
   leaf: string,
   { known, chain }: ExternalCa,

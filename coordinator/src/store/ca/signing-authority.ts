@@ -48,7 +48,7 @@ const files: Readonly<Record<AuthorityName, AuthorityFiles>> = {
 
 export const authorityKeyFiles = [...Object.values(files).map(({ key }) => key), 'standby-keys.json'];
 
-/** A signing CA, with the bundles needed to verify its certificates. */
+/** A signing CA and the trust bundles used to verify the certificates it issues. */
 export interface SigningAuthority extends Authority {
   /** The external signer. If set, `key` is empty. */
   readonly signer?: Signer;
@@ -131,7 +131,7 @@ export async function readAuthority(
     return {
       ...{ certificate, key: key ?? '', known },
       trusted: isAlone ? path.at(-1)! : certificates.filter((each) => isSignedBy(each, each)).join(''),
-      // Include the intermediates, because clients have only the root.
+      // Include the intermediate CA certificates, because clients have only the root certificate.
       chain: path.slice(0, -1).join('') + cross,
       ...(signer === undefined ? {} : { signer }),
     };

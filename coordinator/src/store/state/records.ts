@@ -103,13 +103,13 @@ export const clusterRecordSchema = z.strictObject({
   readdressing: z
     .strictObject({
       /**
-       * The new topology, which overrides cluster.yaml. Storing it here lets the addresses and member IDs change in a
-       * single write.
+       * The new topology, which overrides cluster.yaml. It is stored in the cluster record so that a single write
+       * updates both the addresses and the member IDs.
        */
       topology: z.string(),
       /**
-       * The voting members whose data is intact. Any group of `quorum` such members collectively holds every
-       * acknowledged write.
+       * The voting members whose data is intact. Any group of at least `quorum` members from this list collectively
+       * holds every acknowledged write.
        */
       sources: z.array(nameSchema),
       quorum: z.int().min(1),
@@ -126,7 +126,10 @@ export const clusterRecordSchema = z.strictObject({
   /** The ID of the restore that was undone. Set only if `restore undo` created this record. */
   undoes: z.uuid().optional(),
   recordedAt: instantSchema,
-  /** Set while `bootstrap --reset` is moving the data directories aside. No other operation may run until it finishes. */
+  /**
+   * Set while `bootstrap --reset` is moving the data directories aside. No other operation may run until the reset
+   * finishes.
+   */
   resetting: z.literal(true).optional(),
   /** The time at which all members were confirmed healthy with the expected IDs. */
   completedAt: instantSchema.optional(),
@@ -146,7 +149,7 @@ export const rotationRecordSchema = z.strictObject({
   stage: z
     .enum(['trusting', 'issuing', 'restarting', 'overlapping', 'dropping', 'finishing', 'aborting'])
     .optional(),
-  /** Set if the key of a CA being replaced is compromised. */
+  /** Set if one of the CAs being replaced has a compromised key. */
   stolen: z.literal(true).optional(),
   /** Progress flags that version 2 of the state format used instead of `stage`. They still appear in `status -o json`. */
   exchanged: z.literal(true).optional(),
@@ -191,7 +194,7 @@ export const ledgerRecordSchema = z.strictObject({
   revoked: revocationsSchema,
   /** Serial numbers of the cross-certificates left behind by aborted CA rotations. */
   abandoned: revocationsSchema.optional(),
-  /** The number of revocations last sent to each agent. Needed for agents that cannot report their own revocation lists. */
+  /** The length of the revocation list last sent to each agent. Used when an agent cannot report its own list. */
   delivered: z.record(nameSchema, z.int().min(0)),
 });
 export type LedgerRecord = z.infer<typeof ledgerRecordSchema>;

@@ -1,6 +1,6 @@
 /**
- * Maintains `snapshots.json`, the index of snapshots saved by this coordinator. The index only references the snapshot
- * files, which can be stored anywhere.
+ * Maintains `snapshots.json`, the index of snapshots saved by this coordinator. The snapshot files themselves can be
+ * stored anywhere.
  */
 import { stat } from 'node:fs/promises';
 import { FileError, lockHolder } from '@etcd-agent/platform';

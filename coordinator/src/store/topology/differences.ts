@@ -9,13 +9,16 @@ export interface Difference {
   readonly after: unknown;
 }
 
-/** Returns every changed setting. Both topologies already include defaults, so omitting a default value is not a change. */
+/**
+ * Returns every changed setting. Defaults have been applied to both topologies, so removing a setting that had its
+ * default value does not count as a change.
+ */
 export function differences(before: Topology, after: Topology): Difference[] {
   // Skip pkiSettings.defaultHosts, which is a copy of pki.defaultHosts and would be reported twice.
   return compare(before, after, [])
     .filter(({ path }) => !path.startsWith('pkiSettings.defaultHosts'))
     .map(({ path, ...values }) => ({
-      // Report settings from cfssl files under `pki`, the section that references them.
+      // If a setting comes from a cfssl file, report it under `pki`, the section that references the file.
       path: path.replace(/^pkiSettings/, 'pki'),
       ...values,
     }));

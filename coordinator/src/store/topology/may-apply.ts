@@ -50,14 +50,15 @@ export function needsRestart({ path }: Pick<Difference, 'path'>): boolean {
   return settings.test(path);
 }
 
-/** Returns true if the changes require a reset of the members created by an unfinished bootstrap. */
+/** Returns true if the members left by an unfinished bootstrap must be reset before these changes can take effect. */
 export function changesMembers(changes: readonly Difference[]): boolean {
   return changes.some((change) => !isPolicy(change));
 }
 
 /**
- * Returns true for policy changes, which `apply` can make without a restart. They take effect when the agents receive
- * them, when certificates are next issued or, for `etcd.install`, at the next installation or upgrade.
+ * Returns true for a policy change, which `apply` can make without restarting etcd. Depending on the setting, the
+ * change takes effect when the agents receive it or when certificates are next issued. A change to `etcd.install` takes
+ * effect at the next installation or upgrade.
  */
 function isPolicy(change: Difference): boolean {
   return (

@@ -46,7 +46,10 @@ export function nodeAddressesOf(topology: Pick<TopologyFile, 'nodes' | 'agent' |
   });
 }
 
-/** Returns the addresses to listen on. Omits any address covered by a wildcard, because etcd cannot bind to both. */
+/**
+ * Returns the addresses to listen on. Omits any address covered by a wildcard address, because etcd cannot bind to both
+ * on the same port.
+ */
 function listenHosts(addresses: readonly string[]): readonly string[] {
   const hosts = [...new Set(addresses.map(inUrl))];
   if (hosts.includes('[::]')) return ['[::]'];

@@ -122,7 +122,8 @@ export function pkiSettings(pki: TopologyFile['pki'], files: CfsslFiles): PkiRea
   return { settings, problems, warnings: (topology) => [...notes, ...hostWarnings(topology, files)] };
 }
 
-// Warns about hosts that appear only in the cfssl CSR file. They are ignored, because SANs come from the topology.
+// Warns about hosts that appear only in the cfssl CSR file. These hosts are ignored, because SANs come from the
+// topology.
 function hostWarnings(topology: TopologyFile, { csr }: CfsslFiles): string[] {
   if (csr === undefined) return [];
   const kinds = topology.pki.defaultHosts ?? defaultHostKinds;

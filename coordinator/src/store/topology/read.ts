@@ -29,7 +29,7 @@ export interface TopologyReading {
 }
 
 /**
- * Reads and validates a topology file. If it is invalid, throws a Failure that lists every problem with its line
+ * Reads and validates a topology file. If the file is invalid, throws a Failure that lists each problem and its line
  * number.
  */
 export function readTopology(file: string): TopologyReading {

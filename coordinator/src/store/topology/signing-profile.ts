@@ -1,6 +1,6 @@
 /**
- * Selects the signing profile from a cfssl configuration. The `default` profile is often not enough: most
- * configurations set only the expiry there and put the usages in a named profile for `cfssl gencert -profile`.
+ * Selects the signing profile from a cfssl configuration. The `default` profile is often incomplete: most
+ * configurations set only the expiry there and put the key usages in a named profile for `cfssl gencert -profile`.
  */
 import type { ConfigJson, SigningProfile } from '@etcd-agent/pki';
 import type { Path } from '@etcd-agent/strict-yaml';
@@ -12,8 +12,8 @@ export type ProfileChoice =
   | { readonly kind: 'problem'; readonly path: Path; readonly message: string };
 
 /**
- * The key usages that a signing profile must allow. Client authentication is needed because etcd also presents its
- * certificate when connecting to peers and to its own gateway.
+ * The key usages that a signing profile must allow. `client auth` is included because etcd also uses its certificate as
+ * a client, when connecting to peers and to its own gRPC gateway.
  */
 const usagesNeeded = ['server auth', 'client auth'] as const;
 
@@ -37,8 +37,8 @@ export function chooseProfile(config: ConfigJson | undefined, name: string | und
     return why === undefined
       ? { kind: 'profile', profile: config.default }
       : problem('config', `default profile ${why}`);
-  // If there is no default profile and no obvious alternative, warn and use cfssl's defaults. Failing here would make
-  // the stored topology of some existing clusters unreadable.
+  // If there is no default profile and no obvious alternative, warn and use cfssl's defaults. An error here would
+  // prevent the coordinator from loading the stored topologies of some existing clusters.
   if (!config.hasDefault && (more.length > 0 || unfit(only[1]) !== undefined)) {
     const { expiry } = config.default;
     const note = `certificates use cfssl's default lifetime of ${expiry} because pki.config has no default profile; set pki.profile to choose a profile`;

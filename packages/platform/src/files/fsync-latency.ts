@@ -13,7 +13,7 @@ const roundsMax = 15;
  * is slow.
  */
 const budgetMs = 300;
-/** Size of each test write: about what a small etcd request adds to the WAL, rounded up to one block. */
+/** Size of each test write: the approximate size of a small WAL entry, rounded up to one disk block. */
 const blockBytes = 4096;
 
 /**

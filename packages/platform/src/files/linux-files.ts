@@ -201,8 +201,8 @@ async function move(from: string, to: string): Promise<void> {
       throw new FileError('move', `${from} to ${to}`, 'EEXIST', 'the destination already exists');
     }
     if (source.isDirectory()) {
-      // The move must not overwrite the destination, but Node.js does not expose RENAME_NOREPLACE. For a directory, a
-      // plain rename is safe enough because it never replaces a non-empty one.
+      // The move must not overwrite the destination, but Node.js does not expose RENAME_NOREPLACE. A plain rename is
+      // acceptable for a directory, because at worst it replaces an empty directory.
       await rename(from, to);
     } else {
       if (!alreadyLinked) {

@@ -1,4 +1,7 @@
-/** Finds the nearest existing ancestor of a path, so that its file system can be queried before the path is created. */
+/**
+ * Finds the nearest existing ancestor of a path, so that the underlying file system can be queried before the path is
+ * created.
+ */
 import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { missingAsUndefined } from './file-error.js';

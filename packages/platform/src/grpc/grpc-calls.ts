@@ -52,7 +52,8 @@ export function openGrpc({ endpoint, ca, cert, key }: GrpcServer): GrpcCalls {
   return {
     async call(path, request, deadlineMs) {
       if (session.destroyed) {
-        // Wait for a connection error, but only briefly: Node.js never emits one if the server rejects our certificate.
+        // Wait only briefly for a connection error. If the server rejected our certificate, Node.js will never emit
+        // one.
         await Promise.race([lost, nextTurn()]);
         throw last;
       }

@@ -1,6 +1,6 @@
 /**
- * Makes a server-streaming gRPC call directly on a dedicated HTTP/2 connection. No gRPC library is used, because its
- * overhead would dominate the cost of large transfers. Message encoding is left to the caller.
+ * Makes a server-streaming gRPC call directly on a dedicated HTTP/2 connection. This avoids the overhead of a gRPC
+ * library, which would dominate the cost of large transfers. Message encoding is left to the caller.
  */
 import { type ClientHttp2Stream, connect } from 'node:http2';
 import {

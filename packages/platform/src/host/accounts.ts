@@ -17,7 +17,7 @@ export interface Accounts {
   lookupGroup(name: string): Promise<GroupLookup>;
 }
 
-/** Matches the names that useradd accepts. Looking up any other name reports "not found" without running `getent`. */
+/** Matches the names that useradd accepts. Any other name is reported as missing, and `getent` is not run. */
 const namePattern = /^[a-z_][a-z0-9_-]{0,31}$/i;
 
 /** Looks up a user in /etc/passwd, then with getent. Never throws. */

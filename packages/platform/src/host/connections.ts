@@ -1,4 +1,4 @@
-/** Lists the clients connected to a local port. Reads /proc/net/tcp and tcp6, which does not require root. */
+/** Lists the clients connected to a local port by reading /proc/net/tcp and /proc/net/tcp6. Does not require root. */
 import { readFile } from 'node:fs/promises';
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Detects whether this process or a descendant is in uninterruptible disk sleep (state D). Reads /proc synchronously,
- * because a stalled disk can block the libuv thread pool.
+ * Detects whether a process or any of its descendants is in uninterruptible disk sleep (state D). Reads /proc
+ * synchronously, because a stalled disk can block the libuv thread pool.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,8 +14,8 @@ export function waitingForDisk(pid: number = process.pid, proc = '/proc'): strin
     const task = join(proc, String(pid), 'task', thread);
     const name = uninterruptible(text(join(task, 'stat')));
     if (name !== undefined) return name;
-    // Check child processes too. They are skipped on kernels built without CONFIG_PROC_CHILDREN, which have no
-    // `children` file.
+    // Also check child processes, except on kernels built without CONFIG_PROC_CHILDREN, where the `children` file does
+    // not exist.
     for (const child of text(join(task, 'children')).split(' ').filter(Boolean)) {
       const found = waitingForDisk(Number(child), proc);
       if (found !== undefined) return found;

@@ -1,4 +1,4 @@
-/** Polls until a condition is met, for state that offers no change notifications. */
+/** Polls until a condition is met. Use this when change notifications are not available. */
 import type { Clock } from './clock.js';
 
 export interface PollSchedule {

@@ -1,6 +1,6 @@
 /**
- * Identifies processes using /proc. A PID alone is not unique because the kernel reuses PIDs, so it is combined with
- * the start time and boot ID. This module does not start processes.
+ * Uses /proc to identify processes. Because the kernel reuses PIDs, each PID is combined with the start time and boot
+ * ID. This module does not start processes.
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { bootSession, startSeconds } from './processes-macos.js';

@@ -5,7 +5,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { WebSocket } from 'ws';
 
-/** Limits supplied by the protocol layer. Times are in milliseconds and sizes in bytes. */
+/** Limits supplied by the protocol layer. Durations are in milliseconds, and sizes are in bytes. */
 export interface LinkLimits {
   readonly frameBytesMax: number;
   readonly handshakeMsMax: number;

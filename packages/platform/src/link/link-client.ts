@@ -58,7 +58,7 @@ export interface DialledChannel extends LinkChannel {
   readonly offsetMs: number | undefined;
 }
 
-/** Connects and upgrades to a WebSocket. Rejects with a DialError. */
+/** Opens a connection and upgrades it to a WebSocket. Rejects with a DialError on failure. */
 export function dialLink(options: DialOptions): Promise<DialledChannel> {
   const { limits, trust } = options;
   const host = options.host.includes(':') ? `[${options.host}]` : options.host;
@@ -82,8 +82,8 @@ export function dialLink(options: DialOptions): Promise<DialledChannel> {
     });
     let socket: TLSSocket | undefined;
     let offsetMs: number | undefined;
-    // Use one timer for the whole handshake. The built-in request timeout restarts once TCP connects, which would
-    // double the wait if the server process is frozen.
+    // Use one timer for the whole handshake. The built-in request timeout restarts once the TCP connection is
+    // established, which would double the wait for a frozen server process.
     const timer = setTimeout(() => {
       fail(new DialError('timeout', `the handshake timed out after ${limits.handshakeMsMax} ms`));
     }, limits.handshakeMsMax);

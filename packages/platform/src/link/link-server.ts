@@ -48,7 +48,10 @@ export interface ListenOptions {
   readonly admit: (arrival: UpgradeRequest) => Admission;
 }
 
-/** Starts the listener. Rejects with the underlying socket error (EADDRINUSE, EADDRNOTAVAIL, EACCES). */
+/**
+ * Starts the listener. On failure, rejects with the underlying socket error, such as EADDRINUSE, EADDRNOTAVAIL or
+ * EACCES.
+ */
 export async function listenLink(options: ListenOptions): Promise<LinkServer> {
   const { limits } = options;
   const server = createServer({
@@ -104,7 +107,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
 
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    // Omit the host for `::`, so that Node falls back to 0.0.0.0 if IPv6 is unavailable.
+    // If the address is `::`, omit the host so that Node.js falls back to 0.0.0.0 when IPv6 is unavailable.
     const host = options.host === '::' ? undefined : options.host;
     server.listen({ host, port: options.port }, () => {
       server.off('error', reject);

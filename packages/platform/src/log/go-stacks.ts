@@ -16,12 +16,12 @@ export function withoutGoStacks<T>(lines: Iterable<T>, textOf: (line: T) => stri
     if (stackHead.test(text)) inStack = true;
     const isPart: boolean = inStack && !otherLine.test(text);
     if (!isPart) kept.push(line);
-    // Treat the first blank line as the last line of the stack trace.
+    // A blank line ends the stack trace and is removed with it.
     inStack = isPart && text.trim() !== '';
   }
   return kept;
 }
 
 const stackHead = /^goroutine \d+ .*\[.*\]:$/;
-/** Matches a line that shows the stack trace has ended: a normal log line or another runtime error. */
+/** Matches the first line after a stack trace: either a normal log line or another runtime error. */
 const otherLine = /^(\{"|\d{4}-\d\d-\d\d |panic: |fatal error: |unexpected fault address )/;

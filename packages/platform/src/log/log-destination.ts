@@ -48,7 +48,7 @@ function lostLine(count: number): string {
   return `${JSON.stringify({ level: 'warn', time: new Date().toISOString(), msg })}\n`;
 }
 
-/** Writes all of `text`, or throws. The `begun` callback runs after each short write. */
+/** Writes all of `text`, or throws. Calls `begun` after each partial write. */
 function writeWhole(fd: number, text: string, begun: () => void): void {
   let rest = Buffer.from(text);
   for (let busy = 0; rest.length > 0; ) {

@@ -2,7 +2,8 @@
 
 /** Decodes the last `bytesMax` bytes. Drops a leading partial character so that the UTF-8 result stays within the limit. */
 export function textTail(bytes: Uint8Array, bytesMax: number): string {
-  // Decode before truncating, because invalid bytes expand to replacement characters that could exceed the limit.
+  // Decode before truncating. Invalid bytes expand to multibyte replacement characters, which could push the result
+  // over the limit.
   const valid = Buffer.from(Buffer.from(bytes).toString('utf8'), 'utf8');
   let from = Math.max(valid.length - bytesMax, 0);
   while (from > 0 && from < valid.length && isContinuation(valid[from])) {

@@ -71,8 +71,8 @@ export type ServiceState =
   /** The unit was masked with `systemctl mask` and cannot start (systemd only). */
   | { readonly kind: 'masked' }
   /**
-   * etcd is running. systemd reports this state only after etcd has joined the cluster and signaled readiness. The
-   * built-in process manager reports it as soon as the process starts.
+   * etcd is running. systemd reports this state only after etcd has joined the cluster and signaled readiness, whereas
+   * the built-in process manager does so as soon as the process starts.
    */
   | { readonly kind: 'active'; readonly pid: number; readonly startedAt?: Date }
   /** etcd has started but is not ready yet. systemd reports this state until etcd has joined the cluster. */

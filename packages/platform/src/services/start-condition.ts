@@ -1,7 +1,7 @@
 /**
- * Pre-start checks for etcd on hosts without systemd. (Under systemd, the unit runs the same checks.) An empty data
- * directory makes etcd start as a new member, so it is allowed only if the first-start permit file exists. The agent
- * must also have verified the data on disk, because etcd cannot detect that its data was rolled back.
+ * Pre-start checks for etcd on hosts without systemd. (Under systemd, the unit runs the same checks.) With an empty
+ * data directory, etcd starts as a new member, so such a start requires a marker file (the first-start permit). The
+ * agent must also have verified the data on disk, because etcd cannot detect that its data was rolled back.
  */
 import { FileError } from '../files/file-error.js';
 import type { Files } from '../files/files.js';
@@ -52,8 +52,9 @@ export async function readDiskVerified(files: Files, path: string): Promise<Disk
 }
 
 /**
- * Checks whether etcd may start. Either a `*.wal` file or the first-start permit file must exist. If `diskVerifiedFile`
- * is set, that file must match the current boot ID and WAL. Unreadable files are treated as missing.
+ * Checks whether etcd may start. There must be either a `*.wal` file or the marker file that permits a first start. If
+ * `diskVerifiedFile` is set, the file it names must match the current boot ID and WAL. Unreadable files are treated as
+ * missing.
  */
 export async function startCondition(
   files: Files,

@@ -31,8 +31,8 @@ export interface WalMark {
 type WalLocation = Pick<EtcdUnit, 'dataDir' | 'walDir'>;
 
 /**
- * Maximum number of WAL bytes to store in a WalMark. The pre-start script reads them with `od`, which prints 16 bytes
- * per line.
+ * Maximum number of WAL bytes to store in a WalMark. The pre-start script reads these bytes with `od`, and 16 bytes fit
+ * on one line of output.
  */
 const markBytesMax = 16;
 /**

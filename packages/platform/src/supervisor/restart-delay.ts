@@ -11,8 +11,9 @@ export const stableAfterMs = 60_000;
 const jitterMax = 0.2;
 
 /**
- * Returns the restart delay after `failures` consecutive exits. The first delay is 100 ms. After that, the delay starts
- * at 1 s and doubles up to 60 s, plus up to 20% jitter. `chance` is a random number from 0 to 1 that scales the jitter.
+ * Returns the restart delay after `failures` consecutive exits. The first delay is 100 ms. Later delays start at 1 s
+ * and double each time, to a maximum of 60 s. Up to 20% jitter is added to these later delays, scaled by `chance` (a
+ * random number from 0 to 1).
  */
 export function restartDelayMs(failures: number, chance: number): number {
   return failures <= 1

@@ -51,8 +51,8 @@ export interface ProcessServicesOptions {
   readonly clock?: Clock;
   readonly logger?: Logger;
   /**
-   * How often to poll for the exit of an etcd process that a previous agent started. Defaults to 500 ms. No polling is
-   * needed when etcd is our own child process.
+   * How often to check whether an etcd process started by a previous agent has exited. Defaults to 500 ms. No polling
+   * is needed when etcd is a child of this process.
    */
   readonly pollMs?: number;
   /** Returns a random number in [0, 1) for restart jitter. Defaults to Math.random. */
@@ -60,8 +60,8 @@ export interface ProcessServicesOptions {
 }
 
 /**
- * Delay before a second search for an etcd process that was still being spawned when the previous agent died. The first
- * search can miss the process, because its environment marker is not visible until after exec.
+ * Delay before searching again for etcd, in case the previous agent died while spawning it. The first search can miss
+ * the process, because the environment variable that identifies it is not visible until after exec.
  */
 const execGraceMs = 250;
 /**
@@ -194,7 +194,7 @@ class Supervisor implements ServiceManager {
 
   stop(deadlineMs: number): Promise<void> {
     return this.enqueue(async () => {
-      // Record the stop request first, so that etcd is not restarted if the agent is killed while stopping it.
+      // Save the stop request first, so that etcd is not restarted if the agent is killed partway through the shutdown.
       await this.save({ wanted: false });
       const { phase } = this;
       if (phase.kind === 'running') {
@@ -213,7 +213,7 @@ class Supervisor implements ServiceManager {
     return this.enqueue(async () => {
       const { phase } = this;
       if (phase.kind !== 'running') return;
-      // Reset the backoff, because earlier failures do not apply to a deliberate restart.
+      // Reset the backoff, because earlier failures should not delay a deliberate restart.
       this.failures = 0;
       await stopSupervised(phase.process, 0, this.clock);
     });
@@ -268,8 +268,8 @@ class Supervisor implements ServiceManager {
       );
     } else {
       // If the state file lists a process or says that etcd should be running (`wanted`), report that etcd exited while
-      // unsupervised. This can be inaccurate, because `wanted` also stays set if a start was blocked or an earlier
-      // agent saw the exit.
+      // unsupervised. The report can be wrong, because `wanted` also stays set if etcd was prevented from starting or a
+      // previous agent process observed the exit.
       const ended = this.record.wanted || child.kind !== 'none';
       await this.setStopped(ended ? 'ended while nobody watched' : 'not running');
     }
@@ -324,8 +324,8 @@ class Supervisor implements ServiceManager {
       });
     } catch (error) {
       if (this.phase.kind === 'running') {
-        // The state file could not be saved, but etcd is running, so just log the error. If the agent restarts, it can
-        // still find etcd by the marker environment variable, whose value was saved earlier.
+        // The state file could not be saved, but etcd is running, so just log the error. A restarted agent can still
+        // find the process by the unique marker in etcd's environment, because that marker was saved earlier.
         this.logger.error({ err: error }, 'failed to update the process supervisor state file');
       } else {
         this.scheduleRestart({

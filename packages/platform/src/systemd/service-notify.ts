@@ -16,8 +16,8 @@ export interface NotifySettings {
   /** The notification socket: a path, or `@` followed by an abstract socket name. */
   readonly socket: string;
   /**
-   * The watchdog timeout. systemd kills the service if it receives no ping within this time. Undefined if the watchdog
-   * is disabled.
+   * The watchdog timeout. If the service sends no ping within this time, systemd kills it. Undefined if the watchdog is
+   * disabled.
    */
   readonly watchdogMs: number | undefined;
 }

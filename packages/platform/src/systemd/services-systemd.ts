@@ -114,9 +114,9 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
   }
 
   async function enable(): Promise<void> {
-    // `systemctl enable` triggers a daemon-reload, so skip it if the unit is already enabled. Once the agent decides
-    // that etcd is safe to start, it has limited time to start it. On a busy host, the reload would make every attempt
-    // miss that deadline.
+    // Skip `systemctl enable` if the unit is already enabled, because the command triggers a daemon-reload. The agent
+    // must start etcd within a time limit after its safety checks pass. On a busy host, the reload would cause every
+    // attempt to exceed that limit.
     const shown = await systemctl.show(['UnitFileState']);
     if (typeof shown !== 'string' && shown.get('UnitFileState') === 'enabled') return;
     await act('enable', ['enable', '--no-ask-password', name], reloadTimeoutMs);
@@ -163,7 +163,7 @@ export function systemdServices(options: SystemdOptions = {}): SystemdServiceMan
     if (pid === undefined) return;
     const looked = await processIdentity(pid);
     if (looked.kind === 'gone') return;
-    // Reset the start limit counter, because earlier failures do not apply to a deliberate restart.
+    // Reset systemd's start limit counter, so that earlier failures cannot block this deliberate restart.
     await systemctl.call(['reset-failed', '--no-ask-password', name], callTimeoutMs);
     await kill(() => endsWithin(looked.identity, killGraceMs)).finally(forgetObservation);
   }

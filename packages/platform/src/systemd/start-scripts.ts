@@ -6,7 +6,7 @@
  * Paths are double-quoted, so the caller must reject characters that are special inside double quotes.
  */
 
-/** Builds a script that succeeds if a write-ahead log or the first-start permit file exists. */
+/** Builds a script that succeeds if there is either a write-ahead log or the marker file that permits a first start. */
 export function walOrPermitScript({
   walDir,
   firstStartPermitFile,

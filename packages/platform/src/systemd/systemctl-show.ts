@@ -1,4 +1,4 @@
-/** Parses `systemctl show` output. systemctl.ts runs the command. */
+/** Parses the output of `systemctl show`. The command itself is run by systemctl.ts. */
 import { constants } from 'node:os';
 import type { ExitCause, ServiceState } from '../services/service-manager.js';
 
@@ -39,8 +39,8 @@ export function parseShow(text: string): ShownProperties {
 }
 
 /**
- * Derives the service state from the unit's properties. `monotonicMsAtNow`, the CLOCK_MONOTONIC reading taken at `now`,
- * is needed to convert systemd's monotonic timestamps to dates.
+ * Derives the service state from the unit's properties. `monotonicMsAtNow` is the CLOCK_MONOTONIC reading taken at
+ * `now`, and is used to convert systemd's monotonic timestamps to dates.
  */
 export function stateFromProperties(
   shown: ShownProperties,
@@ -79,7 +79,7 @@ export function stateFromProperties(
     case 'activating':
       return value('SubState').startsWith('auto-restart')
         ? { kind: 'restarting', lastExit: lastExit(shown), exitsInARow: exitsInARow }
-        : // Omit the start time if there is no PID yet, because it would belong to the previous process.
+        : // Until the new process has a PID, the reported start time is that of the previous process, so omit it.
           { kind: 'activating', ...withPid, ...(pid > 0 ? started : {}) };
     case 'deactivating':
       return { kind: 'deactivating', ...withPid };

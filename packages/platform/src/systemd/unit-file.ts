@@ -35,7 +35,7 @@ const resetSettings = [
 /** Programs that the unit runs. These paths exist on both Debian and Red Hat systems. */
 const removeProgram = '/bin/rm';
 const shell = '/bin/sh';
-/** SERVICE_RESULT values that indicate a failure rather than a requested stop (systemd.exec(5)). */
+/** SERVICE_RESULT values that indicate a failure rather than a requested stop. See systemd.exec(5). */
 const failures = 'signal|exit-code|core-dump|oom-kill|watchdog';
 
 /**
@@ -159,8 +159,8 @@ function diskVerifiedCondition({ diskVerifiedFile }: EtcdUnit): string[] {
 
 /**
  * Renders the ExecStopPost hook that deletes `diskVerifiedFile`, forcing the agent to verify the data before the next
- * start. The exception is a crash that leaves the data intact: the hook then keeps the file so that systemd can restart
- * etcd immediately. The data check runs in the hook because older systemd versions lack ExecCondition. Before systemd
+ * start. If etcd crashed but its data is intact, the hook keeps the file so that systemd can restart etcd immediately.
+ * The hook checks the data itself, because older systemd versions lack ExecCondition. On systemd versions earlier than
  * 232, the hook cannot detect a crash and always deletes the file, so the agent has to restart etcd.
  */
 function endVerificationAtStop(unit: EtcdUnit): string[] {
@@ -205,9 +205,9 @@ function optional(
 }
 
 /**
- * Escapes a path for a unit file. `%` is doubled so that systemd does not treat it as a specifier. Glob characters,
- * quotes, `$`, backslashes, control characters and relative components are rejected, because escaping rules differ
- * between settings.
+ * Escapes a path for a unit file. `%` is doubled so that systemd does not treat it as a specifier. Rejects glob
+ * characters, quotes, `$`, backslashes and control characters, because escaping rules differ between settings. Also
+ * rejects `.` and `..` components.
  */
 export function path(name: string, value: string): string {
   return plainPath(name, value).replaceAll('%', '%%');

@@ -13,7 +13,7 @@ export type Journalctl = (args: readonly string[], timeoutMs: number) => Promise
 const callTimeoutMs = 10_000;
 /**
  * Number of recent unit invocations to read logs for. This covers three consecutive crashes (which trigger a repair),
- * the current invocation, and one start that was blocked by a condition.
+ * the current invocation, and one start that systemd skipped because a unit condition was not met.
  */
 const runsMax = 5;
 /** Maximum number of systemd messages to read. systemd logs about eight each time the unit runs. */
@@ -46,7 +46,8 @@ export class UnitJournal {
     const printed = new Map<string, readonly JournalEntry[]>();
     for (const run of runs)
       printed.set(run, this.over.get(run) ?? (await this.read([`_SYSTEMD_INVOCATION_ID=${run}`], runLines)));
-    // Do not cache the newest run, because its last lines may arrive after systemd has logged the exit.
+    // Do not cache the log of the unit's latest run, because the last lines may arrive after systemd has logged the
+    // exit.
     this.over = new Map([...printed].slice(0, -1));
     const shareBytes = Math.floor(bytesMax / runs.length);
     return runs

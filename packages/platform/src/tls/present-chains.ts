@@ -1,6 +1,6 @@
 /**
- * A temporary TLS server for testing which certificate chains a client accepts. It presents the next chain each time
- * the client reconnects.
+ * A temporary TLS server for testing which certificate chains a client accepts. Each time the client reconnects, the
+ * server presents the next chain in the list.
  */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';

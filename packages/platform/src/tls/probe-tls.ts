@@ -43,7 +43,8 @@ export function probeTls(
       finish(code?.startsWith('ERR_SSL_') && code.includes('ALERT') ? (reason ?? code) : undefined),
     );
     socket.on('data', () => finish());
-    // A disconnect without an alert suggests a revoked certificate, because etcd checks its CRL after the handshake.
+    // A disconnect without a TLS alert suggests a revoked certificate, because etcd checks the revocation list after
+    // the handshake.
     socket.on('end', () =>
       finish(
         certificate && 'the connection was closed after the handshake; the client certificate may be revoked',

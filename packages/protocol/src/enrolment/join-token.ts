@@ -60,8 +60,8 @@ function jsonIn(body: string): unknown {
   }
 }
 
-// Computes the join token's checksum, which catches typos and is not a security measure. Without it, a typo would cause
-// a misleading CA or secret mismatch during enrolment.
+// Computes the join token's checksum, which catches typos and is not a security measure. Without it, a typo would show
+// up during enrolment as a misleading error about a mismatched CA or secret.
 function checkOf(body: string): string {
   return createHash('sha256').update(body).digest('hex').slice(0, 8);
 }

@@ -38,14 +38,14 @@ export function coordinatorProof(key: Uint8Array, context: ProofContext, agentCa
 }
 
 /**
- * Computes the HMAC that proves the agent knows the join token's secret. The HMAC also covers the public key in the
- * agent's CSR (as the hex SHA-256 of the SPKI). The agent sends it in response to the coordinator's proof.
+ * Computes the HMAC that proves the agent knows the join token's secret. The agent sends this HMAC in response to the
+ * coordinator's proof. The HMAC also covers the public key in the agent's CSR (as the hex SHA-256 of the SPKI).
  */
 export function agentProof(key: Uint8Array, context: ProofContext, publicKeySha256: string): string {
   return hmac(key, ['agent', context.cluster, context.node, publicKeySha256]);
 }
 
-/** Constant-time comparison of two proofs (hex). */
+/** Compares two hex-encoded proofs in constant time. */
 export function proofsEqual(left: string, right: string): boolean {
   const a = Buffer.from(left, 'hex');
   const b = Buffer.from(right, 'hex');

@@ -11,7 +11,7 @@ export const faultCodes = {
   unknownMethod: -32601,
   invalidParams: -32602,
   internal: -32603,
-  /** The caller's role may not call this method. */
+  /** The caller's role does not have permission to call this method. */
   unauthorised: 4001,
   /** A safety check rejected the request; nothing was changed. */
   refused: 4002,

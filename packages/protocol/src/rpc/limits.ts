@@ -28,7 +28,7 @@ export const limits = {
   bufferedBytesMax: 8 * 1024 * 1024,
   /** Ping interval. The connection is closed after two missed pongs. */
   pingMs: 15_000,
-  /** Default request timeout. Long enough for network probes and the fsync measurement. */
+  /** Default request timeout. Allows time for network probes and the fsync latency test to finish. */
   requestMsDefault: 20_000,
   /** Maximum size of a PEM value in a message. A typical RSA 4096 CSR is about 2 KiB. */
   requestPemBytesMax: 16 * 1024,
@@ -36,7 +36,7 @@ export const limits = {
   messageCharsMax: 4_000,
 } as const;
 
-/** WebSocket close codes of this protocol (4000–4999 is the range for private use, RFC 6455 section 7.4.2). */
+/** The WebSocket close codes used by this protocol. RFC 6455 section 7.4.2 reserves 4000–4999 for private use. */
 export const closeCodes = {
   normal: 1000,
   goingAway: 1001,

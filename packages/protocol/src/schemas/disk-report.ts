@@ -115,8 +115,8 @@ export const diskReportSchema = z.strictObject({
    */
   remembered: z.array(positionSchema.extend({ memberId: hexIdSchema })).max(32),
   /**
-   * The last successful linearizable read on this member, or null if none was observed. `at` is when the read started,
-   * by this node's clock. Every write acknowledged before that time is in the raft log at or below `index`.
+   * The last successful linearizable read on this member, or null if none was observed. `at` is the read's start time,
+   * according to this node's clock. Every write acknowledged before that time is in the raft log at or below `index`.
    */
   served: z.strictObject({ memberId: hexIdSchema, at: instantSchema, index: uint64Schema }).nullable(),
   paused: z.boolean(),

@@ -10,8 +10,8 @@ import { etcdProgramSchema } from './preflight.js';
 export const etcdFileBytesMax = 512 * 1024 * 1024;
 
 /**
- * The package manager and package names to use for installing etcd on this host, if available. The install command is
- * hard-coded in the agent and is never sent over the wire.
+ * The package manager and packages to use to install etcd on this host, or the reason that no package can be used. The
+ * install command is hard-coded in the agent and is never sent over the wire.
  */
 const packageChoiceSchema = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -56,7 +56,7 @@ export const etcdInstallationSchema = z.preprocess((sent) => {
 }, installationSchema);
 export type EtcdInstallation = z.infer<typeof etcdInstallationSchema>;
 
-/** The result of an installation. `changed` is false if this etcd was already installed. */
+/** The result of an installation. `changed` is false if the requested etcd build was already installed. */
 export const installResultSchema = z.strictObject({
   version: z.string(),
   path: z.string(),

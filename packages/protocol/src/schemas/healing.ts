@@ -28,18 +28,24 @@ export const healingPolicySchema = z.strictObject({
   /** Minimum uptime before etcd can be considered hung. Until then, it may still be replaying its log or catching up. */
   hangUptimeMs: ms(0, day).default(60_000),
   /**
-   * How long the agent waits before restarting an etcd that was stopped manually. The delay gives operators time to
-   * restart etcd themselves.
+   * How long the agent waits to restart etcd after it has been stopped manually. The delay gives operators time to
+   * restart it themselves.
    */
   stoppedMs: ms(0, day).default(60_000),
-  /** Delay before a manually removed member rejoins, in case the operator is about to add it back. */
+  /**
+   * How long the agent waits before re-adding a member that was removed manually. The delay gives operators time to add
+   * the member back themselves.
+   */
   removedMs: ms(0, day).default(60_000),
   /**
-   * How long to wait before removing a member that was added but never started, if its node is unreachable. The default
-   * is generous because provisioning a host can take several minutes.
+   * How long to wait before removing a member that was added but never started and whose node is unreachable. The
+   * default is generous because provisioning a host can take several minutes.
    */
   orphanMs: ms(1_000, 7 * day).default(15 * 60_000),
-  /** How long all peers must report a member as inactive before its reinstalled host may join as a replacement. */
+  /**
+   * How long all peers must report a member as inactive before its host can rejoin as a new member after being
+   * reinstalled.
+   */
   replaceMs: ms(1_000, day).default(10_000),
   /** A member is considered to be flapping if it fails again within this time after a repair. */
   holdMs: ms(0, day).default(10 * 60_000),

@@ -20,7 +20,7 @@ const httpsUrl = z
   );
 const urls = z.array(httpsUrl).min(1).max(8);
 
-/** Additional etcd options, keyed by environment variable, such as `ETCD_MAX_TXN_OPS`. */
+/** Additional etcd options, keyed by environment variable name, such as `ETCD_MAX_TXN_OPS`. */
 export const etcdOptionsSchema = z
   .record(
     z.string().regex(/^ETCD_[A-Z][A-Z0-9_]{1,80}$/),
@@ -34,8 +34,8 @@ export const etcdOptionsSchema = z
 /** etcd settings. Field names follow etcd's option names. Times are in milliseconds and sizes in bytes. */
 export const etcdSettingsSchema = z.strictObject({
   /**
-   * The etcd version installed on all nodes, such as `3.4.23`, as detected by the preflight checks. etcd.conf is
-   * generated for this version.
+   * The etcd version that the preflight checks found on all nodes, such as `3.4.23`. etcd.conf is generated for this
+   * version.
    */
   version: z
     .string()
@@ -69,7 +69,7 @@ export const memberSpecSchema = z.strictObject({
     bootstrapId: z.uuid(),
     /** etcd's initial cluster token, generated randomly for each bootstrap. */
     token: z.string().regex(/^[A-Za-z0-9._-]{8,128}$/),
-    /** The cluster ID, derived from the token and the peer URLs. */
+    /** The cluster ID, derived from the initial cluster token and the peer URLs. */
     clusterId: hexIdSchema,
     /**
      * The IDs that this cluster had before each restore, newest first. A restore or undo may quarantine a data
@@ -77,7 +77,7 @@ export const memberSpecSchema = z.strictObject({
      */
     previous: z.array(previousClusterSchema).min(1).max(previousClustersMax).optional(),
   }),
-  /** This node's member ID, derived from the cluster token and its peer URLs. */
+  /** This node's member ID, derived from the node's peer URLs and the cluster token. */
   memberId: hexIdSchema,
   etcd: etcdSettingsSchema,
   initialCluster: z

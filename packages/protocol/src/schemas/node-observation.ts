@@ -105,8 +105,8 @@ const filesViewSchema = z.discriminatedUnion('kind', [
 export type FilesView = z.infer<typeof filesViewSchema>;
 
 /**
- * Pending changes to the settings, trusted CAs or binary that require an etcd restart. Settings are listed by
- * environment variable name. Omitted if etcd is not running or its startup configuration was not recorded.
+ * Changes that will not take effect until etcd restarts. Covers the settings, trusted CAs and binary. Settings are
+ * listed by environment variable name. Omitted if etcd is not running or its startup configuration was not recorded.
  */
 const pendingRestartSchema = z.strictObject({
   settings: z.array(z.string().max(100)).max(200),

@@ -1,7 +1,7 @@
 /**
  * Schemas for the two operations that replace the whole cluster's data: restore and undo. An operation in progress is
- * recorded in every member spec. Until it is cleared, agents run only the operation's steps and suspend all automatic
- * actions.
+ * recorded in every member spec. Until that entry is cleared, agents run only the operation's steps and suspend all
+ * automatic actions.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
@@ -16,7 +16,7 @@ import { dataDirSchema } from './node-observation.js';
 export const previousClusterSchema = z.strictObject({ bootstrapId: z.uuid(), clusterId: hexIdSchema });
 export type PreviousCluster = z.infer<typeof previousClusterSchema>;
 /**
- * Number of previous cluster IDs to keep. Each restore changes the ID, so if a node is offline for more than this many
+ * Number of previous cluster IDs to keep. Each restore changes the ID, so if a node misses more than this many
  * restores, its data is treated as belonging to another cluster.
  */
 export const previousClustersMax = 8;
@@ -38,8 +38,8 @@ const operationBase = {
 };
 
 /**
- * A restore or undo operation. It contains the inputs for every step, so the agents and the coordinator need no other
- * state to resume it after a crash.
+ * A restore or undo operation. Contains the inputs for every step, so that the agents and the coordinator can resume
+ * the operation after a crash without any other state.
  */
 export const operationSchema = z.discriminatedUnion('kind', [
   z.strictObject({
@@ -48,7 +48,10 @@ export const operationSchema = z.discriminatedUnion('kind', [
     snapshot: z.strictObject({
       sha256: sha256Schema,
       bytes: z.int().min(1).max(snapshotBytesMax),
-      /** The amount to add to the revision. All earlier revisions are marked as compacted. 0 disables the bump. */
+      /**
+       * The amount to add to the revision, or 0 to leave it unchanged. A bump also marks all earlier revisions as
+       * compacted.
+       */
       bumpRevision: z.int().min(0).max(bumpRevisionMax),
     }),
   }),
@@ -79,7 +82,7 @@ export const operationViewSchema = z.strictObject({
     .nullable(),
   /**
    * If this node has an unfinished repair, the bootstrap ID of the affected cluster; otherwise null. The node must not
-   * vote in that cluster using data from before the repair.
+   * use its pre-repair data to vote in that cluster.
    */
   repairOf: z.uuid().nullable(),
   /** Whether the data directory is on the same file system as when it last contained etcd data. */

@@ -1,7 +1,7 @@
 /** Validation for paths in RPC messages and configuration. */
 import * as z from 'zod';
 
-/** An absolute path that needs no quoting in a unit file or an environment file. */
+/** An absolute path that can be used unquoted in a unit file or an environment file. */
 export const pathSchema = z
   .string()
   .max(512)

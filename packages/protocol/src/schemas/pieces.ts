@@ -3,8 +3,8 @@ import * as z from 'zod';
 import { sha256Schema } from './ids.js';
 
 /**
- * Chunk size before base64 encoding. A chunk must fit in one WebSocket message, and a slow disk must be able to sync it
- * before the RPC times out.
+ * Chunk size before base64 encoding. A chunk must be small enough to fit in one WebSocket message and to be synced to a
+ * slow disk before the RPC times out.
  */
 export const pieceBytesMax = 1024 * 1024;
 

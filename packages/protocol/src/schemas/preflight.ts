@@ -82,7 +82,7 @@ export const preflightFactsSchema = z.strictObject({
       name: z.string(),
       uid: z.int(),
       gid: z.int(),
-      /** Set if the etcd user cannot reach etcd's data, configuration or binary. Names the directory that blocks access. */
+      /** The directory, if any, that prevents the etcd user from accessing etcd's data, configuration or binary. */
       closed: z.string().optional(),
     }),
     z.strictObject({ kind: z.literal('missing'), name: z.string() }),

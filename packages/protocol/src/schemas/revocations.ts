@@ -7,10 +7,7 @@ import * as z from 'zod';
  */
 export const serialSchema = z.string().regex(/^(00|(?!00)([0-9a-f]{2}){1,64})$/);
 
-/**
- * Maximum number of entries in a CRL. The limit keeps the file under 2 MiB, because etcd parses it on every new
- * connection.
- */
+/** Maximum number of entries in a CRL. etcd parses the file on every new connection, so the limit keeps it under 2 MiB. */
 const serialsMax = 20_000;
 const serials = z.array(serialSchema).max(serialsMax);
 

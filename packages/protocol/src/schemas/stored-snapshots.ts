@@ -1,4 +1,4 @@
-/** Schemas for the etcd snapshots stored on an agent, including test restore results. */
+/** Schemas for the etcd snapshots stored on an agent and the results of their test restores. */
 import * as z from 'zod';
 import { instantSchema, sha256Schema, uint64Schema } from './ids.js';
 import { snapshotPolicySchema } from './snapshot-policy.js';

@@ -13,7 +13,10 @@ export function sizeText(bytes: number): string {
   return `${unit === 0 ? value : value.toPrecision(value >= 1000 ? 4 : 3)} ${units[unit]}`;
 }
 
-/** Formats a duration in the most readable unit, with at most one decimal: `0.3 s`, `90 s`, `15 min`, `24 h`, `7 days`. */
+/**
+ * Formats a duration in the most readable unit, with at most one decimal place: `0.3 s`, `90 s`, `15 min`, `24 h`, `7
+ * days`.
+ */
 export function timeText(ms: number): string {
   const [unit, unitMs] = times.find(([, each]) => ms >= 2 * each) ?? times.at(-1)!;
   return `${Math.round((ms / unitMs) * 10) / 10} ${unit}`;

@@ -33,8 +33,8 @@ export const memberRefusals = {
   upgradeInstead: () => ({ next: `${coordinator()} upgrade` }),
   restartPending: () => ({ next: `${coordinator()} restart --pending` }),
   /**
-   * Explains how to compare key hashes manually. All members must hash the same revision. The command reads the
-   * revision with `etcdctl get`, whose output format is stable across versions.
+   * Explains how to compare keyspace hashes manually. All members must compute the hash at the same revision. The
+   * command reads the revision with `etcdctl get`, whose output format is stable across versions.
    */
   keysNotCompared: () => ({
     next: `compare the keys during a quiet period (blocks writes on each member for 1 to 2 s per GiB): eval "$(${coordinator()} env)"; etcdctl endpoint hashkv --cluster --rev "$(etcdctl get / -w fields | sed -n 's/^"Revision" : //p')"   # all hashes must be equal`,

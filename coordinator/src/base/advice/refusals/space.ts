@@ -17,7 +17,7 @@ export const spaceRefusals = {
     next: `${coordinator()} alarm list`,
   }),
   alarmOf: ({ type }: { type: string }) => ({ next: alarmNext(type) }),
-  /** Suggests disarming the NOSPACE alarm, because etcd keeps it active even after space has been freed. */
+  /** Suggests disarming the NOSPACE alarm, which stays active even after space has been freed. */
   spaceFreed: () => ({ next: `${coordinator()} alarm disarm NOSPACE` }),
   severalAlarms: ({ types }: { types: readonly string[] }) => ({
     next: types.map((type) => `${coordinator()} alarm disarm ${type}`).join('\n'),

@@ -1,7 +1,7 @@
 /** Advice for SSH connection and remote account errors. */
 import { runAgain, runAgainToResume } from '../retry.js';
 
-/** Says "rerun" because `--manual` needs the same package options as the command that failed. */
+/** The message says "rerun" because `--manual` requires the same package options as the command that failed. */
 const orByHand = 'or rerun with --manual to install without ssh';
 
 /** `byHand` is the command for connecting manually, such as `ssh -F FILE HOST`. */

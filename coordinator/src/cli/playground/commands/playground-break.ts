@@ -70,8 +70,8 @@ export async function playgroundBreak(
     afterEvent,
     faultAt,
     formerMemberId: losesMember(fault) ? victim.memberId : undefined,
-    // Do not wait for the old etcd process to exit after a `hang` or `remove` fault, because it may survive. For
-    // example, the user might resume it after `hang`.
+    // After a `hang` or `remove` fault, the old etcd process may keep running, so do not wait for it to exit. For
+    // example, the user might resume the process after `hang`.
     formerEtcd: fault === 'hang' || fault === 'remove' ? undefined : victim.etcd,
     tell: add,
     signal: interruption.signal,

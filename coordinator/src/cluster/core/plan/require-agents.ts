@@ -1,4 +1,4 @@
-/** Checks that the agents are recent enough for a planned change. */
+/** Checks that the agent versions support a planned change. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 

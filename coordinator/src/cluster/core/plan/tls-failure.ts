@@ -1,6 +1,6 @@
 /**
- * Distinguishes a TLS failure from quorum loss. If the TLS handshake with a member fails, that member is still running
- * and may be serving other clients.
+ * Distinguishes a TLS failure from quorum loss. A member that fails the TLS handshake is still running and may be
+ * serving other clients.
  */
 import { quorum } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';

@@ -11,8 +11,8 @@ export function newestOf(versions: readonly EtcdVersion[]): EtcdVersion | undefi
 }
 
 /**
- * Returns the oldest running etcd version, for publishing to the agents. If any member's version is unknown, returns
- * `recorded` unchanged, because that member might be running an even older version.
+ * Returns the etcd version to publish to the agents: the oldest that any member is running. If a member's version is
+ * unknown, returns `recorded` unchanged, because that member might be running an even older version.
  */
 export function versionToRecord(recorded: string, running: readonly (string | undefined)[]): string {
   const versions = running.map((text) => parseEtcdVersion(text ?? ''));
@@ -27,8 +27,8 @@ export function versionToRecord(recorded: string, running: readonly (string | un
 type Members = readonly { readonly version?: string | undefined }[];
 
 /**
- * Returns the oldest etcd version among the members, which determines the requests that are safe to send. Unreachable
- * members are assumed to run the `recorded` version.
+ * Returns the oldest etcd version among the members. That version determines which requests are safe to send.
+ * Unreachable members are assumed to be running the `recorded` version.
  */
 export function oldestRunning(members: Members, recorded: string): EtcdVersion {
   const fallback = parseEtcdVersion(recorded)!;

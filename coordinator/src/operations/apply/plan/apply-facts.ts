@@ -16,7 +16,7 @@ export interface ApplyRequest {
   readonly canary: Canary | undefined;
   /**
    * If true, also perform any restarts left pending by an earlier change. False for unattended runs without `--yes`,
-   * which would fail at the restart confirmation prompt.
+   * because those runs cannot answer the restart confirmation prompt.
    */
   readonly restartsPending: boolean;
 }
@@ -60,7 +60,7 @@ export interface LivePlan {
   /** The members in `restarts` that are currently down. */
   readonly repairs: readonly string[];
   readonly removeLast: readonly string[];
-  /** Nodes whose host was rebuilt and now has a different address. */
+  /** Nodes whose hosts were rebuilt with different addresses. */
   readonly rebuilt: readonly NodeAddress[];
   /** New nodes that will join the cluster the next time `bootstrap` runs. */
   readonly joining: readonly string[];

@@ -1,4 +1,4 @@
-/** Validates an edited topology and plans how to apply it. Throws Failure if any part of the change is not possible. */
+/** Validates an edited topology and plans how to apply it. Throws Failure if any part of the change cannot be applied. */
 import { checkCompaction, effectiveQuota } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
@@ -125,8 +125,8 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
 }
 
 /**
- * Whether etcd on this node still needs a restart to pick up its configured settings. A pending change of the etcd
- * binary is ignored, because `upgrade` handles that.
+ * Whether etcd on this node still needs a restart to pick up its configured settings. Ignores a pending switch to a
+ * different etcd binary, which `upgrade` handles.
  */
 function isUnfinished(name: string, { rollout = [] }: ClusterRecord, { agents }: LiveFacts): boolean {
   const { pending, isRolledBack = false, isDown = false } = agents.get(name) ?? {};

@@ -20,7 +20,7 @@ import type { ApplyFacts, ApplyRequest, LiveFacts, LivePlan } from './apply-fact
 interface Moves extends Pick<LivePlan, 'certify' | 'rebuilt'> {
   /** Members that will be restarted with a new address or port. */
   readonly moving: readonly string[];
-  /** Nodes that are not enrolled yet and whose address has changed. */
+  /** Nodes whose address changed before they were enrolled. */
   readonly corrected: readonly string[];
   /** True if the cluster must be rebuilt because peer URLs are changing and there is no quorum. */
   readonly needsRebuild: boolean;

@@ -46,8 +46,8 @@ export function planRemovals(
     const others = voters.filter((voter) => voter !== findMemberEntry(node, voters));
     if (others.length === voters.length) continue;
     const available = others.filter(({ id }) => healthy.some(({ memberId }) => memberId === id)).length;
-    // In a two-voter cluster, one other healthy voter is enough, because the departing member also votes on its own
-    // removal.
+    // In a two-voter cluster, a removal requires only one other healthy voter, because the departing member also votes
+    // on its own removal.
     const needed = voters.length === 2 ? 1 : quorum(voters.length);
     if (available < needed)
       throw new Failure({

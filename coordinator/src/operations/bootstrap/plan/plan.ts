@@ -77,8 +77,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   }
   const toStart = names(nodes.filter((node) => !isRunning(node) && !isAwaitingRejoin(node, record)));
   const toRejoin = names(nodes.filter((node) => isAwaitingRejoin(node, record)));
-  // Issue certificates to joining hosts, because their current ones may have been revoked or may predate a CA rotation.
-  // This works even if etcd is already running, since it picks up the new files without a restart.
+  // Issue new certificates to joining hosts, because their current certificates may have been revoked or may predate a
+  // CA rotation. If etcd is already running, it picks up the new files without a restart.
   const isJoining = ({ nodeAddress }: NodeSituation) =>
     record.replaces.some(({ node }) => node === nodeAddress.name);
   const toCertify = names(
@@ -90,8 +90,8 @@ function stepsOf({ nodes: everybody, record, reset, specsDiffer, toInstall }: Si
   return [
     enrol,
     ...(specsDiffer ? [{ kind: 'record', what: 'next' } as const] : []),
-    // Update the agents that are already configured before running the connectivity checks. Otherwise they would reject
-    // the new certificate of a re-enrolled node.
+    // Before running the connectivity checks, update the agents that are already configured. Otherwise they would
+    // reject a re-enrolled node's new certificate.
     { kind: 'configure', nodes: names(behind) },
     install(nodes.filter(({ nodeAddress: { name } }) => toStart.includes(name) || toRejoin.includes(name))),
     // Skip the preflight checks if no member needs to start.

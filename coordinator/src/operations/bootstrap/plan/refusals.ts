@@ -58,8 +58,8 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
 }
 
 /**
- * Rejects a topology whose members or peer URLs differ from the stored cluster record, because the member IDs and
- * cluster ID were derived from the stored values.
+ * Rejects a topology whose members or peer URLs differ from those in the stored cluster record, because the member IDs
+ * and cluster ID were derived from the stored values.
  */
 function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   const now = nodes.map(({ nodeAddress }) => `${nodeAddress.name} ${nodeAddress.peerURL}`).sort();
@@ -75,8 +75,8 @@ function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord)
 }
 
 /**
- * Rejects changes to the etcd settings once any member has started. Such changes would stay dormant until the next
- * restart and could then break the member, for example by pointing it at the wrong data directory.
+ * Rejects changes to the etcd settings once any member has started. Such changes would not take effect until the next
+ * restart and could then break a member, for example by pointing it at the wrong data directory.
  */
 function settingsChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   if (!nodes.some(hasData)) return [];

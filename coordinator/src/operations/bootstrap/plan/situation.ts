@@ -24,7 +24,7 @@ export interface Situation {
   readonly quorumAnswers: boolean;
   /** Names of the members that have started at least once, according to the running members. */
   readonly everStarted: readonly string[];
-  /** Nodes that need etcd installed. Undefined if the topology has no `etcd.install`. */
+  /** Nodes on which etcd must be installed. Undefined if the topology does not set `etcd.install`. */
   readonly toInstall: readonly string[] | undefined;
 }
 
@@ -44,8 +44,8 @@ export function wantedNodes({
 }
 
 /**
- * Whether the node is a new or reinstalled host that has not joined yet. Bootstrap must not start etcd there, because
- * the agent joins the node to the cluster automatically.
+ * Whether the node is a new or reinstalled host that has not joined yet. Bootstrap must not start etcd on such a node,
+ * because its agent adds it to the cluster automatically.
  */
 export function isAwaitingRejoin(node: NodeSituation, record: ClusterRecord): boolean {
   return (

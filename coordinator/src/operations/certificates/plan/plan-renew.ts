@@ -14,7 +14,7 @@ export interface RenewalRequest {
 
 export interface RenewFacts extends RenewalFacts {
   readonly isBootstrapped: boolean;
-  /** CAs for which the topology specifies a replacement under the same root. */
+  /** CAs that the topology replaces with a different CA under the same root CA. */
   readonly replaced: readonly AuthorityName[];
   /**
    * Nodes that block the renewal of agent certificates. Their agents are either unreachable or too old to accept a
@@ -24,7 +24,7 @@ export interface RenewFacts extends RenewalFacts {
 }
 
 export interface RenewPlan extends Renewal {
-  /** The reason why renewal of the agent certificates is postponed. */
+  /** Why renewal of the agent certificates has been postponed. */
   readonly agentsWait: string | undefined;
 }
 
@@ -42,7 +42,7 @@ export function planRenew(
     });
   const plan = planRenewal(facts, !request.due, now);
   const isRequested = (node: string) => request.nodes.length === 0 || request.nodes.includes(node);
-  // Skip nodes that have no certificates yet, because bootstrap issues their first ones.
+  // Skip nodes that have no certificates yet, because initial certificates are issued during bootstrap.
   const isCertified = (name: string) =>
     facts.nodes.some(({ node, etcd }) => node === name && etcd !== undefined);
   const agents = facts.isBootstrapped ? plan.agents.filter(isRequested) : [];

@@ -11,7 +11,7 @@ export interface ClientRequest {
   readonly out?: string | undefined;
   /** The path of a certificate signing request. */
   readonly csr?: string | undefined;
-  /** Whether to use the application name as the certificate's common name, which etcd treats as the user name. */
+  /** Whether to use the application name as the certificate's common name (CN). etcd treats the CN as the user name. */
   readonly cn?: boolean | undefined;
   readonly expiry?: string | undefined;
   readonly program?: Program | undefined;
@@ -25,7 +25,10 @@ export interface ClientFacts {
   readonly directory: string;
   /** Whether the output directory contains files that do not belong to this application. */
   readonly isForeign: boolean;
-  /** The hash of the public key from `--csr` if given, otherwise from the output directory. */
+  /**
+   * The hash of the public key. The key comes from `--csr` if that option is set, or from the output directory
+   * otherwise.
+   */
   readonly publicKeySha256: string | undefined;
 }
 

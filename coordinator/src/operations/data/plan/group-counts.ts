@@ -4,14 +4,15 @@
  */
 
 /**
- * Maximum number of key groups, at a few hundred bytes of memory each. The limit is needed because every key without a
- * slash forms its own group.
+ * Maximum number of key groups. Each group uses a few hundred bytes, and every key without a slash forms its own group,
+ * so memory use would otherwise be unbounded.
  */
 const groupsMax = 10_000;
 const slash = 0x2f;
 
 /**
- * Returns the key's first `depth` path segments, or the whole key if it has fewer. A leading slash is not a separator.
+ * Returns the key's first `depth` path segments, or the whole key if it has fewer segments than that. A leading slash
+ * does not count as a separator.
  */
 export function groupOf(key: Uint8Array, depth: number): Uint8Array {
   let at = key[0] === slash ? 1 : 0;

@@ -16,7 +16,7 @@ export interface Pace {
   readonly pauseMs: number;
 }
 
-/** Computes the next batch size and delay from the previous transaction's batch size and round-trip time. */
+/** Uses the previous transaction's batch size and round-trip time to compute the next batch size and delay. */
 export function paceAfter({ keys }: Pick<Pace, 'keys'>, tookMs: number): Pace {
   const next = tookMs > longMs ? keys / 2 : tookMs < longMs / 2 ? keys * 2 : keys;
   return {

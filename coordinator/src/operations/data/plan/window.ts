@@ -21,8 +21,8 @@ const pagesMax = 8;
 const timesAtFirst = 4n;
 
 /**
- * Estimates how wide a key range to request next. `former` is the previous estimate, or undefined if the last request
- * covered the entire range, as the first one does.
+ * Estimates the width of the next key range to request. `former` is the previous estimate, or undefined if the previous
+ * request covered the entire range (the first request always does).
  */
 export function nextStride(
   former: Stride | undefined,

@@ -200,8 +200,8 @@ function noneFits(
 function tokenSteps({ status }: HostProbe, { enrolled, tokenOut, bootstrapped, node }: DesiredState): Part {
   const known = status.kind === 'known' ? status : undefined;
   const has = known?.identity !== undefined;
-  // If there is a pending join token, install it even on an enrolled node, because the operator created it to re-enrol
-  // that node. Skip this if the node has already used the token.
+  // Install a pending join token even on an enrolled node, because the operator created the token to re-enrol that
+  // node. Skip this step if the node has already used the token.
   if (tokenOut !== undefined && !(has && tokenOut.bound)) {
     const there = known?.joinToken?.node === node && known.joinToken.expiresAt === tokenOut.expiresAt;
     return there

@@ -23,7 +23,7 @@ export function versionBlockers(members: readonly MemberState[], force: boolean)
   });
 }
 
-/** Headroom for the other files that etcd writes while it copies the database. */
+/** Disk space reserved for other files that etcd writes during defragmentation. */
 const besideBytes = 64 * 1024 * 1024;
 
 /** Returns a message if there is not enough disk space to copy the in-use part of the database. */

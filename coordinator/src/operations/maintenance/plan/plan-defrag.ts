@@ -1,4 +1,4 @@
-/** Selects the members to defragment. Refuses if it is unsafe to take a member out of service. */
+/** Selects the members to defragment. Refuses to proceed if it is unsafe to take a member out of service. */
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { ClusterState } from '../../../cluster/core/plan/member-states.js';

@@ -12,13 +12,13 @@ import { compareNumbers, type Survivor } from './survivors.js';
 
 export interface Losses {
   /**
-   * The recovery point, according to the survivor's clock. All writes acknowledged before then are preserved. If the
-   * recovery point is unknown, `notKnown` gives the reason.
+   * The recovery point, according to the surviving member's clock. All writes acknowledged before that time are
+   * preserved. If the recovery point is unknown, `notKnown` gives the reason.
    */
   readonly kept: { readonly before: string } | { readonly notKnown: string };
   /**
-   * Entries that another member is known to have applied but that are missing from this survivor. This is a lower bound
-   * on the data loss.
+   * Raft entries that this surviving member lacks but another member is known to have applied. The actual data loss may
+   * be greater.
    */
   readonly missing:
     | { readonly entries: string; readonly memberId: string; readonly index: string; readonly by: string }
@@ -72,7 +72,7 @@ function positive(value: bigint): bigint {
   return value > 0n ? value : 0n;
 }
 
-/** Describes the potential data loss for this survivor, for display to the operator. */
+/** Describes the data that may be lost if the cluster is recovered from this surviving member. */
 export function lossSentences({
   survivor: { node, committed },
   losses,

@@ -23,7 +23,7 @@ export interface Candidate {
 /** Summary of the data found on each node. Shown to the operator as a table. */
 export interface ObservedDisks {
   readonly candidates: readonly Candidate[];
-  /** Reachable nodes that have no usable data, with the reason. */
+  /** Reachable nodes that have no usable data, and the reason in each case. */
   readonly empty: readonly { readonly node: string; readonly why: string }[];
   readonly silent: readonly {
     readonly node: string;
@@ -55,7 +55,7 @@ export type RecoverPlan =
       /** The initial members of the new cluster. */
       readonly takePart: readonly string[];
       readonly givenUp: readonly string[];
-      /** Whether the nodes passed to `--give-up` are numerous enough to form a quorum of their own. */
+      /** Whether the nodes passed to `--give-up` could form a quorum on their own. */
       readonly mayGoOn: boolean;
     } & ObservedDisks);
 

@@ -13,7 +13,7 @@ export interface Survivor {
   readonly memberId: string;
   /**
    * The state of etcd on this node. `runs` means that etcd is responding. `silent` means that etcd started without
-   * quorum, so it has applied its committed entries but is not serving requests. If etcd is not responding, the other
+   * quorum: it has applied its committed entries but is not serving requests. If etcd is not responding, the other
    * fields are read from disk.
    */
   readonly etcd: 'runs' | 'silent' | 'stopped';
@@ -30,7 +30,10 @@ export interface Survivor {
   /** The WAL's modification time, or undefined if unavailable. */
   readonly changedAt: string | undefined;
   readonly members: readonly ReportedMember[];
-  /** Set if an agent previously saw the member at a higher log index, which means that its disk was rolled back. */
+  /**
+   * Set if an agent previously saw the member at a higher log index, which means that the member's disk was rolled
+   * back.
+   */
   readonly behind: { readonly by: string; readonly index: string } | undefined;
   readonly report: DiskReport;
 }
@@ -114,9 +117,9 @@ function survivorIn(
 }
 
 /**
- * Treats every member as a voter unless the list came from the raft log. The database's learner flags are unreliable,
- * and learners are short-lived. This errs on the safe side: wrongly assuming that a majority survived only costs a
- * failed start, whereas an unnecessary rebuild can lose data.
+ * Treats every member as a voter unless the member list came from the raft log. The database's learner flags are
+ * unreliable, and members are learners only briefly. This errs on the safe side: wrongly assuming that a majority
+ * survived costs only a failed start, whereas an unnecessary rebuild can lose data.
  */
 function membersIn({
   members,

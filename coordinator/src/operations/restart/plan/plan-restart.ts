@@ -1,4 +1,4 @@
-/** Chooses the members for `coordinator restart`. */
+/** Selects the members that `coordinator restart` will restart. */
 import { effectiveQuota } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';

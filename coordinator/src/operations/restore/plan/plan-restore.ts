@@ -11,7 +11,7 @@ import { Failure } from '../../../base/failure.js';
 
 import { changesSince, type Revisions, requiredRevisionBump, watchingClients } from './revisions.js';
 
-/** A node's state before a restore. For an unreachable node, `why` is an error message that includes its name. */
+/** A node's state before a restore. If the node is unreachable, `why` is an error message that names the node. */
 export type NodeFacts = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
@@ -211,7 +211,10 @@ function refusalsOfAll(wanted: readonly NodeFacts[], facts: RestoreFacts): Refus
   return refusals;
 }
 
-/** Describes the data loss, based on each member's current revision. The loss is unknown for unresponsive members. */
+/**
+ * Describes the data that the restore will discard, based on each member's current revision. This cannot be determined
+ * for unresponsive members.
+ */
 function lossesOf({ nodes, snapshot, revisions }: RestoreFacts): string[] {
   const { content } = snapshot;
   if (content === undefined) return [];

@@ -6,7 +6,7 @@ import { comparePositions, quorum, type RaftPosition } from '@etcd-agent/etcd';
 import { refusals as advice } from '../../../base/advice/refusals.js';
 import type { Refusal } from './plan-restore.js';
 
-/** A node's state before a restore is undone. If the node is unreachable, the `why` message includes its name. */
+/** A node's state before a restore is undone. For an unreachable node, the `why` message includes the node name. */
 export type UndoNode = { readonly name: string } & (
   | { readonly kind: 'silent'; readonly why: string }
   | {
@@ -18,11 +18,11 @@ export type UndoNode = { readonly name: string } & (
        * data.
        */
       readonly log?: RaftPosition | undefined;
-      /** The cluster ID in the current data directory, or null if it is missing or unreadable. */
+      /** The cluster ID found in the current data directory, or null if no ID can be read. */
       readonly data: string | null;
       /**
-       * Whether this member was being repaired when the restore began. If so, it may not have been a voter, even if it
-       * has data.
+       * Whether this member was being repaired when the restore began. If so, it might not have been a voter at that
+       * time, even if it had data.
        */
       readonly repairing: boolean;
       readonly fileSystem: 'same' | 'other' | 'neverSeen';
@@ -46,8 +46,8 @@ export interface UndoFacts {
   /** Whether the installed etcd version supports bumping the revision during a restore. */
   readonly canBump: boolean;
   /**
-   * The etcd version to switch back to if the restore downgraded etcd. The switch is needed because the older version
-   * cannot open the pre-restore data.
+   * The etcd version to switch back to if the restore downgraded etcd. The downgraded etcd cannot open the pre-restore
+   * data.
    */
   readonly switchesTo?: string | undefined;
   /** Whether any peer URL has changed. If so, the pre-restore data still lists members at their old addresses. */
@@ -62,8 +62,9 @@ export type UndoPlan =
       readonly nodes: readonly string[];
       readonly dataNodes: readonly string[];
       /**
-       * The node whose pre-restore data is used to rebuild the cluster, with a revision bump if supported. If
-       * undefined, each node moves its own data back instead, as happens when clients never used the restored cluster.
+       * The node whose pre-restore data is used to rebuild the cluster. The revision is bumped if etcd supports that.
+       * Undefined if each node moves its own data back instead, for example because no client ever used the restored
+       * cluster.
        */
       readonly source: string | undefined;
       /**
@@ -135,7 +136,7 @@ export function planUndo(facts: UndoFacts): UndoPlan {
   };
 }
 
-/** Whether clients may have used the restored cluster, which they can do once every node has the restored data. */
+/** Whether clients might have used the restored cluster. This is possible as soon as every node has the restored data. */
 function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFacts): boolean {
   return (
     !unfinished ||
@@ -144,8 +145,8 @@ function hasServed(wanted: readonly UndoNode[], { unfinished, former }: UndoFact
 }
 
 /**
- * Returns the node with the most up-to-date raft log. Returns undefined unless a majority of the logs are readable,
- * since the node could otherwise be missing acknowledged writes.
+ * Returns the node with the most up-to-date raft log. Returns undefined if fewer than a majority of the logs are
+ * readable, because even the newest readable log could then be missing acknowledged writes.
  */
 function furthest(dataNodes: readonly UndoNode[], needed: number): string | undefined {
   const logs = dataNodes.flatMap((node) =>

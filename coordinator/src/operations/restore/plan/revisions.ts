@@ -5,7 +5,7 @@
  */
 import { bumpRevisionMax } from '@etcd-agent/protocol';
 
-/** A revision bump performed by a restore, with the revision before and after it. */
+/** The revisions before and after a restore's revision bump. */
 interface Raise {
   readonly from: string;
   readonly to: string;
@@ -13,9 +13,12 @@ interface Raise {
 
 /** The revision history of a restored cluster. Revisions are decimal strings. */
 export interface Revisions {
-  /** The highest revision that any member has reached, including before earlier restores. */
+  /** The highest revision that any member has ever reached, across all restores. */
   readonly highest: string;
-  /** The most recent revision bumps, oldest first. They are needed when restoring a snapshot that predates them. */
+  /**
+   * The most recent revision bumps, oldest first. Used to exclude bumps when counting the changes made since a snapshot
+   * was taken.
+   */
   readonly raises: readonly Raise[];
   /** Whether the last restore reused revision numbers that clients had already seen. */
   readonly repeated?: boolean;
@@ -27,15 +30,15 @@ export interface Revisions {
 }
 
 /**
- * The default revision bump, as recommended by the etcd docs. It leaves room for any writes that arrive before the
- * members are stopped.
+ * The default amount that a restore adds to the revision, as recommended by the etcd docs. It leaves room for any
+ * writes that arrive before the members are stopped.
  */
 const raiseBy = 1_000_000_000n;
 const raisesMax = 50;
 
 /**
  * Combines the recorded revision history with the members' current revisions (`seen`). If there is no history, assumes
- * one default bump for each earlier restore (`formerClusters`).
+ * that each earlier restore applied the default revision bump. `formerClusters` is the number of earlier restores.
  */
 export function revisionsNow(
   seen: readonly string[],
@@ -59,7 +62,10 @@ export function requiredRevisionBump(highest: string, revision: string): number 
   return Number(raise > BigInt(bumpRevisionMax) ? BigInt(bumpRevisionMax) : raise);
 }
 
-/** Counts the changes between the snapshot's revision (`file`) and the current one (`now`), excluding bumps. */
+/**
+ * Counts the changes between the snapshot's revision (`file`) and the current revision (`now`), excluding revision
+ * bumps from restores.
+ */
 export function changesSince(now: string, file: string, { raises, unnoted }: Revisions): bigint {
   const wanted = BigInt(file);
   let at = BigInt(now);
@@ -80,13 +86,14 @@ export function changesSince(now: string, file: string, { raises, unnoted }: Rev
 export function revisionsAfter({ highest, raises }: Revisions, from: string, bump: number): Revisions {
   const began = BigInt(from) + BigInt(bump);
   const repeated = began <= BigInt(highest);
-  // If revision numbers are being reused, forget the bumps made after the snapshot, because they no longer apply.
+  // If the restore reuses revision numbers, discard the revision bumps recorded after the snapshot was taken, because
+  // they no longer apply.
   const known = repeated ? raises.filter(({ to }) => BigInt(to) <= BigInt(from)) : raises;
   const next = bump === 0 ? known : [...known, { from, to: String(began) }];
   return { highest, raises: next.slice(-raisesMax), repeated };
 }
 
-/** The clients that must be stopped before the revision moves backward. */
+/** The clients that must be stopped before a restore moves the etcd revision backward. */
 export const watchingClients =
   'Kubernetes API servers, Patroni, and any other clients that watch or cache keys';
 

@@ -28,7 +28,10 @@ export interface AgentFacts {
   readonly isRolledBack: boolean;
   /** The changes that are waiting for a restart. Undefined if etcd is not running or the agent does not report them. */
   readonly pending: PendingRestart | undefined;
-  /** The installed etcd version, which the next restart will use. Set only if it may differ from the running one. */
+  /**
+   * The installed etcd version, which takes effect at the next restart. Set only if it might differ from the running
+   * version.
+   */
   readonly installed: string | undefined;
 }
 
@@ -46,7 +49,7 @@ interface Restarts {
 
 /**
  * Throws Failure if the restarts are unsafe. Otherwise, returns the members that are down and must be restarted first.
- * The cluster health check applies only when a healthy member would be stopped, so it never blocks a repair.
+ * Cluster health is checked only if a healthy member would be stopped, so the check never blocks a repair.
  */
 export function checkRestarts(
   { state, agents, levels, silent }: RestartFacts,
@@ -79,7 +82,8 @@ export function checkRestarts(
       .map((node) => `${node}: the member's data is missing or unreadable`),
     refusals.onlyWhenHealthy(),
   );
-  // Refuse if a different minor version is installed, because restarting would upgrade etcd without any safety checks.
+  // Refuse the restart if the installed minor version differs from the running one, because restarting would upgrade
+  // etcd without any safety checks.
   refuse(
     members.flatMap(({ node, version }) => {
       const etcd = agents.get(node)?.installed;

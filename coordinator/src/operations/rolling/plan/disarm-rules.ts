@@ -40,7 +40,7 @@ function tellsQuota(text = ''): boolean {
 
 export interface MemberHash {
   readonly node: string;
-  /** The member's etcd version. Needed because different versions may hash the same keys differently. */
+  /** The member's etcd version. Different versions may compute different hashes for the same keys. */
   readonly version: string | undefined;
   /** The member's keyspace hash, or undefined if the request failed. */
   readonly hash: number | undefined;

@@ -4,7 +4,7 @@
  */
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
 
-/** A member that is more than this many raft entries behind is considered to be still catching up. */
+/** Maximum number of raft entries by which a member can lag and still count as caught up. */
 const lagMax = 5_000n;
 
 /** Returns the reasons it is unsafe to take a member out of service now, or an empty list if it is safe. */
@@ -52,8 +52,8 @@ export interface NextMember {
 }
 
 /**
- * Picks the next member from `remaining`, or returns undefined if none is left. Nodes in `done` are preferred as the
- * new leader.
+ * Picks the next member from `remaining`, or returns undefined if none is left. If leadership must be transferred,
+ * prefers a node in `done` as the new leader.
  */
 export function nextMember(
   { members, listed }: Pick<ClusterState, 'members' | 'listed'>,

@@ -5,7 +5,7 @@ import { Failure } from '../../../base/failure.js';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
 import { fullRatio } from './disarm-rules.js';
 
-/** Reports members whose databases are too large for the given quota, unless they already run with that quota. */
+/** Reports members whose databases are too large for the given quota. Skips members that already use that quota. */
 function quotaBlockers(members: readonly MemberState[], bytes: number): string[] {
   return members.flatMap(({ node, fileBytes = 0, quotaBytes }) =>
     fileBytes >= bytes * fullRatio && quotaBytes !== bytes

@@ -5,8 +5,8 @@ import { deviatingSettings } from '../../../store/topology/from-specs.js';
 import type { Topology } from '../../../store/topology/read.js';
 
 /**
- * A placeholder that never matches a real digest, so the next cluster change sends new member specs to the agents. It
- * also keeps `state refresh` from skipping the cluster record as already up to date.
+ * A placeholder that never matches a real digest, so the next cluster change sends new member specs to the agents. The
+ * placeholder also keeps `state refresh` from treating the cluster record as up to date.
  */
 export const unknownDigest = '0'.repeat(64);
 
@@ -39,8 +39,8 @@ export function recordFromSpecs(facts: SpecFacts): ClusterRecord {
     const spec = specs.find(({ node, cluster }) => node === name && cluster.bootstrapId === bootstrapId);
     if (spec !== undefined)
       return spec.replaces === undefined ? [] : [{ node: name, memberId: spec.replaces }];
-    // Treat a node whose certificate is unknown as still joining, so that the missing certificate does not prevent
-    // member specs from being sent to the other agents.
+    // If a node's certificate is unknown, treat the node as still joining. Otherwise, the missing certificate would
+    // prevent member specs from being sent to the other agents.
     if (unidentified.includes(name) && !newest.unwanted.includes(name)) return [{ node: name, memberId }];
     return same?.replaces.filter(({ node }) => node === name) ?? [];
   });

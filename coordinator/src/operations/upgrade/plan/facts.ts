@@ -1,4 +1,4 @@
-/** Input to the upgrade planner, as plain data. */
+/** Input to the upgrade planner. */
 import { compareVersions, type EtcdVersion, isAtLeast } from '@etcd-agent/etcd';
 import type { ClusterState } from '../../../cluster/core/plan/member-states.js';
 
@@ -11,7 +11,7 @@ export interface UpgradeFacts {
   readonly options: Readonly<Record<string, string>>;
   /** The backend quota that members will have after restarting. */
   readonly quotaBytes: number;
-  /** Whether etcd authentication is enabled. Undefined if that is irrelevant to this upgrade. */
+  /** Whether etcd authentication is enabled. Undefined if authentication does not affect this upgrade. */
   readonly authEnabled: boolean | undefined;
   /** The target minor version, if etcd's downgrade mode is enabled. */
   readonly downgradeTarget: string | undefined;
@@ -39,7 +39,7 @@ export interface MemberFacts {
   readonly freeBytes: number;
   /** The member list stored in this member's database. Collected only for an upgrade to 3.6. */
   readonly storedMembers: StoredMembers;
-  /** The number of v2 keys, taken from the last raft snapshot if the v2 API is disabled. Null if unknown. */
+  /** The number of v2 keys, or null if unknown. If the v2 API is disabled, the count comes from the last raft snapshot. */
   readonly v2Keys: number | null;
   /** The number of v2 requests in the raft log since the last snapshot. Null if unknown. */
   readonly v2Requests: number | null;
@@ -59,7 +59,7 @@ export function remainingMembers({ members, target }: UpgradeFacts): MemberFacts
   return members.filter(({ running }) => compareVersions(running, target.version) !== 0);
 }
 
-/** Whether `from` is below `boundary` and `to` is at or above it. */
+/** Whether `from` < `boundary` <= `to`. */
 export function crosses(
   from: EtcdVersion,
   to: EtcdVersion,

@@ -1,6 +1,6 @@
 /**
- * Checks the preconditions for changing the etcd version, few of which etcd enforces itself. The checks are based on
- * etcd's upgrade guides and on testing each version. A precondition that cannot be verified blocks the upgrade.
+ * Checks the preconditions for changing the etcd version. etcd itself enforces only a few of them. The checks are based
+ * on etcd's upgrade guides and on tests of each version. A precondition that cannot be verified blocks the upgrade.
  */
 import {
   authFixedIn,

@@ -33,7 +33,7 @@ export type UpgradeStep =
       readonly kind: 'start' | 'restart';
       readonly nodes: readonly string[];
       readonly canary?: Canary | undefined;
-      /** Whether completing this step raises the cluster to a version that etcd cannot downgrade from. */
+      /** Whether the cluster can no longer be downgraded once this step completes. */
       readonly irreversible: boolean;
     };
 
@@ -75,14 +75,15 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     !isAtLeast(target.version, '3.6.0') &&
     members.some(({ running }) => isOlderMinor(running, target.version));
   const steps: UpgradeStep[] = [];
-  // Enable downgrade mode first, so that the snapshot can be restored with either version.
+  // Enable downgrade mode before taking the snapshot, so that either etcd version can restore it.
   if (
     down.length === 0 &&
     members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running))
   )
     steps.push({ kind: 'enableDowngrade' });
-  // When resuming, skip the snapshot only if the snapshot file exists. Mixed versions do not prove that an earlier run
-  // took a snapshot, because a crashed member may have restarted with a newly installed package.
+  // When resuming, skip the snapshot only if the snapshot file exists. Finding members on different versions does not
+  // prove that an earlier run took a snapshot, because a member may have crashed and restarted with a newly installed
+  // package.
   if (hasQuorum && !(isResumed && facts.snapshotExists)) steps.push({ kind: 'snapshot' });
   if (down.length > 0)
     steps.push({ kind: 'start', nodes: down, irreversible: irreversible && up.length === 0 });
@@ -123,7 +124,8 @@ export function describeStep(step: UpgradeStep, { version }: Target): string {
 
 /**
  * Returns the members that are down during a partially completed upgrade. They are exempt from the health check because
- * they may be crashing on data written by another etcd version, which switching versions would fix.
+ * they may be crashing on data written by another etcd version. In that case, switching versions would stop the
+ * crashes.
  */
 function strandedMembers(
   { members, state, target }: UpgradeFacts,

@@ -1,6 +1,6 @@
 /**
- * Decides which certificates to renew. Renewing a CA requires member restarts, so a CA is renewed only if a newly
- * issued certificate would outlive it.
+ * Decides which certificates to renew. Renewing a CA requires restarting the members, so a CA is renewed only if it
+ * would expire before a newly issued certificate does.
  */
 import { type CertificateLifetime, isDueForRenewal } from '@etcd-agent/pki';
 
@@ -132,8 +132,8 @@ export function nodesAhead({
         const life = node.authorities[name];
         const { known, life: own } = authorities[name];
         if (life === undefined || known.includes(life.sha256)) return false;
-        // A node also has a newer CA if it lists our current CA among its previous CAs. Comparing dates is not enough,
-        // because a corporate root CA often predates the CA that it replaces.
+        // A node's CA also counts as newer if the node lists our current CA among its previous CAs. Dates alone can be
+        // misleading, because a corporate root CA often predates the CA that it replaces.
         return isNewer(life, own) || node.previous?.includes(known[0]) === true;
       }),
     )
