@@ -1,7 +1,7 @@
 /** Fixed seeds of the certificate modes of the careless operator test. */
 import { afterAll, expect, test } from 'vitest';
 import { askedOr } from '../support/index.js';
-import { sampled } from '../support/thorough.js';
+import { sampled, thorough } from '../support/thorough.js';
 import { HierarchyRunner } from '../worlds/careless/certificates/run-hierarchies.js';
 import { runSeed, versionOfSeed } from '../worlds/careless/run-seed.js';
 
@@ -21,7 +21,7 @@ test('random certificate commands lock no client out', { timeout: 900_000 }, asy
   const { failure } = await runSeed({
     mode: 'certificates',
     seed: 1,
-    commands: 4,
+    commands: thorough ? 4 : 2,
     version: askedOr(versionOfSeed(1)),
   });
   if (failure !== undefined) expect.fail(failure);
