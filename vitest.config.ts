@@ -21,6 +21,13 @@ const besideCode = [
   'packages/platform/src/{files/file-lock,link/link,supervisor/services-process}.test.ts',
 ];
 
+/** Excluded from `npm run test:unit`, which must finish within a minute. */
+const slowUnitTests = [
+  '{test,scripts,packaging}/**',
+  '**/{interop*,*.properties,sealed,round-trip,bootstrap/plan/plan}.test.ts',
+];
+const isQuick = process.env.npm_lifecycle_event === 'test:unit';
+
 const thorough = process.env.ETCD_AGENT_TEST_THOROUGH !== undefined;
 
 /**
@@ -87,7 +94,7 @@ export default defineConfig({
               'scripts/**/*.test.mjs',
               'packaging/{compiled,contents,let-etcd-start}.test.mjs',
             ],
-            [simulated, ...besideCode],
+            [simulated, ...besideCode, ...(isQuick ? slowUnitTests : [])],
           ),
           ...unisolated,
           maxWorkers: 3,

@@ -17,7 +17,7 @@ await runScript(async () => {
   if (chosen.length > 0) return runChosen(chosen);
   return runWhole({
     run: 'all',
-    says: 'What npm test leaves: some half an hour on two idle cores.',
+    says: 'What npm test leaves: almost an hour on two idle cores.',
     // `timed` compares what etcd does by the second: beside no other etcd.
     waiting: ['hosts', 'integration', 'timed'],
   });
