@@ -22,8 +22,8 @@ export function agentCertificateProblem({
 }
 
 /**
- * Stores the agent's renewed certificate. Throws a Fault if the certificate is for a different key or node, is not
- * currently valid, or was issued by an untrusted CA. To be trusted, a new CA must be a renewal of the current CA or be
+ * Stores the agent's renewed certificate. The certificate must match this agent's key and node, be currently valid, and
+ * come from a trusted CA. Throws a Fault otherwise. To be trusted, a new CA must be a renewal of the current CA or be
  * cross-signed by it.
  */
 export async function renewIdentity(

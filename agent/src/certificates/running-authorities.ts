@@ -1,6 +1,7 @@
 /**
- * Tracks which CA certificates the running etcd has loaded. etcd reads them only at startup, so it rejects all new
- * connections once a loaded certificate expires, even if the certificate on disk has been renewed.
+ * Tracks which CA certificates the running etcd has loaded. Once a loaded certificate expires, etcd rejects all new
+ * connections. Renewing the certificate on disk does not prevent this, because etcd reads CA certificates only at
+ * startup.
  */
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 /**
- * While the local etcd is hung or still joining the cluster, probes it in the background so that the healing loop does
- * not wait for a full timeout on every poll. The probe wakes the loop as soon as etcd responds.
+ * Probes the local etcd in the background while it is hung or still joining the cluster. This saves the healing loop
+ * from waiting for a full timeout on every poll. The probe wakes the loop as soon as etcd responds.
  */
 import { type EtcdAdmin, EtcdError } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
@@ -25,8 +25,9 @@ export class BackgroundProbe {
   }
 
   /**
-   * Returns the failure reason if etcd is still unresponsive, or undefined if the caller should query etcd normally.
-   * Waits only briefly for the background probe. If the probe succeeds later, normal queries resume on the next poll.
+   * Returns the failure reason if etcd is still unresponsive. A result of undefined tells the caller to query etcd
+   * normally. Waits only briefly for the background probe. If the probe succeeds later, normal queries resume on the
+   * next poll.
    */
   async silence(admin: EtcdAdmin): Promise<string | undefined> {
     if (this.why === undefined) return undefined;

@@ -152,9 +152,9 @@ export function crashFacts(state: ServiceState, now: Date): CrashFacts | undefin
 export const noExits: ExitFacts = { corruptInARow: 0, code: '', text: '' };
 
 /**
- * Reads the entire etcd database file and returns the I/O error, if any. If etcd crashed with a memory fault while
- * accessing the database, the result shows whether the cause was a failing disk or corrupt pages. Reading takes seconds
- * per gigabyte, so it is done only once, after such a crash.
+ * Reads the entire etcd database file and returns any I/O error. etcd can crash with a memory fault while accessing the
+ * database. The result shows whether the cause was a failing disk or corrupt pages. Reading takes seconds per gigabyte,
+ * so it is done only once, after such a crash.
  */
 export async function findDatabaseReadError(
   files: Pick<Files, 'readRange'>,

@@ -108,7 +108,7 @@ export class ObservationHistory {
     // Skip this observation if it overlaps the previous one, because there is no way to tell which result is newer.
     if (before !== undefined && fromMs < before.untilMs) return;
     this.lastReported.set(memberId, { position: { memberId, term, index }, untilMs });
-    // A linearizable read passes through the member's raft loop, so a successful read proves that any log position the
+    // A linearizable read passes through the member's raft loop. If the read succeeds, every log position that the
     // member reported earlier is now on disk.
     if (before !== undefined && list !== undefined && BigInt(index) >= BigInt(before.position.index))
       this.settle(before.position);

@@ -114,8 +114,8 @@ export class Observer {
     mode: ObservationMode,
   ): Promise<{ observation: Observation; observed: ObservedState }> {
     const stored = await this.readStored(spec);
-    // Close the etcd connections if this node has been removed from the cluster, because revoking a certificate does
-    // not close them. If the node were added back, the agent could otherwise use an old connection to add its member
+    // Close the etcd connections if this node has been removed from the cluster. Revoking a certificate does not close
+    // them. An old connection would be unsafe if the node were added back: the agent could use it to add its member
     // before the local etcd was able to start.
     if (this.wasUnwanted) this.clients.close();
     const begunMs = this.nowMs;

@@ -26,8 +26,8 @@ export class ReportedClaim {
 
 /**
  * Tracks periods when the cluster lock was unavailable because etcd rejected writes. Right after such a period, the
- * lock does not guarantee mutual exclusion, because another agent may still be running a repair that it started without
- * the lock.
+ * lock does not guarantee mutual exclusion. Another agent may still be running a repair that it started without the
+ * lock.
  */
 export class LockRefusals {
   private firstMs = Number.NEGATIVE_INFINITY;

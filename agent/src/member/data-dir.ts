@@ -38,8 +38,8 @@ export async function classifyDataDir(
   const wal = await readWal(files, join(dataDir, 'member', 'wal')).catch(unseen);
   if (wal.kind === 'unknown') return wal;
   if (wal.kind === 'present') return judgeWal(wal, spec);
-  // If the agent set up this directory, treat it as ours unless it is empty and marked `retired` (for example, a mount
-  // point whose contents have been moved aside).
+  // Treat a directory that the agent set up as ours. The exception is an empty directory marked `retired`, such as a
+  // mount point whose contents have been moved aside.
   if (recorded && (record.stage !== 'retired' || content.length > 0)) {
     return { kind: 'ours', bootstrapId: record.bootstrapId, wal };
   }
@@ -182,8 +182,8 @@ type WalView = Extract<DataDirView, { kind: 'ours' }>['wal'];
 
 /**
  * Reads the cluster and member IDs from the newest WAL segment (every segment contains them). Throws a FileError if
- * access is denied or a symlink points to an unmounted volume, because the WAL may still exist and must not be reported
- * as missing.
+ * access is denied or a symlink points to an unmounted volume. In both cases, the WAL may still exist and must not be
+ * reported as missing.
  */
 export async function readWal(files: Files, walDir: string): Promise<WalView> {
   const status = await files.stat(walDir);

@@ -89,8 +89,8 @@ function probePort(nonce: string, target: ProbeTarget): Promise<Outcome> {
     );
     socket.on('connect', () => {
       connected = true;
-      // The port is reachable. Wait only briefly for a greeting, because the listener may be etcd, which sends nothing
-      // until it receives a TLS ClientHello.
+      // The port is reachable. Wait only briefly for a greeting, because the listener may be etcd. Until it receives a
+      // TLS ClientHello, etcd sends nothing.
       socket.setTimeout(500);
     });
     socket.on('data', (chunk) => {

@@ -107,9 +107,9 @@ export async function startReconciler(
   }
 
   /**
-   * Deletes the `diskVerified` marker file if etcd is stopped, because the disk could be swapped or restored from a
-   * backup while etcd is down. Without the marker, etcd cannot start until the agent has verified its data again. This
-   * applies even if healing is paused.
+   * Deletes the `diskVerified` marker file if etcd is stopped. While etcd is down, the disk could be swapped or
+   * restored from a backup. Without the marker, etcd cannot start until the agent has verified the data again. The
+   * marker is deleted even if healing is paused.
    */
   async function withdrawDiskVerified(seen: string): Promise<void> {
     const isStopped = (service: string) => service === 'inactive' || service === 'failed';

@@ -140,9 +140,9 @@ async function chainsOf(host: AgentHost, { etcd, peer, client }: IssuedCertifica
 }
 
 /**
- * Returns the CA bundles to verify the new certificates against. The bundles in `trusts` are always included. If
- * `running` is true, the bundle loaded by the running etcd is added, unless it has an expired CA or is a superset of a
- * bundle in `trusts`.
+ * Returns the CA bundles to verify the new certificates against. The bundles in `trusts` are always included. Setting
+ * `running` adds the bundle that the running etcd has loaded. That bundle is skipped if it has an expired CA. It is
+ * also skipped if it is a superset of a bundle in `trusts`.
  */
 async function trustsOf(
   host: AgentHost,

@@ -143,8 +143,9 @@ async function judge(
   ];
   // The `repair` option relaxes the safety checks, so honor it only if the member is still unhealthy.
   const isRepair = repair === true && !('healthy' in own && own.healthy);
-  // When restarting an unhealthy member, skip the cluster lock if etcd is stopped, quorum is lost or there are fewer
-  // than three members. A member that is merely unresponsive may still be voting, so restarting it requires the lock.
+  // An unhealthy member is restarted without the cluster lock in three cases: etcd is stopped, quorum is lost, or there
+  // are fewer than three members. A member that is merely unresponsive may still be voting, so restarting it requires
+  // the lock.
   if (isRepair && (!isEtcdRunning(observed) || cluster.kind === 'unknown' || cluster.members.length < 3))
     return { ...seen, voters: undefined, guards };
   if (cluster.kind === 'unknown')

@@ -176,8 +176,8 @@ export async function applySpec(
       `configuration generation ${spec.generation} was already applied with different content`,
     );
   }
-  // Reject a spec with a new bootstrap ID if the old cluster's data is still on this node, unless the new cluster
-  // explicitly replaces the old one (as in a restore). In that case, a later step quarantines the old data.
+  // Reject a spec with a new bootstrap ID if the old cluster's data is still on this node. The exception is a new
+  // cluster that explicitly replaces the old one, as in a restore. In that case, a later step quarantines the old data.
   const isFormer = spec.cluster.previous?.some(({ clusterId }) => clusterId === known?.cluster.clusterId);
   if (known !== undefined && known.cluster.bootstrapId !== spec.cluster.bootstrapId && isFormer !== true) {
     const record = await host.store.dataDirRecord();

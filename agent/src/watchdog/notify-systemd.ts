@@ -13,9 +13,9 @@ const checkMsMax = 1_000;
  */
 const pingsPerWatchdog = 3;
 /**
- * Time limit for one iteration of a background loop, as a multiple of the watchdog period. To avoid mistaking a slow
- * iteration for a hang, the limit must exceed the sum of the iteration's timeouts (the longest is one minute, for
- * `systemctl daemon-reload`).
+ * Time limit for one iteration of a background loop, as a multiple of the watchdog period. The limit must exceed the
+ * sum of the iteration's timeouts, or a slow iteration could be mistaken for a hang. The longest timeout is one minute,
+ * for `systemctl daemon-reload`.
  */
 const watchdogsPerHeartbeat = 3;
 /**

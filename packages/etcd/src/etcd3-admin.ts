@@ -161,8 +161,8 @@ class Etcd3Admin implements EtcdAdmin {
         .else(this.client.get(key))
         .commit();
       if (taken.succeeded) return { kind: 'held', release: () => this.call(() => this.revoke(ID)) };
-      // If we already hold the lock, attach the lock key to the new lease so that the key is not deleted when the old
-      // lease expires.
+      // If we already hold the lock, attach the lock key to the new lease. The key then survives the expiry of the old
+      // lease.
       const renewed = await this.client
         .if(key, 'Value', '==', owner)
         .then(this.client.put(key).value(owner).lease(ID))

@@ -175,8 +175,8 @@ function unknownKeyMessage(key: string): string {
   if (cfsslOnlyKeys.split(' ').includes(key)) {
     return 'etcd-agent does not support this cfssl key; remove it if you do not need it';
   }
-  // JSON keys are case-insensitive in cfssl but case-sensitive here, so suggest the documented spelling if a key
-  // differs only in case.
+  // If a key differs from a known key only in case, suggest the documented spelling. JSON keys are case-insensitive in
+  // cfssl but case-sensitive here.
   const meant = knownKeys
     .split(' ')
     .find((known) => known !== key && known.toLowerCase() === key.toLowerCase());

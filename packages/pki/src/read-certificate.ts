@@ -26,7 +26,7 @@ export interface Certificate {
   /** Key usages, using cfssl's names. If cfssl has no name for an extended key usage, the OID is used instead. */
   readonly usages: readonly string[];
   readonly isCA: boolean;
-  /** Maximum depth of intermediate CAs; undefined if unlimited or if this is not a CA. */
+  /** Maximum depth of intermediate CAs. Undefined means that there is no limit or that this is not a CA. */
   readonly pathLength: number | undefined;
   /** The key type. An externally issued certificate may have an unsupported type, reported as `other`. */
   readonly key: KeyRequest | { readonly algo: 'other'; readonly description: string };

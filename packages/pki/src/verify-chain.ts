@@ -71,8 +71,8 @@ export function isIssuedBy(leaf: string, authorities: string): boolean {
 
 /**
  * Returns the chain from the first certificate in `bundle` up to a self-signed root. The rest of the bundle may be in
- * any order. Throws PkiError `badCertificate` if the chain is incomplete or if any certificate in it, including the
- * first, is not a CA.
+ * any order. The chain must be complete, and every certificate in it (including the first) must be a CA. Throws
+ * PkiError `badCertificate` otherwise.
  */
 export function pathToRoot(bundle: string): string[] {
   const path = issuerPath(bundle);

@@ -300,7 +300,7 @@ export const agentMethods = defineMethods({
   },
   /**
    * Checks that the local etcd member accepts its own peer certificate. Returns an error message if the certificate is
-   * rejected, or null if it is accepted or the member is down.
+   * rejected. Null means that the certificate was accepted or that the member is down.
    */
   'pki.peerError': {
     roles: ['coordinator'],
@@ -378,9 +378,9 @@ export const agentMethods = defineMethods({
        */
       stopsService: z.literal(true).optional(),
       /**
-       * The etcd binary to switch to, from either the distribution's package or a release uploaded in advance with
-       * `forLater`. If this field is set, the member is restarted even if it is unresponsive, because a different
-       * binary may fix the problem.
+       * The etcd binary to switch to. It comes from the distribution's package or from a release uploaded in advance
+       * with `forLater`. If this field is set, even an unresponsive member is restarted, because a different binary may
+       * fix the problem.
        */
       program: etcdChoiceSchema.optional(),
       /** If true, reboot the host instead of restarting only etcd. */

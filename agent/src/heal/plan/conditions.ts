@@ -112,8 +112,8 @@ export function myId({ data, me }: Pick<ObservedState, 'data' | 'me'>): MemberId
 }
 
 /**
- * Returns true if this member has been removed from the cluster. The local member list may be stale, so the removal
- * must be confirmed by two other members, or by the only other voter if there is just one.
+ * Returns true if this member has been removed from the cluster. The local member list may be stale, so two other
+ * members must confirm the removal. If there is only one other voter, its confirmation is sufficient.
  */
 function isRemoved({ cluster, data, me, journal }: Seen): boolean {
   if (journal !== undefined || cluster.kind === 'unknown' || !data.begun) return false;

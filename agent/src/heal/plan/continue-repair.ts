@@ -89,8 +89,8 @@ export function continueRepair(observed: ObservedState, journal: Journal): HealO
 }
 
 /**
- * Returns the new member ID if an operator has replaced the member manually. A manual replacement is detected when the
- * ID in the WAL is absent from the repair journal but appears in etcd's member list with this node's peer URLs.
+ * Returns the new member ID if an operator has replaced the member manually. In that case, etcd's member list shows the
+ * ID from the WAL with this node's peer URLs. That ID must also be absent from the repair journal.
  */
 function replacedByHand(
   { data, me }: ObservedState,
@@ -439,9 +439,9 @@ function failedJoin({ stalledMs, policy, exits, service, disk }: ObservedState):
 }
 
 /**
- * Returns a reason to resume rolling back a failed join, or undefined if no rollback is in progress or the new member
- * is needed for quorum. Relies on the repair journal, because the original failure can no longer be observed: the
- * member has been stopped and its data may be partially deleted.
+ * Returns a reason to resume rolling back a failed join, or undefined if no rollback is in progress. Also returns
+ * undefined if the new member is needed for quorum. The member has been stopped and its data may be partially deleted,
+ * so the original failure can no longer be observed. This function relies on the repair journal instead.
  */
 function isAbandoned(
   observed: ObservedState,

@@ -51,7 +51,7 @@ export const rejoinRules: Readonly<Record<RejoinRule, (observed: ObservedState) 
 };
 
 /**
- * Triggers a rejoin if this node missed a cluster restore, that is, if its WAL has one of the previous cluster IDs
+ * Triggers a rejoin if this node missed a cluster restore. The WAL of such a node has one of the previous cluster IDs
  * listed in the member spec. The rejoin starts only after etcd has stopped.
  */
 function rejoinFormer(observed: ObservedState): RejoinFinding {

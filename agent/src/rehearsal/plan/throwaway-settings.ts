@@ -61,7 +61,7 @@ function isolatedOptions(real: Readonly<Record<string, string>>, ownPort: number
   if (metrics.length > 0) options[metricsOption] = [...new Set(metrics)].join(',');
   const tracing = (part: string) => Object.keys(real).filter((name) => name.endsWith(part));
   const addresses = tracing('_DISTRIBUTED_TRACING_ADDRESS');
-  // If tracing is enabled but no collector address is set, use a loopback address so that etcd does not send traces to
+  // If tracing is enabled without a collector address, use a loopback address. This keeps etcd from sending traces to
   // the default collector.
   const implied = tracing('_ENABLE_DISTRIBUTED_TRACING').map(
     (name) => `${name.replace('ENABLE_', '')}_ADDRESS`,

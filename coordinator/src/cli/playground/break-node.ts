@@ -55,8 +55,8 @@ export interface Victim {
 
 const removeCallMsMax = 5_000;
 /**
- * How long to retry a member removal. etcd rejects removals until all members have been connected for five seconds, so
- * the first attempts may fail if another fault was just injected.
+ * How long to retry a member removal. etcd rejects removals until all members have been connected for five seconds. The
+ * first attempts may therefore fail if another fault was just injected.
  */
 const removeMsMax = 10_000;
 const removeRetryMs = 500;

@@ -112,7 +112,7 @@ export async function enrolNode(
 
 /**
  * Issues the agent's certificate. Before returning, saves the certificate and the hash of its public key in the join
- * token's record, so that the token cannot be reused with a different key.
+ * token's record. This prevents the token from being reused with a different key.
  */
 async function certify(
   state: StateDir,

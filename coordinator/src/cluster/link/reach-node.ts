@@ -1,6 +1,7 @@
 /**
- * Connects to a node and enrols it if it has a pending join token. If a certificate was already issued for that token,
- * tries a normal connection first, in case the earlier enrolment succeeded and only the confirmation was lost.
+ * Connects to a node. A node with a pending join token is also enrolled. If a certificate was already issued for that
+ * token, a normal connection is tried first. The earlier enrolment may have succeeded even though its confirmation was
+ * lost.
  */
 import { DialError } from '@etcd-agent/platform';
 import { Fault, LinkError } from '@etcd-agent/protocol';

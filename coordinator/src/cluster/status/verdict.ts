@@ -47,7 +47,7 @@ export interface VerdictInputs {
   /** The number of nodes that are expected to be voting members but are not. */
   readonly missing: number;
   readonly alarms: readonly AlarmRow[];
-  /** True if a certificate has expired or urgently needs renewal, or if a compromised CA may still be trusted. */
+  /** True if a certificate has expired or urgently needs renewal. Also true if a compromised CA may still be trusted. */
   readonly certificateEnds: boolean;
 }
 

@@ -52,8 +52,8 @@ export function bootstrap(
       execute({ context, checks, timeoutMs: request.timeoutMs }, steps, observed, operation),
     audit: ({ record: { clusterId, generation } }) => ({ after: { clusterId, generation } }),
   };
-  // Run the checks up front only if this is a dry run, the user will be asked to confirm, or a reset is about to move
-  // data aside. Otherwise they run in the preflight step, after the nodes are enrolled and etcd is installed.
+  // The checks normally run in the preflight step, after the nodes are enrolled and etcd is installed. Run them up
+  // front in only three cases: for a dry run, before asking the user to confirm, and before a reset moves data aside.
   if (request.dryRun === true || request.yes !== true || request.reset)
     change.rehearse = (steps, observed) => checks.inAdvance(steps, observed);
   return runChange(context, change, request);

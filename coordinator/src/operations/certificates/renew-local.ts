@@ -98,8 +98,8 @@ export async function renewLocalCertificates(
 }
 
 /**
- * Saves the renewed operator certificate. If the existing certificate has been revoked (which is possible if it came
- * from an old state export), generates a new key and certificate instead.
+ * Saves the renewed operator certificate. If the existing certificate has been revoked, generates a new key and
+ * certificate instead. A revoked certificate can come from an old state export.
  */
 export async function storeRenewedOperator({ state, topology }: Parts, certificate: string): Promise<void> {
   const revoked = await revokedSerialIn(state, 'etcd', (await state.text(...operatorFile))!);

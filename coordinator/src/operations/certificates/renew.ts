@@ -189,8 +189,8 @@ export class RenewChange implements Change<Observed, RenewPlan, Renewed> {
       missed.push(...renewed.silent);
     }
     // Renew the operator certificate last, because other commands check it to decide whether renewal is due. If a
-    // `--due` run missed any node, leave this certificate unchanged so that those commands retry the renewal, unless
-    // the certificate is about to expire.
+    // `--due` run missed any node, leave this certificate unchanged so that those commands retry the renewal. A
+    // certificate that is about to expire is renewed regardless.
     if (
       plan.operator &&
       (!due || missed.length === 0 || classifyExpiry(observed.operator, this.now) !== 'good')

@@ -16,8 +16,8 @@ import { sendSignedLists } from './signed-lists.js';
 
 /**
  * Syncs the CRLs with the agents and returns the agents that could not be updated. Writes nothing if the CRLs already
- * match. Nodes in `starting` receive the CRLs even if nothing has been revoked, because etcd checks for revocation only
- * if a CRL file was configured at startup.
+ * match. etcd checks for revocation only if a CRL file was configured at startup. Nodes in `starting` therefore receive
+ * the CRLs even if nothing has been revoked.
  */
 export async function syncRevocations(
   state: StateDir,

@@ -13,8 +13,8 @@ import { stageEtcdOnNodes } from '../etcd-install/install-on-nodes.js';
 import { chooseEtcd, type EtcdBinary, type RestoreEtcd } from './plan/choose-etcd.js';
 
 /**
- * Determines which etcd version the restore will use. If the topology specifies an etcd build that is not yet
- * installed, the build is first uploaded to the hosts, because it must be run to find out its version.
+ * Determines which etcd version the restore will use. The topology may specify an etcd build that is not yet installed.
+ * Such a build is first uploaded to the hosts, because its version can be determined only by running it.
  */
 export async function observeRestoreEtcd(
   { state, topology }: Cluster,

@@ -87,8 +87,8 @@ export async function readMembers({
 }
 
 /**
- * Determines the etcd version to upgrade to. If the topology specifies an archive, it is first unpacked on the hosts,
- * alongside the active etcd, because the version can be determined only by running the binary.
+ * Determines the etcd version to upgrade to. If the topology specifies an archive, the version can be determined only
+ * by running the binary. The archive is therefore first unpacked on the hosts, alongside the active etcd.
  */
 async function findTarget(
   { progress }: CommandContext,

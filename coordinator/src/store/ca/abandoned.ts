@@ -25,8 +25,8 @@ export async function recordAbandoned(
 
 export async function revokeAbandoned(state: StateDir): Promise<void> {
   const { abandoned } = await readLedger(state);
-  // Do not revoke the cross-certificate while the CA rotation is still being aborted, because the nodes keep presenting
-  // it until the abort completes.
+  // Do not revoke the cross-certificate while the CA rotation is being aborted. The nodes keep presenting the
+  // certificate until the abort completes.
   if (abandoned === undefined || (await readRotation(state))?.stage === 'aborting') return;
   const presented = (await readIssued(state))
     .filter(

@@ -111,7 +111,8 @@ async function fromDirectory(
 
 /**
  * Returns the manually signed certificate in `file`, or the reason it was rejected. The file is not deleted after use,
- * so any rejection other than `invalid` may just mean that the certificate is left over from an earlier CSR.
+ * so the certificate may be left over from an earlier CSR. A leftover certificate can explain any rejection except
+ * `invalid`.
  */
 async function storedAnswer(
   file: string,

@@ -61,8 +61,8 @@ export type Tuning = z.infer<typeof tuningSchema>;
 
 /**
  * The cluster record, which is saved before any node receives its member spec. The member and cluster IDs are
- * precomputed from the cluster token and peer URLs, so they can be verified on every node, even when an interrupted
- * command is resumed.
+ * precomputed from the cluster token and peer URLs. They can therefore be verified on every node, even when an
+ * interrupted command is resumed.
  */
 export const clusterRecordSchema = z.strictObject({
   bootstrapId: z.uuid(),

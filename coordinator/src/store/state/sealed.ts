@@ -65,8 +65,8 @@ export async function seal(files: StateFiles, cluster: string, passphrase: strin
 }
 
 /**
- * Decrypts a state export. Throws Failure with exit status `usage` if the file is not an export, or `identity` if the
- * passphrase is wrong or the file was modified.
+ * Decrypts a state export. Throws a Failure with exit status `usage` if the file is not an export. A wrong passphrase
+ * or a modified file causes a Failure with exit status `identity`.
  */
 export async function unseal(text: string, passphrase: string, label: string): Promise<StateFiles> {
   const parsed = sealedSchema.safeParse(parseJson(text));

@@ -28,8 +28,8 @@ const decidedFrom = { files: ['cluster.yaml', 'bootstrap.json'], directories: ['
 
 export interface StateLock extends FileLock {
   /**
-   * Releases the state lock while prompting the operator, then reacquires it. If another command now holds the lock or
-   * has changed the state, the confirmed plan may be stale, so this method throws a Failure.
+   * Releases the state lock while prompting the operator, then reacquires it. Throws a Failure if another command now
+   * holds the lock or has changed the state. In either case, the confirmed plan may be stale.
    */
   whileAsking<T>(ask: () => Promise<T>): Promise<T>;
 }
@@ -55,8 +55,8 @@ export class StateDir {
         ...refusals.stateMissing(),
       });
     }
-    // If a commit was interrupted, acquire the lock briefly, because doing so completes the commit. If another process
-    // holds the lock, that process completes the commit instead.
+    // Complete any interrupted commit by briefly acquiring the lock. If another process holds the lock, that process
+    // completes the commit instead.
     if (await linuxFiles.exists(state.file(commitFile)))
       await state
         .whileLocked('coordinator', async () => {})

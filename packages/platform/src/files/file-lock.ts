@@ -18,8 +18,8 @@ import { asFileError, errnoOf, FileError } from './file-error.js';
 
 export interface FileLock {
   /**
-   * Releases the lock. Idempotent. The lock is also released when the process exits. Throws a FileError if the disk is
-   * full or read-only, in which case the lock stays held until the process exits.
+   * Releases the lock. Idempotent. Throws a FileError and keeps the lock if the disk is full or read-only. The lock is
+   * always released when the process exits.
    */
   release(): Promise<void>;
 }
@@ -60,7 +60,7 @@ const roundsMax = 100;
 
 /**
  * Acquires the lock, or throws a LockedError immediately if it is already held. Throws a FileError if the parent
- * directory is missing or unusable, or if the lock file is corrupt (`EBADMSG`). A corrupt lock file must be removed
+ * directory is missing or unusable. A corrupt lock file also causes a FileError (`EBADMSG`) and must be removed
  * manually.
  */
 export async function acquireLock(path: string, purpose: string): Promise<FileLock> {

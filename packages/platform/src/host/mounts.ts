@@ -20,8 +20,8 @@ export interface Mount {
 
 export interface FileSystemView {
   /**
-   * Identifies the file system by its mount point, type and block device UUID (or mount source if there is no UUID).
-   * The ID is stable across reboots, but changes if the file system is replaced or unmounted.
+   * Identifies the file system by its mount point, type and block device UUID. If there is no UUID, the mount source is
+   * used instead. The ID is stable across reboots, but changes if the file system is replaced or unmounted.
    */
   readonly id: string;
   readonly mountPoint: string;

@@ -107,7 +107,7 @@ export async function listenLink(options: ListenOptions): Promise<LinkServer> {
 
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
-    // If the address is `::`, omit the host so that Node.js falls back to 0.0.0.0 when IPv6 is unavailable.
+    // For the address `::`, omit the host. Node.js then falls back to 0.0.0.0 if IPv6 is unavailable.
     const host = options.host === '::' ? undefined : options.host;
     server.listen({ host, port: options.port }, () => {
       server.off('error', reject);

@@ -267,9 +267,9 @@ class Supervisor implements ServiceManager {
         'resumed supervising a running etcd process',
       );
     } else {
-      // If the state file lists a process or says that etcd should be running (`wanted`), report that etcd exited while
-      // unsupervised. The report can be wrong, because `wanted` also stays set if etcd was prevented from starting or a
-      // previous agent process observed the exit.
+      // The state file may still list a process or say that etcd should be running (`wanted`). In either case, report
+      // that etcd exited while unsupervised. The report can be wrong, because `wanted` stays set if etcd was prevented
+      // from starting. It also stays set if a previous agent process observed the exit.
       const ended = this.record.wanted || child.kind !== 'none';
       await this.setStopped(ended ? 'ended while nobody watched' : 'not running');
     }

@@ -174,8 +174,8 @@ async function environmentOf(files: Files, unit: EtcdUnit): Promise<Readonly<Rec
 }
 
 /**
- * Looks up the UID and GID for the etcd process. If the agent is not root, or no user or group is configured, returns
- * undefined so that etcd runs as the current user.
+ * Looks up the UID and GID for the etcd process. A result of undefined means that etcd runs as the current user. This
+ * happens if the agent is not root. It also happens if neither a user nor a group is configured.
  */
 async function ownerOf(unit: EtcdUnit): Promise<Owner | undefined> {
   if (process.getuid?.() !== 0 || (unit.user === undefined && unit.group === undefined)) {

@@ -151,8 +151,8 @@ export function serveRpc<T extends MethodTable, Context>(
     void serve(message);
   });
 
-  // Handles one request. To keep a request from crashing the process, the try block covers everything that can throw,
-  // including result encoding (which fails if the result is too large).
+  // Handles one request. The try block covers everything that can throw, so that a request cannot crash the process.
+  // Even encoding the result can throw if the result is too large.
   async function serve({ id, method, params }: Request): Promise<void> {
     inFlight += 1;
     try {

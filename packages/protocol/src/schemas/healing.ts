@@ -1,6 +1,6 @@
 /**
- * Schemas for the self-healing policy, which is part of the member spec, and for the status that agents report to each
- * other and to the coordinator. Durations are in milliseconds.
+ * Schemas for the self-healing policy and status. The policy is part of the member spec. Agents report the status to
+ * each other and to the coordinator. Durations are in milliseconds.
  */
 import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';

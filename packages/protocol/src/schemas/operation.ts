@@ -81,8 +81,8 @@ export const operationViewSchema = z.strictObject({
     })
     .nullable(),
   /**
-   * If this node has an unfinished repair, the bootstrap ID of the affected cluster; otherwise null. The node must not
-   * use its pre-repair data to vote in that cluster.
+   * The bootstrap ID of the cluster in which this node has an unfinished repair. The node must not use its pre-repair
+   * data to vote in that cluster. Null if there is no unfinished repair.
    */
   repairOf: z.uuid().nullable(),
   /** Whether the data directory is on the same file system as when it last contained etcd data. */

@@ -58,8 +58,8 @@ function strangerToThisState(node: NodeSituation): Refusal[] {
 }
 
 /**
- * Rejects a topology whose members or peer URLs differ from those in the stored cluster record, because the member IDs
- * and cluster ID were derived from the stored values.
+ * Rejects a topology whose members or peer URLs differ from those in the stored cluster record. The member IDs and
+ * cluster ID were derived from the stored values.
  */
 function topologyChanged(nodes: readonly NodeSituation[], record: ClusterRecord): Refusal[] {
   const now = nodes.map(({ nodeAddress }) => `${nodeAddress.name} ${nodeAddress.peerURL}`).sort();

@@ -107,8 +107,8 @@ function begin(request: RotationRequest, { authorities, startedAt }: RotationFac
     former: Object.fromEntries(names.map((name) => [name, authorities[name].keyId])),
     stolen: request.stolen || undefined,
   };
-  // When a compromised CA is replaced, the cross-signed chain is not tested in advance, so rely on it only if the
-  // coordinator generated both CAs. If either CA is user-supplied, make the members trust the new CA first.
+  // When a compromised CA is replaced, the cross-signed chain is not tested in advance. Rely on the untested chain only
+  // if the coordinator generated both CAs. If either CA is user-supplied, make the members trust the new CA first.
   const involvesOwn = names.some(
     (name) => authorities[name].isOwn || authorities[name].target !== 'generated',
   );

@@ -20,8 +20,8 @@ export interface SpecFacts {
   /** Nodes whose current certificate is not in the state directory and could not be fetched from the agent. */
   readonly unidentified: readonly string[];
   /**
-   * Whether any node has etcd data. If so, bootstrap is marked complete, so that rerunning `bootstrap` cannot mistake a
-   * member that lost its data for a new one and start it with an empty data directory.
+   * Whether any node has etcd data. If so, bootstrap is marked complete. Without that mark, rerunning `bootstrap` could
+   * treat a member that lost its data as new and start it with an empty data directory.
    */
   readonly hasData: boolean;
   readonly now: string;

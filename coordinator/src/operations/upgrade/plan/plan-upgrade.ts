@@ -81,9 +81,8 @@ export function planUpgrade(facts: UpgradeFacts, canary: Canary | undefined): Up
     members.some(({ running }) => isAtLeast(running, '3.6.0') && isOlderMinor(target.version, running))
   )
     steps.push({ kind: 'enableDowngrade' });
-  // When resuming, skip the snapshot only if the snapshot file exists. Finding members on different versions does not
-  // prove that an earlier run took a snapshot, because a member may have crashed and restarted with a newly installed
-  // package.
+  // A resumed upgrade skips the snapshot only if the snapshot file exists. Mixed member versions do not prove that an
+  // earlier run took a snapshot. A member may have crashed and restarted with a newly installed package.
   if (hasQuorum && !(isResumed && facts.snapshotExists)) steps.push({ kind: 'snapshot' });
   if (down.length > 0)
     steps.push({ kind: 'start', nodes: down, irreversible: irreversible && up.length === 0 });
