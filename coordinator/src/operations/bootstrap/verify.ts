@@ -52,7 +52,7 @@ export interface VerifyOptions {
    * test write. The caller must handle the alarm.
    */
   readonly underAlarm?: true;
-  /** The command that the operator is told to run to resume. Defaults to `coordinator bootstrap`. */
+  /** The resume command to suggest on failure. Defaults to `coordinator bootstrap`. */
   readonly again?: string;
 }
 

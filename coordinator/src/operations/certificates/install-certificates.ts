@@ -8,6 +8,7 @@ import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { recordCertificates } from '../../store/ca/ledger.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { type IssuedNode, linkFor, readInstalledCertificates } from './certify-nodes.js';
+import { ledgerEntries } from './node-ledger.js';
 import { requireAccepted } from './rehearse-chains.js';
 
 /** Timeout for installing certificates. It allows time for the agent to restart etcd if the CA has expired. */
@@ -39,7 +40,7 @@ export async function installSequentially(
     await recordCertificates(
       state,
       { node: nodeAddress.name },
-      [await readInstalledCertificates(link), certificates].flatMap(ledgerEntries),
+      [await readInstalledCertificates(link), certificates].flatMap((each) => ledgerEntries(each ?? {})),
     );
     const problem = await replace(link, certificates, rollBack).catch((error: unknown) => {
       throw nodeFailure(nodeAddress, error);
@@ -64,16 +65,4 @@ async function replace(
   );
   if (result === undefined) await link.call('pki.install', certificates, installMsMax);
   return result?.problem ?? null;
-}
-
-function ledgerEntries(
-  certificates: IssuedNode['certificates'] | undefined,
-): { list: 'etcd' | 'peer'; pem: string }[] {
-  if (certificates === undefined) return [];
-  const { etcd, peer, client } = certificates;
-  return [
-    { list: 'etcd', pem: etcd },
-    { list: 'peer', pem: peer },
-    ...(client === undefined ? [] : [{ list: 'etcd' as const, pem: client }]),
-  ];
 }

@@ -88,7 +88,7 @@ export async function revokePreviousHosts(state: StateDir, links: readonly NodeL
 /** Returns the node's installed certificates, or undefined if its agent is too old to report them. */
 async function installedOn(link: NodeLink): Promise<Installed | undefined> {
   const answer = await ignoreUnknownMethod(link.call('pki.installed', {}));
-  return answer && byList(answer.certificates ?? {});
+  return answer && ledgerEntries(answer.certificates ?? {});
 }
 
 /**
@@ -106,10 +106,12 @@ async function visibleOn(state: StateDir, link: NodeLink): Promise<Installed> {
     () => undefined,
   );
   socket.destroy();
-  return byList({ etcd, peer: present?.peer });
+  return ledgerEntries({ etcd, peer: present?.peer });
 }
 
-function byList(pems: Partial<Record<'etcd' | 'peer' | 'client', string | undefined>>): Installed {
+export function ledgerEntries(
+  pems: Partial<Record<'etcd' | 'peer' | 'client', string | undefined>>,
+): Installed {
   return (['etcd', 'peer', 'client'] as const).flatMap((name) => {
     const pem = pems[name];
     return pem === undefined ? [] : [{ list: name === 'peer' ? 'peer' : 'etcd', pem }];

@@ -26,7 +26,7 @@ export async function findSource(cluster: Cluster, from: string | undefined): Pr
   const source = pickSource(endpoints);
   if (source !== undefined) return source;
   refuseTlsFailure(contactsOf(endpoints));
-  throw nobody(endpoints);
+  throw noSourceFailure(endpoints);
 }
 
 /**
@@ -51,7 +51,7 @@ function named({ name, endpoint, health, status }: EndpointView): Source {
   };
 }
 
-function nobody(endpoints: readonly EndpointView[]): Failure {
+function noSourceFailure(endpoints: readonly EndpointView[]): Failure {
   const answering = endpoints.filter(({ status }) => status !== undefined);
   return new Failure({
     exit: answering.length === 0 ? 'unreachable' : 'noQuorum',
