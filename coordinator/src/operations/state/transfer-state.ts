@@ -57,7 +57,11 @@ export async function unpackExport(
 async function collect(state: StateDir): Promise<StateFiles> {
   const files: Record<string, string> = {};
   for (const name of await state.names()) {
-    if (/^(cluster\.yaml|audit\.jsonl|snapshots\.json|bootstrap.*\.json|before-adoption\.json)$/.test(name))
+    if (
+      /^(cluster\.yaml|audit\.jsonl|snapshots\.json|bootstrap.*\.json|before-adoption\.json|backup-key\.json)$/.test(
+        name,
+      )
+    )
       files[name] = (await state.text(name))!;
   }
   for (const folder of folders) {

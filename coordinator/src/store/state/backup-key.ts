@@ -1,0 +1,26 @@
+/**
+ * The backup key that `backup init` stores: the public key that snapshots are encrypted to, and the passphrase that
+ * seals state backups. The private key exists only in the operator's recovery file.
+ */
+import { instantSchema } from '@etcd-agent/protocol';
+import * as z from 'zod';
+import type { StateDir } from './state-dir.js';
+
+export const backupKeyFile = 'backup-key.json';
+
+const backupKeySchema = z.strictObject({
+  /** An `age` public key. */
+  recipient: z.string().startsWith('age1'),
+  passphrase: z.string().min(1),
+  createdAt: instantSchema,
+});
+export type BackupKey = z.infer<typeof backupKeySchema>;
+
+/** Returns undefined if `backup init` has not run. */
+export function readBackupKey(state: StateDir): Promise<BackupKey | undefined> {
+  return state.json(backupKeySchema, backupKeyFile);
+}
+
+export function saveBackupKey(state: StateDir, key: BackupKey): Promise<void> {
+  return state.writeJson(key, backupKeyFile);
+}
