@@ -67,6 +67,13 @@ export {
   ownKeyPrefix,
   prefixRange,
 } from './key-range.js';
+export { keyText, utf8 } from './key-text.js';
+export {
+  type LargestPrefixes,
+  largestPrefixes,
+  type PrefixUsage,
+  prefixAnswerBytesMax,
+} from './largest-prefixes.js';
 export { exitMessage } from './log-lines.js';
 export { forgetTokens, type Login, loginText, parseLogin } from './login-session.js';
 export type { DatabaseSizes, MaintenanceClient } from './maintenance-client.js';
@@ -106,3 +113,4 @@ export { isWalSegment, readWalMetadata, segmentsFrom, walHeadBytes } from './wal
 export { frameHeadBytes, Malformed, readFrameHead } from './wal-record.js';
 export type { RaftPosition, WalPosition, WalTail } from './wal-tail.js';
 export { comparePositions, isBehind, WalTailReader } from './wal-tail.js';
+export { pageBytesMax, walkKeys } from './walk-keys.js';

@@ -2,11 +2,10 @@
  * Deletes key ranges in small transactions, pausing between them so that other clients can write. Each transaction is
  * idempotent, so rerunning an interrupted deletion removes the remaining keys.
  */
-import { EtcdError, type KeyRange, keyAfter } from '@etcd-agent/etcd';
+import { EtcdError, type KeyRange, keyAfter, walkKeys } from '@etcd-agent/etcd';
 import type { Clock } from '@etcd-agent/platform';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { keysMax, type Pace, paceAfter } from './plan/pace.js';
-import { walkKeys } from './walk-keys.js';
 
 /**
  * Maximum number of deletion passes. Without a limit, a client that keeps writing keys could prolong the deletion

@@ -1,4 +1,5 @@
 /** Deletes all keys under the given prefixes. A snapshot is saved first and verified with a test restore. */
+import { pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { restoreCommand } from '../../base/advice/refusals/keys.js';
@@ -18,7 +19,6 @@ import { parseEscapedKey } from './key-text.js';
 import { onceASecond } from './once-a-second.js';
 import { openKeyClient } from './open-keys.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
-import { pageBytesMax } from './walk-keys.js';
 
 export interface DeleteRequest {
   readonly prefixes: readonly string[];

@@ -1,9 +1,8 @@
 /** Compares a source with the cluster at a fixed revision. Both are streamed in key order. */
-import { compareKeys, type KeyMetadata, type KeyRange, type StoredKey } from '@etcd-agent/etcd';
+import { compareKeys, type KeyMetadata, type KeyRange, type StoredKey, walkKeys } from '@etcd-agent/etcd';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { keyText } from './key-text.js';
 import { type KeyPair, type KeyState, keyStates, type LiveKey, stateOf } from './plan/restore-plan.js';
-import { walkKeys } from './walk-keys.js';
 
 const pageKeys = 500;
 const sampleKeysMax = 5;

@@ -1,18 +1,8 @@
-/**
- * Converts etcd keys to and from text. Unprintable bytes are escaped as `\xNN` and backslashes as `\\`. The encoding is
- * unambiguous, so a key printed by one command can be passed to another.
- */
+/** Parses the escaped keys that `keyText` prints. */
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 
-/** Control and format characters (such as bidi marks and joiners), line separators, and unassigned code points. */
-const unreadable = /[\p{C}\p{Zl}\p{Zp}]/u;
-
-export function keyText(key: Uint8Array): string {
-  const text = utf8(key);
-  if (text === undefined) return [...key].map(byteText).join('');
-  return [...text].map((letter) => (unreadable.test(letter) ? bytesText(letter) : escaped(letter))).join('');
-}
+export { keyText, utf8 } from '@etcd-agent/etcd';
 
 /** Parses an escaped key. Throws Failure for any escape other than `\xNN` or `\\`. */
 export function parseEscapedKey(text: string): Uint8Array {
@@ -24,32 +14,6 @@ export function parseEscapedKey(text: string): Uint8Array {
       return part.startsWith('\\x') ? Buffer.from(part.slice(2), 'hex') : Buffer.from(part);
     }),
   );
-}
-
-/** Decodes `bytes` as UTF-8. Returns undefined if the encoding is invalid. */
-export function utf8(bytes: Uint8Array): string | undefined {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
-
-// Without `ignoreBOM`, the decoder would strip a leading byte order mark from the key.
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-function byteText(byte: number): string {
-  return byte >= 0x20 && byte < 0x7f
-    ? escaped(String.fromCharCode(byte))
-    : `\\x${byte.toString(16).padStart(2, '0')}`;
-}
-
-function bytesText(letter: string): string {
-  return [...Buffer.from(letter)].map((byte) => `\\x${byte.toString(16).padStart(2, '0')}`).join('');
-}
-
-function escaped(letter: string): string {
-  return letter === '\\' ? '\\\\' : letter;
 }
 
 function strayBackslash(text: string): Failure {

@@ -5,7 +5,9 @@ import {
   type KeyMetadata,
   keyAfter,
   leasedKey,
+  pageBytesMax,
   prefixRange,
+  walkKeys,
 } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -13,7 +15,6 @@ import { asEtcdFailure, etcdFailure } from '../../cluster/core/etcd-failure.js';
 import type { FailoverKeyClient } from './failover-key-client.js';
 import { openKeyClient } from './open-keys.js';
 import { GroupCounts, segmentsIn } from './plan/group-counts.js';
-import { pageBytesMax, walkKeys } from './walk-keys.js';
 
 /** Maximum number of keys per page, kept small so that etcd can serve each request quickly. */
 const pageKeysMax = 2_000;

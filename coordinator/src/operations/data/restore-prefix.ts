@@ -2,7 +2,7 @@
  * The `data restore` operation. It compares the source with the cluster at one revision and keeps only the counts. After
  * the confirmation it repeats the comparison at that same revision, and writes the keys as they stream past.
  */
-import { type KeyRange, keyAfter } from '@etcd-agent/etcd';
+import { type KeyRange, keyAfter, pageBytesMax } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -21,7 +21,6 @@ import { refuseFutureRevision, restoreFailure } from './restore-failures.js';
 import { KeyWriter, type RestoreTally } from './restore-keys.js';
 import { fullRestoreCommand, type KeyRestoreRequest, sourceText } from './restore-request.js';
 import { SnapshotSource } from './snapshot-source.js';
-import { pageBytesMax } from './walk-keys.js';
 
 export interface Comparison extends Difference {
   /** The cluster revision that the source was compared with. */

@@ -1,6 +1,8 @@
 /** Iterates over a key range page by page. Only one page is held in memory. */
-import { EtcdError, type KeyMetadata, type KeyPage, type KeyRange, keyAfter } from '@etcd-agent/etcd';
-import { nextStride, type Stride, windowAt } from './plan/window.js';
+import { EtcdError } from './admin.js';
+import type { KeyMetadata, KeyPage } from './key-client.js';
+import { type KeyRange, keyAfter } from './key-range.js';
+import { nextStride, type Stride, windowAt } from './key-window.js';
 
 /** Maximum response size for one page. A page of this size holds a few thousand keys of typical length. */
 export const pageBytesMax = 4 * 1024 * 1024;

@@ -4,7 +4,7 @@
  * "window") that should hold only a few pages. The window size is estimated from the density of the keys already read.
  * A bad estimate slows the scan but never causes keys to be skipped.
  */
-import { compareKeys, type KeyRange } from '@etcd-agent/etcd';
+import { compareKeys, type KeyRange } from './key-range.js';
 
 /**
  * The width of the key range to request: the distance from `first` to `last` (the first and last keys of a page),

@@ -1,6 +1,8 @@
-import { compareKeys, EtcdError, type KeyClient, type KeyPage, prefixRange } from '@etcd-agent/etcd';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { EtcdError } from './admin.js';
+import type { KeyClient, KeyPage } from './key-client.js';
+import { compareKeys, prefixRange } from './key-range.js';
 import { walkKeys } from './walk-keys.js';
 
 /** Realistic keys: long common prefixes, uneven density and some binary bytes. */
