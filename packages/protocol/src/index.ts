@@ -111,6 +111,21 @@ export type { HostCheck, RehearsalResult, RehearsedSettings } from './schemas/re
 export { type Revocations, revocationsSchema, serialSchema } from './schemas/revocations.js';
 export { type RewrittenFile, rewrittenSettingsMax } from './schemas/rewritten-files.js';
 export type { HostInspection, RunningEtcd } from './schemas/running-etcd.js';
+export {
+  type DestinationCheck,
+  destinationCheckSchema,
+  type S3Settings,
+  s3SettingsSchema,
+  type UploadConfig,
+  type UploadedSnapshot,
+  type UploadProblem,
+  type UploadResult,
+  type UploadStatus,
+  uploadConfigSchema,
+  uploadedSnapshotSchema,
+  uploadProblemSchema,
+  uploadStatusSchema,
+} from './schemas/s3.js';
 export { type SnapshotPolicy, snapshotPolicySchema, snapshotsToPrune } from './schemas/snapshot-policy.js';
 export {
   type SnapshotContent,

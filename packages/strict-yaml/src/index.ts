@@ -28,8 +28,16 @@ export type Reading<T> =
 /** Maximum file size. For comparison, a nine-node topology is under 8 KiB. */
 export const fileBytesMax = 256 * 1024;
 
-/** Parses YAML text and validates it against `schema`. `label` is the file name to show in messages. */
-export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: string): Reading<T> {
+/**
+ * Parses YAML text and validates it against `schema`. `label` is the file name to show in messages. Messages never quote
+ * a value at or below a `concealed` path, where a user might have written a secret by mistake.
+ */
+export function readStrictYaml<T>(
+  written: string,
+  schema: z.ZodType<T>,
+  label: string,
+  { concealed = [] }: { readonly concealed?: readonly Path[] } = {},
+): Reading<T> {
   // Convert each lone CR to LF. A lone CR is a valid YAML line break, but the parser does not recognize it.
   const text = written.replace(/\r(?!\n)/g, '\n');
   if (Buffer.byteLength(text) > fileBytesMax) {
@@ -86,7 +94,7 @@ export function readStrictYaml<T>(written: string, schema: z.ZodType<T>, label: 
   if (parsed.success) return { kind: 'ok', value: parsed.data, locate };
   const space = findUnicodeSpace(text);
   if (space !== undefined) return because(space);
-  const problems = problemsOf(parsed.error.issues, body, locate);
+  const problems = problemsOf(parsed.error.issues, body, locate, concealed);
   return { kind: 'problems', problems: problems.sort((a, b) => lineIn(a) - lineIn(b)) };
 }
 
@@ -95,6 +103,7 @@ function problemsOf(
   issues: readonly z.core.$ZodIssue[],
   body: unknown,
   locate: (path: Path) => string,
+  concealed: readonly Path[],
 ): Problem[] {
   return issues.flatMap((issue) => {
     const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
@@ -102,12 +111,13 @@ function problemsOf(
       return issue.keys.map((key) => ({
         where: locate([...path, key]),
         path: dotted([...path, key]),
-        message: 'is not a known key',
+        // A schema can replace zod's default message with advice.
+        message: issue.message.startsWith('Unrecognized key') ? 'is not a known key' : issue.message,
       }));
     }
-    return [
-      { where: locate(path), path: dotted(path), message: messageOf(issue, valueAt(body, issue.path)) },
-    ];
+    const isConcealed = concealed.some((parent) => parent.every((part, at) => part === path[at]));
+    const message = messageOf(issue, valueAt(body, issue.path), isConcealed);
+    return [{ where: locate(path), path: dotted(path), message }];
   });
 }
 
@@ -115,8 +125,8 @@ function problemsOf(
  * Formats a validation error. The message includes the invalid value, so the user does not have to look it up in the
  * file.
  */
-function messageOf(issue: z.core.$ZodIssue, value: unknown): string {
-  const shown = quoted(value);
+function messageOf(issue: z.core.$ZodIssue, value: unknown, isConcealed: boolean): string {
+  const shown = isConcealed ? undefined : quoted(value);
   switch (issue.code) {
     case 'invalid_type':
       if (value === undefined) return 'is required';

@@ -47,8 +47,10 @@ export function topologyFromSpecs(
   update(['healing'], healingSettings(healingPolicy(stored.healing)), healingSettings(newest.healing));
   update(
     [],
-    { snapshots: stored.snapshots && snapshotSettings(snapshotPolicy(stored.snapshots)) },
-    { snapshots: newest.snapshots && snapshotSettings(newest.snapshots) },
+    {
+      snapshots: stored.snapshots && snapshotSettings(snapshotPolicy(stored.snapshots), stored.snapshots.s3),
+    },
+    { snapshots: newest.snapshots && snapshotSettings(newest.snapshots, newest.s3) },
   );
 
   const nodes = nodesOf({ ...stored, agent, etcd }, newest, specs);

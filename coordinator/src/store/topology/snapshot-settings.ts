@@ -2,11 +2,12 @@
  * The topology's `snapshots:` section, which defines the snapshot policy in human-readable units. If the section is
  * omitted, scheduled snapshots are disabled.
  */
-import { pathSchema, type SnapshotPolicy, snapshotPolicySchema } from '@etcd-agent/protocol';
+import { pathSchema, type S3Settings, type SnapshotPolicy, snapshotPolicySchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import { durationText, parseDuration } from '../../base/durations.js';
 import { exactSizeText } from '../../base/sizes.js';
 import { duration, size } from './quantities.js';
+import { s3Schema } from './s3-settings.js';
 
 const policy = snapshotPolicySchema.shape;
 
@@ -33,6 +34,7 @@ export const snapshotsSchema = z
     minFreeBytes: size({ min: 0, example: '1GiB' })
       .prefault(exactSizeText(policy.minFreeBytes.parse(undefined)))
       .describe('Disk space that must remain free after allowing for a snapshot and its test restore.'),
+    s3: s3Schema.optional(),
   })
   .optional();
 export type SnapshotSettings = z.infer<typeof snapshotsSchema>;
@@ -49,7 +51,10 @@ export function snapshotPolicy(settings: NonNullable<SnapshotSettings>): Snapsho
   });
 }
 
-/** The inverse of `snapshotPolicy`. */
-export function snapshotSettings({ everyMs, maxAgeMs, ...rest }: SnapshotPolicy): SnapshotSettings {
-  return { every: durationText(everyMs), maxAge: durationText(maxAgeMs), ...rest };
+/** The inverse of `snapshotPolicy`. The member spec has `s3` in a separate field. */
+export function snapshotSettings(
+  { everyMs, maxAgeMs, ...rest }: SnapshotPolicy,
+  s3?: S3Settings,
+): SnapshotSettings {
+  return { every: durationText(everyMs), maxAge: durationText(maxAgeMs), ...rest, ...(s3 && { s3 }) };
 }

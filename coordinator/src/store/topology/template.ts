@@ -65,6 +65,13 @@ snapshots:
   maxAge: 30d                        # delete older snapshots, except each node's newest verified snapshot
   # dir: /var/backups/etcd           # on each node; defaults to a location in the agent's state directory
   minFreeBytes: 1GiB                 # disk space that must remain free during a snapshot and its test restore
+  # To upload an encrypted copy of each snapshot, uncomment this and run coordinator backup init before bootstrap or apply:
+  # s3:
+  #   endpoint: https://s3.eu-central-1.amazonaws.com
+  #   region: eu-central-1
+  #   bucket: example-etcd-backups
+  #   credentialsFile: /etc/etcd-coordinator/s3-credentials   # on this host; never put keys in the topology
+  #   keep: 30                       # number of snapshots to keep in the bucket
 
 # Certificate settings. key and names use cfssl syntax.
 pki:

@@ -8,6 +8,7 @@ import { healingPolicySchema } from './healing.js';
 import { hexIdSchema, portSchema, sha256Schema } from './ids.js';
 import { operationSchema, previousClusterSchema, previousClustersMax } from './operation.js';
 import { pathSchema } from './path.js';
+import { s3SettingsSchema } from './s3.js';
 import { snapshotPolicySchema } from './snapshot-policy.js';
 
 const etcdUrl = z
@@ -117,6 +118,8 @@ export const memberSpecSchema = z.strictObject({
   healing: healingPolicySchema.prefault({}),
   /** The snapshot schedule. If omitted, scheduled snapshots are disabled. */
   snapshots: snapshotPolicySchema.optional(),
+  /** Where scheduled snapshots are uploaded. If omitted, the agent deletes its S3 credentials. Requires agent level 6. */
+  s3: s3SettingsSchema.optional(),
   /** Nodes that an operator deliberately removed. They never rejoin automatically. */
   unwanted: z.array(nameSchema).max(9).default([]),
   /** The ID of the member that this node replaces. Set only if the host was reinstalled and lost its data. */

@@ -15,7 +15,7 @@ export function withPreviousSpecs(document: StoredDocument, specs: readonly Memb
     ...document,
     etcd: { ...document.etcd, options: undefined, ...settingsOf(newest) },
     healing: document.healing ?? healingSettings(newest.healing),
-    snapshots: document.snapshots ?? (newest.snapshots && snapshotSettings(newest.snapshots)),
+    snapshots: document.snapshots ?? (newest.snapshots && snapshotSettings(newest.snapshots, newest.s3)),
   };
 }
 
