@@ -139,10 +139,32 @@ test('fetch copies the newest snapshot once, without the state lock, and prunes 
 
   const older = withOldTime(basename(file));
   const others = [withOldTime(stored.name), older.replace(/fetched-\w+/, 'fetched-00000000')];
-  for (const name of [older, `${older}.part`, ...others]) writeFileSync(join(target, name), 'data');
+  const [abandoned, running] = [`${older}.a1.part`, `${basename(file)}.b2.part`];
+  others.push(running);
+  for (const name of [older, abandoned, ...others]) writeFileSync(join(target, name), 'data');
+  utimesSync(join(target, abandoned), longAgo, longAgo);
   expect(await fetch(0, '--keep', '1')).toMatchObject({ copied: false, pruned: [join(target, older)] });
   expect(readdirSync(target).sort()).toEqual([basename(file), ...others].sort());
   expect(statSync(file).ino).toBe(ino);
+});
+
+test('concurrent fetches into one directory all succeed', async () => {
+  const before = readdirSync(target);
+  rmSync(file);
+  await Promise.all([fetch(0), fetch(0), fetch(0)]);
+  expect(readdirSync(target).sort()).toEqual(before.sort());
+});
+
+test('data restore reads the latest snapshot, and suggests a command that names it', async () => {
+  expectEnd(await cluster.etcdctl(['del', 'key']), 0);
+  const outcome = await cluster.coordinator(['data', 'restore', 'key', '--from', 'latest', '--dry-run']);
+  expectEnd(outcome, 0);
+  const name = `etcd0:${stored.name}`;
+  expect(outcome.stderr).toContain(`data restore key --from ${name}`);
+  expect(await json(['data', 'restore', 'key', '--from', name, '--yes'])).toMatchObject({
+    source: { file: name },
+    created: 1,
+  });
 });
 
 test('a damaged local copy is moved aside and replaced', async () => {

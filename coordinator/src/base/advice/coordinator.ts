@@ -23,6 +23,22 @@ export function setCommandArgs(words: readonly string[]): void {
 }
 
 /**
+ * Makes `sameCommand` repeat a snapshot argument such as `latest` as the name that it resolved to, so that a suggested
+ * command cannot select a different snapshot.
+ */
+export function pinArgument(typed: string, resolved: string): void {
+  const isOption = typedWords.some((word) => /^--from(=|$)/.test(word));
+  const at = typedWords.findIndex((word, index) => {
+    const previous = typedWords[index - 1] ?? '';
+    if (isOption) return word === `--from=${typed}` || (word === typed && previous === '--from');
+    return word === typed && !/^--(state|confirm|on|\w+-file)$/.test(previous);
+  });
+  typedWords = typedWords.map((word, index) =>
+    index === at ? word.slice(0, -typed.length) + resolved : word,
+  );
+}
+
+/**
  * Options that `sameCommand` omits when it repeats the user's command line. `coordinator()` adds `--state` back, and
  * callers add the others as needed.
  */

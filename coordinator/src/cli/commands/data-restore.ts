@@ -1,17 +1,20 @@
 /** `coordinator data restore PREFIX`. */
-import { resolve } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
-import { RestorePrefixChange } from '../../operations/data/restore-prefix.js';
-import type { SourceName } from '../../operations/data/restore-request.js';
+import { openCluster } from '../../cluster/core/open-cluster.js';
+import { RestorePrefixChange, restoreRanges } from '../../operations/data/restore-prefix.js';
+import type { KeyRestoreRequest } from '../../operations/data/restore-request.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
+import { withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
 import { differenceText, keysRestoredView, unchangedView } from '../output/key-restore.js';
 
 export interface DataRestoreFlags {
   readonly from?: string;
+  readonly recoveryFile?: string;
+  readonly credentialsFile?: string;
   readonly revision?: string;
   readonly overwrite?: boolean;
   readonly dryRun?: boolean;
@@ -24,8 +27,33 @@ export async function dataRestore(
   prefix: string,
   flags: DataRestoreFlags,
 ): Promise<View> {
-  const request = { prefix, source: sourceOf(flags), overwrite: flags.overwrite === true };
+  const { from, revision, recoveryFile, credentialsFile } = flags;
+  const overwrite = flags.overwrite === true;
   limitHeapGrowth();
+  if (from === undefined && revision !== undefined)
+    return restoreKeys(context, { prefix, source: { revision }, overwrite }, flags);
+  if (from === undefined || revision !== undefined)
+    throw new Failure({
+      exit: 'usage',
+      what: 'specify exactly one of --from and --revision',
+      ...refusals.restoreUsage(),
+    });
+  // Reject an invalid prefix before the download.
+  restoreRanges(prefix);
+  const cluster = await openCluster(context.stateDir);
+  const access = { recoveryFile, credentialsFile };
+  return withSnapshotArgument(context, cluster, { argument: from, ...access }, ({ name, withFile }) =>
+    withFile((path) =>
+      restoreKeys(context, { prefix, source: { file: name, path, ...access }, overwrite }, flags),
+    ),
+  );
+}
+
+async function restoreKeys(
+  context: CommandContext,
+  request: KeyRestoreRequest,
+  flags: DataRestoreFlags,
+): Promise<View> {
   const change = new RestorePrefixChange(context, request, (comparison) => {
     // A dry run prints the difference on stdout instead.
     if (flags.dryRun !== true) context.terminal.show(differenceText(request, comparison));
@@ -42,14 +70,4 @@ export async function dataRestore(
 function limitHeapGrowth(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
   setFlagsFromString('--heap-growing-percent=20');
-}
-
-function sourceOf({ from, revision }: DataRestoreFlags): SourceName {
-  if (from !== undefined && revision === undefined) return { file: resolve(from) };
-  if (from === undefined && revision !== undefined) return { revision };
-  throw new Failure({
-    exit: 'usage',
-    what: 'specify exactly one of --from and --revision',
-    ...refusals.restoreUsage(),
-  });
 }

@@ -30,7 +30,7 @@ async function whileUnderWay(underWay: Partial<ClusterRecord['underWay']>) {
 it('restore FILE --dry-run', async () => {
   const snapshot = { sha256: 'a'.repeat(64), bytes: 1, bumpRevision: 0 };
   const context = await whileUnderWay({ kind: 'restore', snapshot });
-  await expect(restore(context, 'a.db', flags)).rejects.toMatchObject({
+  await expect(restore(context, { argument: 'a.db' }, flags)).rejects.toMatchObject({
     parts: { exit: 'refused', what: expect.stringContaining('a restore has not finished') },
   });
 });

@@ -8,13 +8,13 @@ import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core
 import { unfinishedMigration } from '../../operations/migrate/migration-record.js';
 import type { RestorePlan } from '../../operations/restore/plan/plan-restore.js';
 import { bootstrappedRecord } from '../../operations/restore/record.js';
-import { readRestorable } from '../../operations/restore/restorable-file.js';
+import { type RestorableFile, readRestorable } from '../../operations/restore/restorable-file.js';
 import type { ObservedRestore } from '../../operations/restore/restore-change.js';
 import { RestoreChange, restorableRecord } from '../../operations/restore/restore-change.js';
 import { resumeChange } from '../../operations/restore/resume-change.js';
-import { isUndoing } from '../../operations/restore/run-operation.js';
+import { isUndoing, restoreCommand } from '../../operations/restore/run-operation.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
-import { type SnapshotArgument, withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
+import { type SnapshotRequest, withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { nothingToResumeView, restoredView, restorePlanText } from '../output/restore.js';
@@ -29,26 +29,48 @@ export interface RestoreFlags {
   readonly timeoutMs: number;
 }
 
-export async function restore(context: CommandContext, name: string, flags: RestoreFlags): Promise<View> {
+export async function restore(
+  context: CommandContext,
+  request: SnapshotRequest,
+  flags: RestoreFlags,
+): Promise<View> {
   const cluster = await openCluster(context.stateDir);
   const record = flags.dryRun ? await restorableRecord(cluster) : await readClusterRecord(cluster.state);
-  return withSnapshotArgument(context, cluster, name, (source) =>
-    restoreFrom(context, { cluster, record }, source, flags),
-  );
+  return withSnapshotArgument(context, cluster, request, async ({ name, sha256, withFile }) => {
+    // The nodes already have the snapshot of an interrupted restore, so resuming needs no download.
+    if (sha256 !== undefined && isRerun(record, name, sha256)) return resumeRestore(context, flags.timeoutMs);
+    return withFile(async (path) => {
+      const file = await context.progress.phase('Read the snapshot', () => readRestorable(path));
+      if (isRerun(record, name, file.sha256)) return resumeRestore(context, flags.timeoutMs);
+      return restoreFrom(context, cluster, name, file, flags);
+    });
+  });
+}
+
+/** Whether a restore of this snapshot was interrupted. Throws Failure if the interrupted restore used another one. */
+function isRerun(record: ClusterRecord | undefined, name: string, sha256: string): boolean {
+  if (record?.underWay?.kind !== 'restore') return false;
+  const started = record.underWay.snapshot.sha256;
+  if (started === sha256) return true;
+  // `restorableRecord` handles operations that restore the members' own data.
+  if (record.underWay.command !== restoreCommand || (record.readdressing ?? record.undoes) !== undefined)
+    return false;
+  throw new Failure({
+    exit: 'refused',
+    what: `a restore has not finished: operation ${record.underWay.id}`,
+    where: [`it uses snapshot ${started.slice(0, 12)}, but ${name} is ${sha256.slice(0, 12)}`],
+    ...refusals.otherSnapshotUnderWay(),
+  });
 }
 
 async function restoreFrom(
   context: CommandContext,
-  { cluster, record }: { readonly cluster: Cluster; readonly record: ClusterRecord | undefined },
-  source: SnapshotArgument,
+  cluster: Cluster,
+  path: string,
+  file: RestorableFile,
   flags: RestoreFlags,
 ): Promise<View> {
-  const file = await context.progress.phase('Read the snapshot', () => readRestorable(source.path));
   const { sha256, bytes, seal } = file;
-  const path = source.stored ?? file.path;
-  // If a restore of the same snapshot was interrupted, resume it instead of starting over.
-  if (record?.underWay?.kind === 'restore' && record.underWay.snapshot.sha256 === sha256)
-    return resumeRestore(context, flags.timeoutMs);
   const preview = (plan: RestorePlan, observed: ObservedRestore) =>
     restorePlanText({ ...file, path }, plan, observed);
   const outcome = await runChange(context, new RestoreChange(context, { ...flags, file }), {

@@ -4,33 +4,39 @@ import type { CommandContext } from '../../base/context.js';
 import type { Progress } from '../../base/progress.js';
 import type { View } from '../../base/view.js';
 import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
-import { type SnapshotArgument, withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
+import { parseSnapshotArgument } from '../../operations/snapshots/plan/snapshot-argument.js';
+import { type SnapshotRequest, withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
 import { isFromCluster } from '../../operations/snapshots/snapshot-file.js';
 import { verifySnapshotFile, verifySnapshotOnNode } from '../../operations/snapshots/verify-snapshot.js';
 import { verifiedLines } from '../output/snapshots.js';
 
-/** Verifies a snapshot with a test restore. `what` is a local path, `latest`, NAME or NODE:NAME. */
+/** Verifies a snapshot with a test restore. */
 export async function snapshotVerify(
   context: CommandContext,
-  what: string,
+  request: SnapshotRequest,
   on: string | undefined,
 ): Promise<View> {
   const { stateDir, progress } = context;
   const cluster = await openCluster(stateDir);
-  const [node, ...rest] = what.split(':');
-  const stored = rest.length > 0 && cluster.nodeAddresses.some(({ name }) => name === node);
-  if (stored) return onNode(cluster, node!, rest.join(':'), progress);
-  return withSnapshotArgument(context, cluster, what, (source) => ofFile(cluster, source, on, progress));
+  const { argument } = request;
+  const [node, ...rest] = argument.split(':');
+  const nodes = cluster.nodeAddresses.map(({ name }) => name);
+  if (rest.length > 0 && nodes.includes(node!) && parseSnapshotArgument(argument, nodes).kind !== 'bucket')
+    return onNode(cluster, node!, rest.join(':'), progress);
+  return withSnapshotArgument(context, cluster, request, ({ name, withFile }) =>
+    withFile((path) => ofFile(cluster, name, path, on, progress)),
+  );
 }
 
 async function ofFile(
   cluster: Cluster,
-  { path, stored }: SnapshotArgument,
+  name: string,
+  path: string,
   on: string | undefined,
   progress: Progress,
 ): Promise<View> {
   const { tried, unlisted } = await verifySnapshotFile(cluster, path, on, progress);
-  const { backend, ...file } = { ...tried, path: stored ?? tried.path };
+  const { backend, ...file } = { ...tried, path: name };
   const ours = isFromCluster(backend, cluster.nodeAddresses);
   return {
     document: {

@@ -92,7 +92,7 @@ function documentOf(
     kind: 'DataRestore',
     outcome,
     ...request,
-    source: { ...request.source, revision: sourceRevision },
+    source: { ...('file' in request.source ? { file: request.source.file } : {}), revision: sourceRevision },
     ...comparison,
   };
 }

@@ -1,6 +1,7 @@
 /** Registers the `data` commands, which list, read, delete and restore etcd keys. */
 import { InvalidArgumentError, Option } from 'commander';
 import type { DataRestoreFlags } from '../commands/data-restore.js';
+import { credentialsFileOption, recoveryFileOption } from './offsite-options.js';
 import { command, commandGroup, context, outputFormat, runCommand, wholeNumber } from './program.js';
 
 export function dataCommands(): void {
@@ -50,7 +51,9 @@ export function dataCommands(): void {
       ),
     );
   command(data, 'restore <prefix>', 'restore the keys under a prefix from a snapshot or an earlier revision')
-    .option('--from <file>', 'read the keys from this snapshot')
+    .option('--from <snapshot>', 'read the keys from this snapshot: a file, [NODE:|s3:]NAME or [s3:]latest')
+    .addOption(recoveryFileOption())
+    .addOption(credentialsFileOption())
     .option('--revision <n>', "read the keys from the cluster's history at this revision", revisionNumber)
     .option('--overwrite', 'also restore keys that exist with a different value')
     .option('--dry-run', 'show the difference without restoring any keys')

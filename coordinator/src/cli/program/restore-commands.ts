@@ -1,5 +1,6 @@
 /** Registers the `restore` and `restore undo` commands. */
 import { type Command, Help, InvalidArgumentError, Option } from 'commander';
+import { credentialsFileOption, recoveryFileOption } from './offsite-options.js';
 import { command, context, duration, program, runCommand } from './program.js';
 
 /** The default timeout for members to start. Startup can take minutes, because etcd reads its entire database. */
@@ -18,6 +19,8 @@ interface Common {
 interface RestoreOptions extends Common {
   readonly bumpRevision?: number;
   readonly skipHashCheck?: boolean;
+  readonly recoveryFile?: string;
+  readonly credentialsFile?: string;
   readonly resume?: boolean;
 }
 
@@ -25,8 +28,10 @@ export function restoreCommands(): void {
   const restore = command(
     program,
     'restore [file]',
-    'replace all cluster data with a snapshot (a file, [NODE:]NAME or latest)',
+    'replace all cluster data with a snapshot (a file, [NODE:|s3:]NAME or [s3:]latest)',
   )
+    .addOption(recoveryFileOption())
+    .addOption(credentialsFileOption())
     .option('--without <node...>', 'skip these unreachable nodes; they rejoin later', [])
     .option(
       '--bump-revision <n>',
@@ -54,11 +59,16 @@ export function restoreCommands(): void {
         if (options.resume === true) return resumeRestore(await context(), options.timeout);
         const named = fileAndNodes(file, options.without);
         if (named.file === undefined) throw nameAFile();
-        return run(await context(), named.file, {
-          ...flags({ ...options, without: named.without }),
-          bumpRevision: options.bumpRevision,
-          skipHashCheck: options.skipHashCheck === true,
-        });
+        const { recoveryFile, credentialsFile } = options;
+        return run(
+          await context(),
+          { argument: named.file, recoveryFile, credentialsFile },
+          {
+            ...flags({ ...options, without: named.without }),
+            bumpRevision: options.bumpRevision,
+            skipHashCheck: options.skipHashCheck === true,
+          },
+        );
       }),
     );
   command(restore, 'undo', 'undo the latest restore and return every node to its previous data')

@@ -1,5 +1,6 @@
 /** Registers the `snapshot` commands. */
 import { InvalidArgumentError } from 'commander';
+import { credentialsFileOption, recoveryFileOption } from './offsite-options.js';
 import { command, commandGroup, context, duration, runAndRenew, runCommand, wholeNumber } from './program.js';
 
 const keepDefault = 8;
@@ -35,13 +36,23 @@ export function snapshotCommands(): void {
   command(
     snapshot,
     'verify <snapshot>',
-    'check a snapshot (a file, [NODE:]NAME or latest) and test-restore it on an agent',
+    'check a snapshot (a file, [NODE:|s3:]NAME or [s3:]latest) and test-restore it on an agent',
   )
     .option('--on <node>', 'node for the test restore')
-    .action((what: string, options: { on?: string }) =>
-      runCommand(async () =>
-        (await import('../commands/snapshot-verify.js')).snapshotVerify(await context(), what, options.on),
-      ),
+    .addOption(recoveryFileOption())
+    .addOption(credentialsFileOption())
+    .action(
+      (
+        argument: string,
+        { on, ...files }: { on?: string; recoveryFile?: string; credentialsFile?: string },
+      ) =>
+        runCommand(async () =>
+          (await import('../commands/snapshot-verify.js')).snapshotVerify(
+            await context(),
+            { argument, ...files },
+            on,
+          ),
+        ),
     );
   command(snapshot, 'prune', 'delete old snapshots, keeping the newest verified ones')
     .option('--keep <count>', 'number of verified snapshots to keep', wholeNumber, keepDefault)

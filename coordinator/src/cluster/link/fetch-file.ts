@@ -12,21 +12,16 @@ export async function fetchSnapshot(
   link: NodeLink,
   sha256: string,
   path: string,
-  signal?: AbortSignal,
+  { signal, part = `${path}.part` }: { readonly signal?: AbortSignal; readonly part?: string } = {},
 ): Promise<void> {
-  const growing = await PartialFile.begin(`${path}.part`);
+  const growing = await PartialFile.begin(part);
   try {
     const hash = createHash('sha256');
-    for (let offset = 0, bytes = 1; offset < bytes; ) {
-      const answer = await link.call('snapshot.read', { sha256, offset }, pieceMsMax);
+    for await (const data of snapshotChunks(link, sha256)) {
       if (signal?.aborted === true)
         throw new Failure({ exit: 'interrupted', what: 'interrupted; the partial file was removed' });
-      const data = Buffer.from(answer.piece.data, 'base64');
-      if (data.length === 0) break;
       hash.update(data);
       await growing.append(data);
-      bytes = answer.bytes;
-      offset += data.length;
     }
     await growing.sync();
     if (hash.digest('hex') !== sha256)
@@ -39,6 +34,18 @@ export async function fetchSnapshot(
   } catch (error) {
     await growing.discard();
     throw error;
+  }
+}
+
+/** Streams a snapshot from an agent. The caller must verify the checksum. */
+export async function* snapshotChunks(link: NodeLink, sha256: string): AsyncGenerator<Buffer> {
+  for (let offset = 0, bytes = 1; offset < bytes; ) {
+    const answer = await link.call('snapshot.read', { sha256, offset }, pieceMsMax);
+    const data = Buffer.from(answer.piece.data, 'base64');
+    if (data.length === 0) return;
+    yield data;
+    bytes = answer.bytes;
+    offset += data.length;
   }
 }
 

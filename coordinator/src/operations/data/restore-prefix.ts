@@ -40,6 +40,14 @@ interface Observed {
   readonly comparison: Comparison;
 }
 
+/** Returns the key ranges under the prefix. Throws Failure if the prefix is invalid. */
+export function restoreRanges(prefix: string): readonly KeyRange[] {
+  const prefixes = [parseEscapedKey(prefix)];
+  const why = invalidPrefixReason(prefixes);
+  if (why !== undefined) throw new Failure({ exit: 'usage', what: why, ...refusals.restoreUsage() });
+  return deletionRanges(prefixes);
+}
+
 /** The plan is the number of keys to write. Call `close` after the run. */
 export class RestorePrefixChange implements Change<Observed, number, KeysRestored> {
   readonly action = 'data restore';
@@ -52,10 +60,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     private readonly request: KeyRestoreRequest,
     private readonly onCompared: (comparison: Comparison) => void,
   ) {
-    const prefixes = [parseEscapedKey(request.prefix)];
-    const why = invalidPrefixReason(prefixes);
-    if (why !== undefined) throw new Failure({ exit: 'usage', what: why, ...refusals.restoreUsage() });
-    this.ranges = deletionRanges(prefixes);
+    this.ranges = restoreRanges(request.prefix);
   }
 
   async observe(scope: Scope): Promise<Observed> {
@@ -153,7 +158,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       throw restoreFailure(error, 'cannot compare the keys', request);
     };
     if ('file' in source)
-      this.snapshot = await progress.phase('Verify the snapshot', () => SnapshotSource.open(source.file));
+      this.snapshot = await progress.phase('Verify the snapshot', () => SnapshotSource.open(source.path));
     const backend = this.snapshot?.file.backend;
     const sourceRevision = 'revision' in source ? source.revision : backend!.revision;
     const oneKey = { from: this.ranges[0]!.from, end: keyAfter(this.ranges[0]!.from) };

@@ -1,8 +1,18 @@
 /** The arguments of `data restore`. */
+import { resolve } from 'node:path';
 import { restoreCommand } from '../../base/advice/refusals/keys.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 
-export type SourceName = { readonly file: string } | { readonly revision: string };
+interface FromSnapshot {
+  /** The value of `--from` that selects this snapshot. */
+  readonly file: string;
+  /** The file to read, which is temporary if the snapshot was downloaded or decrypted. */
+  readonly path: string;
+  readonly recoveryFile: string | undefined;
+  readonly credentialsFile: string | undefined;
+}
+
+type SourceName = FromSnapshot | { readonly revision: string };
 
 export interface KeyRestoreRequest {
   /** Escaped as in the output of `data list`. */
@@ -12,8 +22,16 @@ export interface KeyRestoreRequest {
 }
 
 export function fullRestoreCommand({ prefix, source, overwrite }: KeyRestoreRequest): string {
-  const option = 'file' in source ? `--from ${shellWord(source.file)}` : `--revision ${source.revision}`;
+  const option = 'file' in source ? snapshotOptions(source) : `--revision ${source.revision}`;
   return `${restoreCommand(prefix)} ${option}${overwrite ? ' --overwrite' : ''}`;
+}
+
+function snapshotOptions({ file, recoveryFile, credentialsFile }: FromSnapshot): string {
+  return [
+    `--from ${shellWord(file)}`,
+    ...(recoveryFile ? [`--recovery-file ${shellWord(resolve(recoveryFile))}`] : []),
+    ...(credentialsFile ? [`--credentials-file ${shellWord(resolve(credentialsFile))}`] : []),
+  ].join(' ');
 }
 
 export function sourceText(source: SourceName): string {

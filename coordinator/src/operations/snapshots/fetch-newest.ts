@@ -2,8 +2,9 @@
  * Copies the newest verified scheduled snapshot from the agents to a local directory, and prunes older copies. Changes
  * neither the cluster nor the state directory, so it takes no lock and is not audited.
  */
+import { randomBytes } from 'node:crypto';
 import { join, resolve } from 'node:path';
-import { FileError, linuxFiles, sha256OfFile } from '@etcd-agent/platform';
+import { FileError, linuxFiles, modifiedAt, sha256OfFile } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -15,7 +16,10 @@ import { nodeFailure } from '../../cluster/link/dial-error.js';
 import { fetchSnapshot, isInterrupted } from '../../cluster/link/fetch-file.js';
 import { snapshotGraceMs } from '../../cluster/status/scheduled-snapshots.js';
 import { type AgentSnapshot, requireScheduled, withAgentSnapshots } from './agent-snapshots.js';
-import { fetchedName, fetchedToPrune, partialFiles } from './plan/fetched-files.js';
+import { fetchedName, fetchedToPrune, partialFiles, partialName } from './plan/fetched-files.js';
+
+/** A running download writes at least once a minute. The margin covers the clock skew of a file server. */
+const abandonedAfterMs = 30 * 60_000;
 
 export interface FetchRequest {
   readonly to: string;
@@ -47,7 +51,7 @@ export async function fetchNewest(context: CommandContext, { to, keep }: FetchRe
   const settings = cluster.topology.snapshots;
   return withAgentSnapshots(cluster, async (found) => {
     const candidates = requireScheduled(cluster, found);
-    await removeFiles(directory, partialFiles(await linuxFiles.list(directory), bootstrapId));
+    await removeAbandoned(directory, partialFiles(await linuxFiles.list(directory), bootstrapId));
     const skipped: Fetched['skipped'][number][] = [];
     const damaged: string[] = [];
     for (const snapshot of candidates) {
@@ -92,6 +96,15 @@ async function requireDirectory(to: string): Promise<string> {
   });
 }
 
+async function removeAbandoned(directory: string, partials: readonly string[]): Promise<void> {
+  for (const path of partials.map((name) => join(directory, name))) {
+    // Another run may finish its download at any time.
+    const modified = await modifiedAt(path).catch(() => undefined);
+    if (modified !== undefined && Date.now() - modified.getTime() > abandonedAfterMs)
+      await linuxFiles.remove(path);
+  }
+}
+
 async function moveAsideIfDamaged(file: string, { sha256 }: AgentSnapshot): Promise<string[]> {
   if (!(await linuxFiles.exists(file)) || (await sha256OfFile(file)) === sha256) return [];
   const aside = `${file}.damaged-${Date.now()}`;
@@ -113,13 +126,16 @@ async function tryDownload(
       what: `the snapshot needs ${sizeText(bytes)}, but only ${sizeText(freeBytes)} is free in ${directory}`,
       ...refusals.ownDiskFull({ path: directory }),
     });
+  const part = partialName(file, randomBytes(6).toString('hex'));
   try {
     await progress.phase(`Download ${sizeText(bytes)} from ${link.nodeAddress.name}`, () =>
-      cancellation.abortable((signal) => fetchSnapshot(link, sha256, file, signal)),
+      cancellation.abortable((signal) => fetchSnapshot(link, sha256, file, { signal, part })),
     );
   } catch (error) {
-    if (error instanceof FileError || isInterrupted(error)) throw error;
-    return nodeFailure(link.nodeAddress, error).parts.what;
+    if (isInterrupted(error)) throw error;
+    if (!(error instanceof FileError)) return nodeFailure(link.nodeAddress, error).parts.what;
+    // If a concurrent run finished first, its copy is checked instead.
+    if (error.code !== 'EEXIST') throw error;
   }
   // Read the copy back, because older copies are pruned on the assumption that this one is intact.
   if ((await sha256OfFile(file)) === sha256) return undefined;

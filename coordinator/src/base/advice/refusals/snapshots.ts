@@ -8,6 +8,10 @@ export const snapshotRefusals = {
   snapshotDamaged: () => ({
     next: `use another copy or a different snapshot: ${coordinator()} snapshot list`,
   }),
+  otherSnapshotUnderWay: () => ({
+    cause: 'a restore must finish with the snapshot that it started with, and latest may now be a newer one',
+    next: `${coordinator()} restore --resume   # finishes with the original snapshot\nto roll back instead: ${coordinator()} restore undo`,
+  }),
   snapshotTooNew: ({ theirs, ours }: { theirs: string; ours: string }) => ({
     cause: 'etcd cannot reliably read data written by a newer version',
     next: `use a snapshot from etcd ${ours} or older, or install etcd ${theirs} on the hosts`,

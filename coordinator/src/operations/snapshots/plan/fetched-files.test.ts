@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { fetchedName, fetchedToPrune, partialFiles } from './fetched-files.js';
+import { fetchedName, fetchedToPrune, partialFiles, partialName } from './fetched-files.js';
 
 const ours = 'aaaaaaaa-0000-4000-8000-000000000000';
 const theirs = 'bbbbbbbb-0000-4000-8000-000000000000';
@@ -22,6 +22,7 @@ test('manual snapshots, renamed copies and files of another cluster with the sam
 });
 
 test("only this cluster's partial files are removed", () => {
-  const names = [fetched(1), `${fetched(2)}.part`, `${fetched(2, theirs)}.part`, `.${saved(2)}.part`];
-  expect(partialFiles(names, ours)).toEqual([`${fetched(2)}.part`]);
+  const partial = partialName(fetched(2), 'a1');
+  const names = [fetched(1), partial, partialName(fetched(2, theirs), 'a1'), `.${saved(2)}.part`];
+  expect(partialFiles(names, ours)).toEqual([partial]);
 });

@@ -11,9 +11,14 @@ export function fetchedName({ name }: Pick<StoredSnapshot, 'name'>, bootstrapId:
   return name.replace(/\.snapshot\.db$/, tagOf(bootstrapId));
 }
 
-/** Returns the partial files that interrupted downloads of this cluster left behind. */
+/** Each run writes to its own partial file, because runs on one or several hosts can overlap. */
+export function partialName(fetched: string, runId: string): string {
+  return `${fetched}.${runId}.part`;
+}
+
+/** Returns the partial files of this cluster's running and interrupted downloads. */
 export function partialFiles(names: readonly string[], bootstrapId: string): string[] {
-  return names.filter((name) => name.endsWith(`${tagOf(bootstrapId)}.part`));
+  return names.filter((name) => name.includes(`${tagOf(bootstrapId)}.`) && name.endsWith('.part'));
 }
 
 /**

@@ -1,0 +1,54 @@
+/** Finds the snapshot on the agents that `latest`, NAME or NODE:NAME refers to. */
+import { sizeText } from '@etcd-agent/protocol';
+import { refusals } from '../../base/advice/refusals.js';
+import type { Terminal } from '../../base/context.js';
+import { ageText } from '../../base/durations.js';
+import { Failure } from '../../base/failure.js';
+import type { Cluster } from '../../cluster/core/open-cluster.js';
+import { nodeFailure } from '../../cluster/link/dial-error.js';
+import { snapshotChunks } from '../../cluster/link/fetch-file.js';
+import { type AgentSnapshots, requireScheduled } from './agent-snapshots.js';
+import type { LocatedSnapshot } from './located-snapshot.js';
+import type { OnAgent } from './plan/snapshot-argument.js';
+
+export function locateOnAgent(
+  terminal: Terminal,
+  cluster: Cluster,
+  found: AgentSnapshots,
+  { node, name }: OnAgent,
+): LocatedSnapshot {
+  const snapshot =
+    name === 'latest'
+      ? requireScheduled(cluster, found)[0]
+      : found.snapshots.find(
+          (each) => each.name === name && (node === undefined || each.link.nodeAddress.name === node),
+        );
+  const unreachable = found.silent.map(({ failure }) => failure.parts.what);
+  if (snapshot === undefined)
+    throw new Failure({
+      exit: 'usage',
+      what: `no such file or snapshot on a reachable agent: ${node === undefined ? '' : `${node}:`}${name}`,
+      where: unreachable,
+      ...refusals.noSuchSnapshot(),
+    });
+  const { link, sha256, bytes, ageMs } = snapshot;
+  const stored = `${link.nodeAddress.name}:${snapshot.name}`;
+  if (name === 'latest') {
+    terminal.show(`latest is ${stored}, taken ${ageText(ageMs)} ago`);
+    for (const why of unreachable) terminal.show(`warning: a newer snapshot may exist: ${why}`);
+  }
+  return {
+    ...{ name: stored, bytes, sha256 },
+    title: `Download ${sizeText(bytes)} from ${link.nodeAddress.name}`,
+    async *read() {
+      try {
+        yield* snapshotChunks(link, sha256);
+      } catch (error) {
+        const { parts } = nodeFailure(link.nodeAddress, error);
+        throw new Failure({ ...parts, ...refusals.snapshotDamaged() }, { cause: error });
+      }
+    },
+    mismatch: () =>
+      new Failure({ exit: 'failed', what: `checksum mismatch in ${stored}`, ...refusals.snapshotDamaged() }),
+  };
+}
