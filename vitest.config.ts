@@ -2,9 +2,10 @@ import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { filesOf, type Patterns, type Run, type rules } from './test/runs.ts';
 
-// Five projects: `unit` runs beside the code; `simulated` runs hundreds of simulated clusters on child processes of its own;
+// Six projects: `unit` runs beside the code; `simulated` runs hundreds of simulated clusters on child processes of its own;
 // `integration` starts real etcd processes. Those wait a lot, so that four of their files at a time go well on two cores; with
 // more, concurrent clusters would time each other out. `hosts` boots whole machines: a lab for each of two files at a time.
+// `integration-waiting` uses the CPU time that the host tests leave unused.
 // `timed` compares what etcd does by the second: of what has real etcds it runs alone.
 // test/runs.ts says which files `npm test` has; scripts/setup/run-whole.mjs says what runs beside what.
 const run = (process.env.ETCD_AGENT_TEST_RUN || undefined) as Run | undefined;
@@ -14,6 +15,9 @@ const files = (project: keyof typeof rules, include: string[], exclude: string[]
 const simulated =
   'test/worlds/simulated/{seeds,random-seeds,scenarios-without-learners,planted-bugs}.test.ts';
 const timed = 'test/integration/model.test.ts';
+/** Integration tests that spend most of their time waiting for timeouts. */
+const waiting =
+  'test/integration/{heal-quorum,heal-process,heal-partition,heal-data,heal-held,resume-agents,rolling}.test.ts';
 
 /** Beside the code, and yet no unit tests: real etcds, or what must be over in a second, take their CPU before others. */
 const besideCode = [
@@ -42,22 +46,17 @@ const closing = { setupFiles: ['test/support/close-workspaces.ts'] };
 
 /** Begun first, so that none of them is left running alone at the end. */
 const longest = [
-  // Files that use a lot of CPU alternate with files that mostly wait.
   'integration/upgrade-command',
-  'integration/heal-quorum',
-  'integration/heal-process',
   'integration/company-ca-faults',
   'integration/recover',
-  'integration/heal-partition',
   'integration/rollback',
-  'integration/resume-agents',
   'integration/certificates',
   'integration/heal-five',
   'integration/upgrade-faults',
-  'integration/recover-five',
-  'integration/careless-certificates',
-  'integration/heal-held',
-  'integration/tls-advice',
+  'integration/former-format',
+  'integration/versions',
+  'integration/own-ca',
+  'integration/manual',
   'integration/grow',
   'integration/careless',
   'hosts/scenarios',
@@ -128,13 +127,25 @@ export default defineConfig({
           ...files(
             'integration',
             ['test/integration/**/*.test.ts', 'packaging/{build,npm}.test.mjs', ...besideCode],
-            [timed],
+            [timed, waiting],
           ),
           ...unisolated,
           ...closing,
           maxWorkers: 4,
           sequence: { groupOrder: 1 },
           // A last resort: each wait in a test has its own limit.
+          testTimeout: 600_000,
+          hookTimeout: 300_000,
+        },
+      },
+      {
+        test: {
+          name: 'integration-waiting',
+          ...files('integration-waiting', [waiting]),
+          ...unisolated,
+          ...closing,
+          maxWorkers: 1,
+          sequence: { groupOrder: 5 },
           testTimeout: 600_000,
           hookTimeout: 300_000,
         },

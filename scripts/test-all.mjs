@@ -27,6 +27,6 @@ await runScript(async () => {
     run: 'all',
     says: 'What npm test leaves: almost an hour on two idle cores.',
     // `timed` compares what etcd does by the second: beside no other etcd.
-    waiting: ['hosts', 'integration', 'timed'],
+    waiting: [['hosts', 'integration-waiting'], 'integration', 'timed'],
   });
 });

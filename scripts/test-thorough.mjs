@@ -31,11 +31,11 @@ await runScript(async () => {
     ]);
     for (const release of ['bookworm', 'trixie'])
       await run(`thorough-hosts-${release}`, ['--project', 'hosts'], { ETCD_AGENT_TEST_DEBIAN: release });
-    await run('thorough-real', ['--project', 'integration']);
+    await run('thorough-real', ['--project', 'integration*']);
   }
   const files = given.length > 0 ? given : onEachVersion;
   for (const { version } of cachedEtcds())
-    await run(`thorough-${version}`, ['--project', 'integration', ...files], {
+    await run(`thorough-${version}`, ['--project', 'integration*', ...files], {
       ETCD_AGENT_TEST_ETCD: version,
     });
   return conclude(runs, codes, { missing, failedChecks });

@@ -43,6 +43,7 @@ export const rules = {
       'packages/platform/src/supervisor/services-process.test.ts',
     ],
   },
+  'integration-waiting': { usual: 'all', except: [] },
   timed: { usual: 'all', except: [] },
   hosts: { usual: 'all', except: ['test/hosts/healing.test.ts'] },
 } as const satisfies Record<string, Rule>;

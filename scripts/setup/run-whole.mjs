@@ -19,7 +19,7 @@ const timesFile = join(cache, 'vitest', 'times.json');
  * @param {'test' | 'all'} whole.run
  * @param {string} whole.says what it has, and how long that takes
  * @param {readonly string[]} [whole.etcds] the only ones that are set up and tested
- * @param {readonly string[]} whole.waiting projects that go one after the other: they boot hosts or start etcds
+ * @param {readonly (string | string[])[]} whole.waiting projects that boot hosts or start etcds, in order; a list runs concurrently
  * @param {() => Promise<string[]>} [whole.runChecks] returns the names of those that failed
  * @returns {Promise<number>} the exit code
  */
@@ -45,15 +45,18 @@ export async function runWhole({ run, says, etcds = everyEtcd, waiting, runCheck
   computed.catch(() => {});
   const { etcd, missing } = await prepare({ forTests: true, etcds });
   const codes = [];
-  for (const project of waiting) {
+  for (const projects of waiting) {
     const more = { ...env, ETCD_BIN: etcd };
-    codes.push(await runVitest(`${run}-${project}`, ['--project', project], more));
+    const runs = [projects]
+      .flat()
+      .map((project) => runVitest(`${run}-${project}`, ['--project', project], more));
+    codes.push(...(await Promise.all(runs)));
   }
   const { code, failedChecks } = await computed;
   const tookMs = performance.now() - beganMs;
   writeTimes({ ...times, [run]: tookMs });
   console.log(`\nall of it: ${inMinutes(tookMs)}`);
-  const names = ['computed', ...waiting].map((name) => `${run}-${name}`);
+  const names = ['computed', ...waiting.flat()].map((name) => `${run}-${name}`);
   return conclude(names, [code, ...codes], { missing, failedChecks });
 }
 

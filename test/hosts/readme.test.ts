@@ -5,7 +5,7 @@
 import { copyFileSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { thoroughTest } from '../support/thorough.js';
+import { thorough, thoroughTest } from '../support/thorough.js';
 import type { Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { newerAgentPackage } from './lab/packages.js';
@@ -148,17 +148,20 @@ function tell(lab: Lab): void {
     );
   });
 
-  test('certificates that live a few minutes are renewed by the timer alone, and every client comes in', async () => {
-    const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
-    first.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
-    first.write('/root/renewals.sh', renewals);
-    const { code, stdout, stderr } = await first.runWith(
-      { timeoutMs: blockMsMax },
-      'bash',
-      '/root/renewals.sh',
-    );
-    expect(code, stdout + stderr).toBe(0);
-  });
+  test.runIf(thorough)(
+    'certificates that live a few minutes are renewed by the timer alone, and every client comes in',
+    async () => {
+      const often = '[Timer]\nOnCalendar=\nOnCalendar=*:*:0/10\nRandomizedDelaySec=0\nAccuracySec=1s\n';
+      first.write('/etc/systemd/system/etcd-coordinator-certs.timer.d/often.conf', often);
+      first.write('/root/renewals.sh', renewals);
+      const { code, stdout, stderr } = await first.runWith(
+        { timeoutMs: blockMsMax },
+        'bash',
+        '/root/renewals.sh',
+      );
+      expect(code, stdout + stderr).toBe(0);
+    },
+  );
 
   test('the commands of docs/upgrade.md that remove everything leave nothing on a host', async () => {
     const page = readFileSync(join(checkout, 'docs', 'upgrade.md'), 'utf8');

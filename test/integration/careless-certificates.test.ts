@@ -17,11 +17,11 @@ test.each(sampled([3, 12, 15, 34, 85], 2))(
   },
 );
 
-test('random certificate commands lock no client out', { timeout: 900_000 }, async () => {
+test.runIf(thorough)('random certificate commands lock no client out', { timeout: 900_000 }, async () => {
   const { failure } = await runSeed({
     mode: 'certificates',
     seed: 1,
-    commands: thorough ? 4 : 2,
+    commands: 4,
     version: askedOr(versionOfSeed(1)),
   });
   if (failure !== undefined) expect.fail(failure);

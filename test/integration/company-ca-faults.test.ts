@@ -5,6 +5,7 @@ import { readCertificate } from '@etcd-agent/pki';
 import { expect, onTestFinished, test } from 'vitest';
 import { pasteNext } from '../support/advice.js';
 import { askedOr, expectEnd, waitFor } from '../support/index.js';
+import { thorough } from '../support/thorough.js';
 import { createHierarchy } from '../worlds/careless/certificates/hierarchy.js';
 import { type Ca, createSigner, openssl } from '../worlds/careless/certificates/openssl.js';
 import { Operator } from '../worlds/careless/certificates/operator.js';
@@ -155,36 +156,39 @@ test('a certificate that fails only on the real member is rolled back, and renew
   await cluster.must(['health'], { stateDir });
 });
 
-test('peer certificates without clientAuth are a TLS failure, not a lost quorum', async () => {
-  const { cluster, operator, company } = await setUp();
-  const { root, setting } = await company(1);
-  await operator.mustBootstrap(3, { peerCa: setting });
-  writeFileSync(join(root.dir, 'leaf'), 'extendedKeyUsage = serverAuth\nsubjectAltName = IP:127.0.0.1\n');
-  const nodes = cluster.nodes.slice(0, 3);
-  for (const { confDir, stateDir } of nodes) {
-    const file = join(stateDir, 'certificates', 'peer.pem');
-    await openssl(root.dir, 'req -new -config config -subj /CN=peer -out peer.csr -key', [
-      join(confDir, 'peer-key.pem'),
-    ]);
-    await openssl(
-      root.dir,
-      'x509 -req -CA cert.pem -CAkey key.pem -days 365 -extfile leaf -in peer.csr -out peer.pem',
-    );
-    for (const copy of [file, join(confDir, 'peer.pem')])
-      writeFileSync(copy, readFileSync(join(root.dir, 'peer.pem')));
-  }
-  for (const node of nodes) await node.killEtcd();
-  const exitsWith = (code: number) =>
-    waitFor(
-      `exit code ${code}`,
-      async () => (await cluster.coordinator(['status'])).code === code,
-      120_000,
-      500,
-    );
-  await exitsWith(7);
-  expectEnd(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
-  const status = await cluster.coordinator(['status']);
-  expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM|(coordinator|--state \S+) recover/);
-  expectEnd(await pasteNext(status), 0);
-  await exitsWith(0);
-});
+test.runIf(thorough)(
+  'peer certificates without clientAuth are a TLS failure, not a lost quorum',
+  async () => {
+    const { cluster, operator, company } = await setUp();
+    const { root, setting } = await company(1);
+    await operator.mustBootstrap(3, { peerCa: setting });
+    writeFileSync(join(root.dir, 'leaf'), 'extendedKeyUsage = serverAuth\nsubjectAltName = IP:127.0.0.1\n');
+    const nodes = cluster.nodes.slice(0, 3);
+    for (const { confDir, stateDir } of nodes) {
+      const file = join(stateDir, 'certificates', 'peer.pem');
+      await openssl(root.dir, 'req -new -config config -subj /CN=peer -out peer.csr -key', [
+        join(confDir, 'peer-key.pem'),
+      ]);
+      await openssl(
+        root.dir,
+        'x509 -req -CA cert.pem -CAkey key.pem -days 365 -extfile leaf -in peer.csr -out peer.pem',
+      );
+      for (const copy of [file, join(confDir, 'peer.pem')])
+        writeFileSync(copy, readFileSync(join(root.dir, 'peer.pem')));
+    }
+    for (const node of nodes) await node.killEtcd();
+    const exitsWith = (code: number) =>
+      waitFor(
+        `exit code ${code}`,
+        async () => (await cluster.coordinator(['status'])).code === code,
+        120_000,
+        500,
+      );
+    await exitsWith(7);
+    expectEnd(await cluster.coordinator(['recover', '--dry-run']), 7, 'peer port');
+    const status = await cluster.coordinator(['status']);
+    expect(status.stdout + status.stderr).not.toMatch(/NO QUORUM|(coordinator|--state \S+) recover/);
+    expectEnd(await pasteNext(status), 0);
+    await exitsWith(0);
+  },
+);
