@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { cancelDowngrade, connectEtcd } from '@etcd-agent/etcd';
+import { cancelDowngrade, connectEtcd, connectMaintenance } from '@etcd-agent/etcd';
 import {
   acquireLock,
   createLogger,
@@ -31,6 +31,7 @@ import { HealStore } from './host/memory.js';
 import { ensureReserve, withReserve } from './host/reserved-space.js';
 import { Store } from './host/store.js';
 import { installedEtcd } from './member/installed-version.js';
+import { describeLargestPrefixes } from './member/largest-prefixes.js';
 import { ManagedFiles } from './rewrites/managed-files.js';
 import { openPeerLinks } from './rpc/peer-links.js';
 import { withLabels } from './selinux/label-directories.js';
@@ -83,13 +84,21 @@ export async function openLinuxHost(config: AgentConfig): Promise<LinuxHost> {
 /** Returns the host adapters that do not depend on the agent's configuration or state. */
 export function linuxSystemPorts(): Pick<
   AgentHost,
-  'chance' | 'machine' | 'peers' | 'connectEtcd' | 'cancelDowngrade'
+  | 'chance'
+  | 'machine'
+  | 'peers'
+  | 'connectEtcd'
+  | 'connectMaintenance'
+  | 'largestPrefixes'
+  | 'cancelDowngrade'
 > {
   return {
     chance: { uuid: () => randomUUID(), fraction: () => Math.random() },
     machine: linuxMachine,
     peers: openPeerLinks(),
     connectEtcd,
+    connectMaintenance,
+    largestPrefixes: describeLargestPrefixes,
     cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpc),
   };
 }

@@ -114,7 +114,7 @@ export function deriveLocalEtcd(
  */
 export function deriveClusterFacts(
   spec: MemberSpec,
-  { endpoints }: Observation,
+  { endpoints, peers }: Observation,
   alarms: readonly Alarm[],
 ): ClusterFacts {
   // Ignore any endpoint that belongs to a different cluster.
@@ -139,10 +139,14 @@ export function deriveClusterFacts(
     return { kind: 'unknown', why: 'the member list is changing', answering };
   const healthy = listing.flatMap(({ status }) => (status === undefined ? [] : [status.memberId]));
   const leader = first.status?.leader ?? 'none';
+  const defragmenting = peers.flatMap((peer) =>
+    peer.kind === 'up' && peer.view.maintenance === 'defragmenting' ? [peer.view.memberId as MemberId] : [],
+  );
   return {
     kind: 'known',
     members: first.list.map((member): ClusterMember => ({ ...member, node: nodeOf(spec, member) })),
     healthy: healthy.filter((id) => first.list.some((member) => member.id === id)),
+    ...(defragmenting.length === 0 ? {} : { defragmenting }),
     lists: others.length,
     inSomeList: [...new Set(listing.flatMap(({ list }) => list.map(({ id }) => id)))],
     leader,

@@ -17,6 +17,9 @@ import { rememberFileSystems, requireWalDisk } from '../member/file-systems.js';
 import { etcdFileOwner, markDiskVerified, waitForStartJob } from '../member/start-etcd.js';
 import { gracefulStopMsMax } from '../member/stop-deadlines.js';
 import { linkExistingWal, linkNewWal, walHomeOf } from '../member/wal-links.js';
+import type { Credentials } from './etcd-clients.js';
+import { compact, defragment, measurePrefixes } from './execute-maintenance.js';
+import type { MaintenanceState } from './maintenance-state.js';
 import { healthyVotersExcept, proveWrite, tryEachVoter } from './membership-calls.js';
 import type { Observation } from './observe-cluster.js';
 import { isMarkedForQuarantine } from './plan/continue-repair.js';
@@ -34,6 +37,10 @@ export interface HealStepContext {
   readonly observation: Observation;
   readonly observed: ObservedState;
   readonly decision: Decision;
+  readonly maintenance: MaintenanceState;
+  readonly credentials: Credentials | undefined;
+  /** Starts the next iteration of the healing loop. Called when a background step has finished. */
+  readonly wake: () => void;
   /** Reads the last WAL position and caches it for later observations. */
   readonly checkDisk: () => Promise<unknown>;
   readonly onStart: () => void;
@@ -65,6 +72,8 @@ export const lockedSteps: ReadonlySet<HealStep['kind']> = new Set([
   'restartEtcd',
   'disarm',
   'writeRow',
+  'handOver',
+  'defragment',
 ]);
 
 export const healExecutors: Executors = {
@@ -290,6 +299,7 @@ export const healExecutors: Executors = {
     const [admin] = voters(act, undefined);
     if (admin === undefined) return;
     for (const alarm of alarms) await admin.disarm(alarm);
+    if (act.decision.rule === 'disarmNoSpace') act.maintenance.lastDisarmMs = act.host.clock.monotonicMs();
     await proveWrite(admin, act.spec.node);
   },
 
@@ -304,6 +314,16 @@ export const healExecutors: Executors = {
     if (entry?.role !== 'voter') return;
     await throughVoter(act, undefined, (admin) => admin.memberUpdate(id, entry.peerURLs));
   },
+
+  compact: (act, { revision }) => compact(act, revision),
+
+  async handOver({ observation, spec, stillFresh }, { to }) {
+    stillFresh();
+    await observation.endpoints.find(({ node }) => node === spec.node)?.admin?.moveLeader(to);
+  },
+
+  defragment,
+  measurePrefixes,
 };
 
 export async function executeHeal(executors: Executors, act: HealStepContext): Promise<void> {

@@ -19,9 +19,12 @@ import type { Assessment } from './assessment.js';
 import { lockFailureReason, membershipLock, underLock } from './cluster-lock.js';
 import { EventThrottle } from './event-throttle.js';
 import { executeHeal, type HealStepContext, healExecutors, lockedSteps } from './execute-heal.js';
+import { backgroundSteps } from './execute-maintenance.js';
+import type { MaintenanceState } from './maintenance-state.js';
 import { votersForLock } from './membership-calls.js';
 import { ObservationHistory } from './observation-history.js';
 import { type ObservationMode, Observer } from './observer.js';
+import { isQueued } from './plan/maintenance-scope.js';
 import type { ObservedState } from './plan/observed-state.js';
 import { type HealPlan, planHeal } from './plan/plan-heal.js';
 import { claimOf, guardPrecedence } from './plan/precedence.js';
@@ -169,6 +172,10 @@ export class Healer {
     return this.observer.servingPid;
   }
 
+  get maintenance(): MaintenanceState {
+    return this.observer.maintenance;
+  }
+
   get roundStartedMs(): number {
     return this.roundMs;
   }
@@ -283,6 +290,8 @@ export class Healer {
     const decision = plan.decision!;
     const { rule, step } = decision;
     let waitMs = busyMs;
+    // The claim must be visible to the peers before they are observed again (see plan/defrag-rules.ts).
+    this.maintenance.isClaiming = step.kind === 'defragment';
     try {
       if (lockedSteps.has(step.kind) && observed.cluster.kind === 'known') {
         const voters = votersForLock(observation.endpoints, observed.cluster.members, observed.me.memberId);
@@ -334,6 +343,8 @@ export class Healer {
         this.observer.noteRefusal(`${step.kind} was denied`);
       const times = await this.eventThrottle.failed(step, rule, `${step.kind}: ${(error as Error).message}`);
       return Math.min(failedMs * 1.5 ** times, failedMsMax);
+    } finally {
+      this.maintenance.isClaiming = false;
     }
   }
 
@@ -378,6 +389,9 @@ export class Healer {
       observation,
       observed,
       decision,
+      maintenance: this.maintenance,
+      credentials: this.observer.credentials,
+      wake: () => this.wake(),
       checkDisk: () => this.observer.checkDisk(spec),
       onStart: () => {
         this.observer.noteStart();
@@ -392,7 +406,8 @@ export class Healer {
     if (step.kind !== 'checkDisk' && !this.eventThrottle.saysFailing(step))
       await this.events.record('decided', rule, `${step.kind}: ${why}`, evidence);
     await executeHeal(this.parts.executors, act);
-    if (step.kind !== 'checkDisk') await this.events.record('done', rule, step.kind, scalarsOf(step));
+    if (step.kind !== 'checkDisk' && !backgroundSteps.has(step.kind))
+      await this.events.record('done', rule, step.kind, scalarsOf(step));
     await this.observer.noteStep(step.kind);
     this.movedMs = this.nowMs;
     const isNew = !isDeepStrictEqual(this.lastDone, step);
@@ -446,7 +461,7 @@ export class Healer {
 
   /** Returns the polling interval, which grows with the time since the last activity. */
   private pace(assessment: Assessment): number {
-    if (isQuiet(assessment)) return idleMs;
+    if (isQuiet(assessment)) return this.maintenance.isVigilant ? failedMs : idleMs;
     const stillMs = this.nowMs - this.movedMs;
     return stillMs < 3_000 ? busyMs : stillMs < 60_000 ? failedMs : idleMs;
   }
@@ -469,6 +484,7 @@ function isQuiet({ observed, plan }: Assessment): boolean {
     journal === undefined &&
     plan.decision === undefined &&
     plan.intent === 'none' &&
+    !isQueued(plan) &&
     service.kind === 'active' &&
     own.kind === 'answers' &&
     own.healthy &&

@@ -28,13 +28,16 @@ import { type Credentials, EtcdClients } from './etcd-clients.js';
 import { KeyComparison } from './key-comparison.js';
 import { certificateFacts, dataFacts, findTempDatabaseFile, snapshotContainsOwnName } from './local-facts.js';
 import { type CheckedWalEnd, LogCheck } from './log-check.js';
+import { MaintenanceState } from './maintenance-state.js';
 import { MemberRows } from './member-rows.js';
 import { NodeFiles } from './node-files.js';
 import type { ObservationHistory } from './observation-history.js';
 import { type Observation, observeCluster, observePeers } from './observe-cluster.js';
 import { conditions } from './plan/conditions.js';
+import { isDefragDue } from './plan/defrag-rules.js';
 import { dnsFacts, type NodeLookup } from './plan/dns-rules.js';
 import type { DataFacts, DiskCheck, ObservedState, OwnEtcd } from './plan/observed-state.js';
+import { isNearQuota } from './plan/quota-rules.js';
 import type { HealStep } from './plan/step.js';
 import { RepairProgress } from './repair-progress.js';
 import type { ServedReads } from './served-reads.js';
@@ -58,6 +61,9 @@ const repeatedSteps: readonly HealStep['kind'][] = ['checkDisk', 'startEtcd', 'p
 type Stored = Awaited<ReturnType<Observer['readStored']>>;
 
 export class Observer {
+  readonly maintenance: MaintenanceState;
+  /** The etcd credentials that the latest observation used. */
+  credentials: Credentials | undefined;
   /** A wrapper around `host` that caches file reads. Used for files that are read on every poll but rarely change. */
   private readonly watched: AgentHost;
   private readonly clients: EtcdClients;
@@ -87,6 +93,7 @@ export class Observer {
   ) {
     this.watched = { ...host, files: withReadCache(host.files, host.clock) };
     this.clients = new EtcdClients(host);
+    this.maintenance = new MaintenanceState(host);
     this.dns = new DnsWatch(host);
     this.question = new BackgroundProbe(host.clock, onAnswer);
     this.keys = new KeyComparison(host);
@@ -107,6 +114,7 @@ export class Observer {
   /** See `Healer.explainSilence`. */
   explainSilence(work: { readonly what: string; readonly forMs: number } | undefined): void {
     this.work = work === undefined ? undefined : { what: work.what, untilMs: this.nowMs + work.forMs };
+    this.maintenance.hold('announced', work?.what ?? '', work?.forMs ?? 0);
   }
 
   close(): void {
@@ -127,6 +135,7 @@ export class Observer {
     // gRPC caches the addresses of a name for 30 s, which is longer than etcd may stay unresponsive.
     if (this.dns.takeChange()) this.clients.close();
     const begunMs = this.nowMs;
+    const running = this.maintenance.runningStep();
     const [observation, lookups] = await Promise.all([
       this.askCluster(spec, identity, stored, mode),
       this.dns.lookups(spec, mode.light),
@@ -140,11 +149,17 @@ export class Observer {
     this.wasUnwanted = observed.state.me.unwantedBy !== undefined;
     const hashes = this.keys.observe(observed.state, observation, observed.credentials);
     const stalledMs = await this.progress.stalledMs(observed.state, spec.etcd.dataDir, nowMs);
+    this.credentials = observed.credentials;
+    const maintenance = await this.maintenance.facts(spec, observation, pidOf(stored.state), running);
+    const state = { ...observed.state, hashes, stalledMs, maintenance, durations: {} };
+    const named = [
+      ...conditions(state),
+      ...(isDefragDue(state) ? ['defragDue'] : []),
+      ...(isNearQuota(state) ? ['nearQuota'] : []),
+    ];
     // If etcd did not respond, measure the outage from the time the request was sent.
-    const durations = this.observationHistory.durations(conditions({ ...observed.state, hashes }), nowMs, {
-      silent: begunMs,
-    });
-    return { observation, observed: { ...observed.state, hashes, stalledMs, durations } };
+    const durations = this.observationHistory.durations(named, nowMs, { silent: begunMs });
+    return { observation, observed: { ...state, durations } };
   }
 
   private async readStored(spec: MemberSpec, identity: StoredIdentity) {
@@ -291,7 +306,9 @@ export class Observer {
     if (own.kind !== 'silent') return { busy: '', nameCame: false };
     // Check for operator-initiated maintenance first. Looking for etcd's temporary file is less reliable, because the
     // file no longer exists in the last phase of defragmentation.
-    const announced = this.work !== undefined && this.nowMs < this.work.untilMs ? this.work.what : undefined;
+    const automatic =
+      this.maintenance.runningStep() === 'defragment' ? 'automatic defragmentation' : undefined;
+    const announced = this.work !== undefined && this.nowMs < this.work.untilMs ? this.work.what : automatic;
     return {
       busy: announced ?? (await findTempDatabaseFile(this.host, spec.etcd.dataDir)),
       nameCame: isJoining && (await snapshotContainsOwnName(this.host, spec)),
@@ -339,6 +356,8 @@ export class Observer {
   async noteStep(kind: HealStep['kind']): Promise<void> {
     if (!repeatedSteps.includes(kind)) this.progress.restart(this.nowMs);
     if (kind === 'restartEtcd') this.service.noteRestart();
+    // Before etcd 3.4, the alarm list is polled only once a minute.
+    if (kind === 'compact' || kind === 'defragment' || kind === 'disarm') this.alarms.forget();
     if (kind === 'writeRow') this.rows.noteWrite();
     if (kind === 'quarantineData' || kind === 'finishRepair') await this.service.forgetData();
   }

@@ -5,13 +5,16 @@
 import { type HealStatus, type PeerView, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import type { Assessment } from './assessment.js';
+import type { MaintenanceState } from './maintenance-state.js';
 import { etcdState, type ObservationHistory } from './observation-history.js';
+import { isQueued } from './plan/maintenance-scope.js';
 import type { ObservedState } from './plan/observed-state.js';
 
 /** The part of the healer's interface that is used to report this agent's status. */
 interface Healer {
   readonly observationHistory: ObservationHistory;
   readonly nowMs: number;
+  readonly maintenance: Pick<MaintenanceState, 'published'>;
   lastAssessment(): Assessment | undefined;
 }
 
@@ -53,11 +56,30 @@ export function peerView(node: string, healer: Healer): PeerView {
     etcdForMs: Math.round(etcdForMs),
     intent: plan.intent,
     paused: observed.pause !== undefined,
+    ...maintenanceView(seen, healer),
     sights: spec.agents
       .filter(({ name }) => name !== node)
       .map(({ name }) => healer.observationHistory.of(name, healer.nowMs)),
     remembered,
   };
+}
+
+/**
+ * An agent that has missed the current spec may be too old to accept the field. No agent starts a defragmentation in
+ * that case, so only one that is already running needs to be published.
+ */
+function maintenanceView(
+  { spec, observed, plan }: Assessment,
+  healer: Healer,
+): Pick<PeerView, 'maintenance'> {
+  const maintenance = healer.maintenance.published() ?? (isQueued(plan) ? 'queued' : undefined);
+  if (maintenance === 'defragmenting') return { maintenance };
+  if (maintenance === undefined || spec.maintenance === undefined) return {};
+  const isUnderstood = observed.peers.every(
+    (peer) =>
+      spec.unwanted.includes(peer.node) || (peer.kind === 'up' && peer.view.generation === spec.generation),
+  );
+  return isUnderstood ? { maintenance } : {};
 }
 
 function ownState({ observation, observed }: Assessment): PeerView['etcd'] {

@@ -156,6 +156,8 @@ export function pathsOf(config: AgentConfig) {
     etcdLog: state('etcd.log'),
     firstStartPermit: join(config.runDir, 'may-start-empty'),
     diskVerified: join(config.runDir, 'cleared'),
+    /** Exists during an automatic defragmentation, and contains its timeout in milliseconds. */
+    defragmenting: join(config.runDir, 'defragmenting'),
     /**
      * The last WAL position that the agent saw. The `diskVerified` file also holds this position, but that file can be
      * deleted, so a separate copy is kept here.

@@ -27,6 +27,7 @@ type MaintenanceMethods = Pick<
   | 'etcd.upgradeFacts'
   | 'etcd.tryOptions'
   | 'defrag.announce'
+  | 'maintenance.hold'
 >;
 
 export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
@@ -82,6 +83,11 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
     const path =
       program === undefined ? await etcdProgram(host) : (await resolveEtcdChoice(host, program)).path;
     return { problems: await optionProblems(path, options) };
+  },
+
+  async 'maintenance.hold'({ id, forMs, what }, { reconciler: { healer } }) {
+    healer.maintenance.hold(id, what, forMs);
+    return { defragmenting: healer.maintenance.isDefragmenting };
   },
 
   async 'defrag.announce'({ forMs, by }, { host, reconciler: { healer } }) {

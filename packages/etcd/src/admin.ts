@@ -95,6 +95,8 @@ export interface MemberStatus {
   readonly leader: MemberId | 'none';
   /** Bytes allocated on disk by the backend. */
   readonly dbSizeBytes: number;
+  /** The part of `dbSizeBytes` that is in use. Omitted before etcd 3.4, which added this field. */
+  readonly dbSizeInUseBytes?: number;
   readonly raftIndex: string;
   readonly raftTerm: string;
   /** Index of the last applied raft entry. Always "0" before etcd 3.4, which added this field. */

@@ -27,12 +27,14 @@ class Etcd3Admin implements EtcdAdmin {
   status(): Promise<MemberStatus> {
     return this.call(async () => {
       const reply = await this.client.maintenance.status();
+      const inUse = Number((reply as { dbSizeInUse?: string }).dbSizeInUse ?? 0);
       return {
         version: reply.version,
         memberId: memberIdFromUint64(reply.header.member_id),
         clusterId: clusterIdFromUint64(reply.header.cluster_id),
         leader: reply.leader === '0' ? 'none' : memberIdFromUint64(reply.leader),
         dbSizeBytes: Number(reply.dbSize),
+        ...(inUse === 0 ? {} : { dbSizeInUseBytes: inUse }),
         raftIndex: reply.raftIndex,
         raftTerm: reply.raftTerm,
         raftAppliedIndex: (reply as { raftAppliedIndex?: string }).raftAppliedIndex ?? '0',

@@ -88,6 +88,14 @@ export type { SnapshotChunk, SnapshotClient } from './snapshot-client.js';
 export type { SnapshotChecksum, SnapshotSum } from './snapshot-digest.js';
 export { SnapshotDigest } from './snapshot-digest.js';
 export { snapshotKeys } from './snapshot-keys.js';
+export {
+  compactMsMax,
+  defragBytesNeeded,
+  defragDefect,
+  defragMsMax,
+  fullRatio,
+  lagging,
+} from './space-rules.js';
 export { readStoredAuth } from './stored-auth.js';
 export type { EtcdUnit, UnitStyle } from './unit-style.js';
 export { classifyUnit, parseUnit } from './unit-style.js';

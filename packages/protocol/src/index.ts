@@ -78,6 +78,13 @@ export type {
   SelinuxLabel,
 } from './schemas/host-security.js';
 export { hexIdSchema, instantSchema, portSchema, sha256Schema, uint64Schema } from './schemas/ids.js';
+export {
+  type MaintenancePolicy,
+  type MaintenanceWindow,
+  maintenancePolicySchema,
+  timeOfDayPattern,
+  weekdays,
+} from './schemas/maintenance-policy.js';
 export { etcdSettingsSchema, type MemberSpec, memberSpecSchema } from './schemas/member-spec.js';
 export type {
   DataDirView,

@@ -73,6 +73,7 @@ describe('the methods of an agent', () => {
       'etcd.storedMembers': 'coordinator',
       'etcd.upgradeFacts': 'coordinator',
       'defrag.announce': 'coordinator',
+      'maintenance.hold': 'coordinator',
       'etcd.quarantine': 'coordinator',
       'operation.look': 'coordinator',
       'operation.quarantine': 'coordinator',

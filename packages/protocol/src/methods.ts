@@ -543,6 +543,19 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ freeBytes: z.number().min(0) }),
   },
   /**
+   * Postpones automatic maintenance for `forMs` while an operator's command runs. Calling again with the same `id`
+   * renews the hold, or ends it if `forMs` is 0. Reports whether the agent is already defragmenting its member.
+   */
+  'maintenance.hold': {
+    roles: ['coordinator'],
+    params: z.strictObject({
+      id: z.uuid(),
+      forMs: z.int().min(0).max(announceMsMax),
+      what: z.string().min(1).max(300),
+    }),
+    result: z.strictObject({ defragmenting: z.boolean() }),
+  },
+  /**
    * Stops etcd and quarantines the data directory. Fails unless the data was created by the bootstrap identified by
    * `bootstrapId`.
    */

@@ -339,6 +339,8 @@ export class SimHost {
       machine: simMachine(this.machine, this.disk, process),
       peers: simPeers({ node, process, clock, network, listening }),
       cancelDowngrade: async () => false,
+      connectMaintenance: () => Promise.reject(new Error('maintenance is not simulated')),
+      largestPrefixes: () => Promise.reject(new Error('maintenance is not simulated')),
       installedEtcd: async () => this.program,
       connectEtcd: ({ endpoint, deadlineMs }) =>
         process.answer(({ resolve }) =>

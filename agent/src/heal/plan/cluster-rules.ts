@@ -6,6 +6,7 @@
 import { quorum } from '@etcd-agent/etcd';
 import { timeText } from '@etcd-agent/protocol';
 import { guardQuorumWithout } from './guards.js';
+import { isAnyDefragmenting } from './maintenance-scope.js';
 import type { ObservedState } from './observed-state.js';
 import { type HealOutcome, nothing, report, step } from './step.js';
 
@@ -53,7 +54,7 @@ export function removeOrphan(observed: ObservedState): HealOutcome {
  * Returns true if this agent is responsible for cluster-wide healing steps. An agent is eligible if it is reachable, is
  * not paused and manages a healthy voter. The eligible agent whose node name sorts first is chosen.
  */
-function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
+export function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
   if (cluster.kind === 'unknown') return false;
   const acting = [
     me.node,
@@ -70,6 +71,8 @@ function isFirstHealthyVoter({ cluster, me, peers }: ObservedState): boolean {
 export function quorumLost(observed: ObservedState): HealOutcome {
   const { access, cluster, data } = observed;
   if (cluster.kind === 'known' || !data.begun || observed.me.dnsProblem !== undefined) return nothing;
+  // In a cluster of one or two members, defragmentation blocks all reads until it finishes.
+  if (observed.peers.length < 2 && isAnyDefragmenting(observed)) return nothing;
   // A successful linearizable read proves quorum, even if etcd denies status requests (as 3.5.30 does).
   if (access.kind === 'refused' && (cluster.reading ?? 0) > 0) return nothing;
   return report(
@@ -81,13 +84,19 @@ export function quorumLost(observed: ObservedState): HealOutcome {
   );
 }
 
-export function noSpace({ cluster }: ObservedState): HealOutcome {
+export function noSpace({ cluster, maintenance }: ObservedState): HealOutcome {
   if (cluster.kind === 'unknown') return nothing;
   const full = cluster.alarms.filter(({ type }) => type === 'NOSPACE');
   if (full.length === 0) return nothing;
+  const raised = `a NOSPACE alarm was raised by ${full.map(({ memberId }) => memberId).join(', ')}`;
+  if (maintenance !== undefined)
+    return report('noSpace', `${raised}: the agents disarm it once every member has enough space`, {
+      automatic: true,
+    });
   return report(
     'noSpace',
-    `a NOSPACE alarm was raised by ${full.map(({ memberId }) => memberId).join(', ')}: compact the keyspace, defragment each member, then disarm the alarm; the agents do not replace members because of this alarm`,
+    `${raised}: compact the keyspace, defragment each member, then disarm the alarm; the agents do not replace members because of this alarm`,
+    { automatic: false },
   );
 }
 

@@ -44,7 +44,8 @@ export function othersInFlight(
 /** Checks that a member can be stopped or removed. The other voters must have quorum both before and after the removal. */
 export function guardQuorumWithout(cluster: KnownClusterFacts, id: MemberId): Guard {
   const entry = cluster.members.find((member) => member.id === id);
-  const { n, healthy } = countsWithout(cluster, id);
+  const serving = cluster.healthy.filter((each) => !cluster.defragmenting?.includes(each));
+  const { n, healthy } = countsWithout({ ...cluster, healthy: serving }, id);
   if (entry !== undefined && entry.role === 'learner') {
     return view('quorum', healthy >= quorum(n), `${healthy} of ${n} voters healthy, ${quorum(n)} needed`);
   }

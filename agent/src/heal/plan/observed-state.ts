@@ -6,6 +6,7 @@
 import type { Alarm, ClusterId, Member, MemberId } from '@etcd-agent/etcd';
 import type { HealingPolicy, Pause, PeerView, Position } from '@etcd-agent/protocol';
 import type { Journal } from '../../host/journal.js';
+import type { MaintenanceFacts } from './maintenance-facts.js';
 
 export interface ObservedState {
   /**
@@ -28,6 +29,8 @@ export interface ObservedState {
   readonly peers: readonly PeerFacts[];
   readonly hashes: HashFacts;
   readonly rows: RowFacts;
+  /** Undefined unless the member spec enables automatic maintenance. */
+  readonly maintenance?: MaintenanceFacts | undefined;
   readonly exits: ExitFacts;
   readonly crashes: CrashFacts;
   readonly journal: Journal | undefined;
@@ -251,6 +254,8 @@ export type ClusterFacts =
       readonly members: readonly ClusterMember[];
       /** Members that served a linearizable read, including the local member. */
       readonly healthy: readonly MemberId[];
+      /** Members whose agents are defragmenting them or are about to. They may still be listed in `healthy`. */
+      readonly defragmenting?: readonly MemberId[];
       /** Number of remote endpoints that returned a linearizable member list. */
       readonly lists: number;
       /** Member IDs that appear in the member list of at least one endpoint. */

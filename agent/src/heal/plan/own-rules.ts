@@ -249,6 +249,7 @@ export function unhang(observed: ObservedState): HealOutcome {
   // Back off exponentially, in case etcd just needs more time to replay a large WAL.
   const uptimeMs = policy.hangUptimeMs * 2 ** Math.min(service.vainRestarts, hangDoublingsMax);
   if (silentMs === 0 || service.upMs < policy.hangUptimeMs) return nothing;
+  if (observed.maintenance?.running === 'defragment') return nothing;
   const seesIt = observed.peers.find(
     (peer) =>
       peer.kind === 'up' && peer.view.sights.some(({ node, etcd }) => node === me.node && etcd === 'healthy'),

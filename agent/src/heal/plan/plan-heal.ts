@@ -8,6 +8,7 @@ import { accessDenied, blockIfAccessDenied } from './access-rules.js';
 import { disarmCorrupt, hostSilent, noSpace, quorumLost, removeOrphan } from './cluster-rules.js';
 import { isStartRequested } from './conditions.js';
 import { continueRepair } from './continue-repair.js';
+import { defragment } from './defrag-rules.js';
 import { dnsFailure } from './dns-rules.js';
 import {
   areGuardsTransient,
@@ -29,6 +30,7 @@ import {
   unhang,
   wrongAddress,
 } from './own-rules.js';
+import { compactHistory, disarmNoSpace, quotaFull } from './quota-rules.js';
 import { type RejoinEvidence, rejoinRules } from './rejoin-evidence.js';
 import { memberRows } from './row-rules.js';
 import { block, type Decision, type HealOutcome, type HealStep, nothing, report, step } from './step.js';
@@ -73,6 +75,10 @@ export const healRules: Readonly<Record<string, Rule>> = {
   noSpace,
   hostSilent,
   memberRows,
+  compactHistory,
+  defragment,
+  disarmNoSpace,
+  quotaFull,
 };
 
 export function planHeal(

@@ -44,7 +44,14 @@ export type HealStep =
    * Make each member rewrite its own database record for this voter. As a side effect, etcd deletes leftover records of
    * removed members.
    */
-  | { readonly kind: 'writeRow'; readonly id: MemberId };
+  | { readonly kind: 'writeRow'; readonly id: MemberId }
+  /** Discard the key history before `revision`. */
+  | { readonly kind: 'compact'; readonly revision: string }
+  /** Transfer leadership before defragmentation. Unlike `moveLeader`, this step is not part of a repair. */
+  | { readonly kind: 'handOver'; readonly to: MemberId }
+  | { readonly kind: 'defragment' }
+  /** Find the key prefixes that hold the most data. */
+  | { readonly kind: 'measurePrefixes' };
 
 /** A step, with the rule that produced it, the reason and the supporting evidence. */
 export interface Decision {

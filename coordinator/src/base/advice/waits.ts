@@ -169,7 +169,30 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   noSpace: {
     cause: 'the database has reached its quota, so etcd is rejecting writes',
-    next: () => [`for recovery steps: ${coordinator()} alarm list`],
+    next: ({ evidence }) => [
+      `for recovery steps: ${coordinator()} alarm list`,
+      ...(evidence?.automatic !== false
+        ? []
+        : [`to let the agents reclaim space: ${applied('add "maintenance: { emergencyRetention: 1000 }"')}`]),
+    ],
+  },
+  compactHistory: {
+    cause: 'the database is near its quota, so the agents are compacting its history',
+    next: watch,
+  },
+  defragment: { cause: 'a member is being defragmented automatically', next: watch },
+  disarmNoSpace: {
+    cause: 'the database has space again, and the NOSPACE alarm is about to be disarmed',
+    next: watch,
+  },
+  quotaFull: {
+    cause:
+      'the live keys and the emergency retention fill the quota; the agents never delete keys or raise the quota',
+    next: () => [
+      `to see the largest prefixes: ${coordinator()} heal status`,
+      `after deleting keys that you do not need: ${coordinator()} compact`,
+      `if you need all the data: ${coordinator()} quota set SIZE`,
+    ],
   },
   hostSilent: {
     cause: 'a host is down or unreachable',
@@ -281,6 +304,56 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   twoHosts: {
     cause: "another etcd is running at this node's address; two hosts may have the same name",
     next: () => [`to identify that member: ${coordinator()} member list`],
+  },
+  window: {
+    cause: 'automatic defragmentation is waiting for the maintenance window',
+    next: () => [`no action is needed; to defragment now: ${coordinator()} defrag`],
+  },
+  noWindow: {
+    cause:
+      'automatic defragmentation needs a valid maintenance window, because it interrupts a cluster of one or two members',
+    next: () => [
+      `to allow it: ${applied('set maintenance.window')}`,
+      `to defragment now: ${coordinator()} defrag`,
+    ],
+  },
+  defragBug: {
+    cause:
+      'this etcd version is not defragmented automatically, because a crash at that time can corrupt the member',
+    next: () => [
+      `install etcd 3.5.6 or later with ${coordinator()} upgrade`,
+      `to accept the risk once: ${coordinator()} defrag --force`,
+    ],
+  },
+  copySpace: {
+    cause: 'there is not enough disk space for the copy of the database that defragmentation writes',
+    next: (about) => [`free up disk space; check usage on ${about.node}: df -h ${dirOf(about)}`],
+  },
+  backoff: {
+    cause: 'the last maintenance step failed or did not help, so the next one is delayed',
+    next: ({ node }) => [`to see its result: ${coordinator()} events --node ${node} --since 24h`],
+  },
+  agents: {
+    cause:
+      'automatic defragmentation needs every agent to be reachable and to have the current configuration',
+    next: () => [
+      `to see which agents are unreachable: ${coordinator()} status`,
+      `if an agent missed a change: ${coordinator()} apply -f FILE`,
+    ],
+  },
+  members: {
+    cause: 'automatic maintenance is waiting until every member is a healthy voter',
+    next: () => [`to find the member: ${coordinator()} status`],
+  },
+  otherWork: { cause: "automatic maintenance is waiting for an operator's command to finish", next: watch },
+  noRetention: {
+    cause:
+      'the database is near its quota, and the agents compact its history only if maintenance.emergencyRetention is set',
+    next: () => [
+      `to discard the history now: ${coordinator()} compact`,
+      `to let the agents do so: ${applied('set maintenance.emergencyRetention')}`,
+      `if you need all the data: ${coordinator()} quota set SIZE`,
+    ],
   },
   masked: {
     cause: 'etcd.service is masked or disabled on this host, so the agent leaves it stopped',

@@ -1,9 +1,10 @@
 /** Formats database sizes, quotas and alarms, including the steps to clear an alarm. */
+
+import { fullRatio } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { AlarmLine, ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
-import { fullRatio } from '../../operations/rolling/plan/disarm-rules.js';
 import { table } from './table.js';
 
 /** Warn when the database exceeds this fraction of the quota. The etcd maintainers recommend staying below this level. */

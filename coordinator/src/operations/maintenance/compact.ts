@@ -1,5 +1,5 @@
 /** Compacts the key history on every member. */
-import { EtcdError } from '@etcd-agent/etcd';
+import { compactMsMax, EtcdError } from '@etcd-agent/etcd';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
@@ -12,12 +12,6 @@ import type { ClusterState, MemberState } from '../../cluster/core/plan/member-s
 import { memberSizes } from '../../cluster/core/plan/member-states.js';
 import { newestRevision } from '../rolling/newest-revision.js';
 import type { Change } from '../runner/change.js';
-
-/**
- * Compaction timeout. Compaction can be slow because etcd scans the entire history and pauses between batches to let
- * writes through.
- */
-const compactMsMax = 10 * 60_000;
 
 export interface CompactRequest {
   /** The revision to compact at, as a decimal string. Defaults to the latest revision minus `keep`. */

@@ -1,5 +1,5 @@
 /** Defragments members one at a time, leaving the leader for last. */
-import { EtcdError } from '@etcd-agent/etcd';
+import { defragMsMax, EtcdError } from '@etcd-agent/etcd';
 import { systemClock } from '@etcd-agent/platform';
 import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
@@ -20,7 +20,7 @@ import { oneMemberAtATime } from '../rolling/one-member-at-a-time.js';
 import { withoutNodes } from '../rolling/plan/next-member.js';
 import { connectWith } from '../rolling/transfer-leadership.js';
 import type { Change, Scope } from '../runner/change.js';
-import { defragMsMax, freeSpaceBlocker, versionBlockers } from './plan/defrag-rules.js';
+import { freeSpaceBlocker, versionBlockers } from './plan/defrag-rules.js';
 import type { DefragPlan, DefragRequest } from './plan/plan-defrag.js';
 import { planDefrag } from './plan/plan-defrag.js';
 

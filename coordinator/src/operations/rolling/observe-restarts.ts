@@ -1,4 +1,6 @@
 /** Collects the member and agent state that `checkRestarts` needs. */
+
+import { fullRatio } from '@etcd-agent/etcd';
 import { observeUntil, systemClock } from '@etcd-agent/platform';
 import { agentLevels } from '../../cluster/core/agent-level.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
@@ -9,7 +11,6 @@ import type { Reached } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import type { AgentFacts, RestartFacts } from './plan/check-restarts.js';
 import { isSettled } from './plan/check-restarts.js';
-import { fullRatio } from './plan/disarm-rules.js';
 
 const settleMsMax = 5_000;
 

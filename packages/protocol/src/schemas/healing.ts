@@ -102,6 +102,11 @@ export const peerViewSchema = z.strictObject({
   paused: z.boolean(),
   /** Age of the agent's newest verified scheduled snapshot. Null if there is none, and omitted if not yet known. */
   snapshotAgeMs: z.int().min(0).nullable().optional(),
+  /**
+   * The agent's part in automatic maintenance: its member is next in line (`queued`) or is blocked (`defragmenting`),
+   * or other work on the node postpones defragmentation (`held`). Omitted otherwise, because older agents reject it.
+   */
+  maintenance: z.enum(['queued', 'defragmenting', 'held']).optional(),
   sights: z.array(reachabilitySchema).max(9),
   /**
    * The highest raft position that this agent has seen for each member. A position is included only after a later

@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { nameSchema } from '../enrolment/identity.js';
 import { healingPolicySchema } from './healing.js';
 import { hexIdSchema, portSchema, sha256Schema } from './ids.js';
+import { maintenancePolicySchema } from './maintenance-policy.js';
 import { operationSchema, previousClusterSchema, previousClustersMax } from './operation.js';
 import { pathSchema } from './path.js';
 import { s3SettingsSchema } from './s3.js';
@@ -120,6 +121,8 @@ export const memberSpecSchema = z.strictObject({
   snapshots: snapshotPolicySchema.optional(),
   /** Where scheduled snapshots are uploaded. If omitted, the agent deletes its S3 credentials. Requires agent level 6. */
   s3: s3SettingsSchema.optional(),
+  /** Automatic compaction and defragmentation. If omitted, both are disabled. Requires agent level 6. */
+  maintenance: maintenancePolicySchema.optional(),
   /** Nodes that an operator deliberately removed. They never rejoin automatically. */
   unwanted: z.array(nameSchema).max(9).default([]),
   /** The ID of the member that this node replaces. Set only if the host was reinstalled and lost its data. */

@@ -37,6 +37,10 @@ export const waitRules = [
   'noSpace',
   'hostSilent',
   'memberRows',
+  'compactHistory',
+  'defragment',
+  'disarmNoSpace',
+  'quotaFull',
   'rolledBack',
 ] as const;
 export type WaitRule = (typeof waitRules)[number];
@@ -67,6 +71,16 @@ export const waitCauses = [
   'otherDisk',
   'twoHosts',
   'newCoordinator',
+  // Conditions that postpone automatic maintenance.
+  'window',
+  'noWindow',
+  'defragBug',
+  'copySpace',
+  'backoff',
+  'agents',
+  'members',
+  'otherWork',
+  'noRetention',
   // Conditions that prevent etcd from starting.
   'masked',
   'noService',

@@ -1,10 +1,10 @@
-import { memberId } from '@etcd-agent/etcd';
+import { defragMsMax, memberId } from '@etcd-agent/etcd';
 import { expect, it } from 'vitest';
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
 import { parseQuotaMetric } from '../../../cluster/core/running-quota.js';
 import { corruptReasons, noSpaceReasons } from '../../rolling/plan/disarm-rules.js';
 import { blockers, nextMember, withoutNodes } from '../../rolling/plan/next-member.js';
-import { defragMsMax, freeSpaceBlocker, versionBlockers } from './defrag-rules.js';
+import { freeSpaceBlocker, versionBlockers } from './defrag-rules.js';
 
 const mebibyte = 1024 * 1024;
 const idOf = (node: string) => memberId(node.slice(-1));

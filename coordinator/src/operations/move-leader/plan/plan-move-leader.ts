@@ -1,8 +1,9 @@
 /** Decides whether leadership can be transferred to a node. */
+
+import { lagging } from '@etcd-agent/etcd';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
-import { lagging } from '../../rolling/plan/next-member.js';
 
 /** If `from` and `to` are the same member, there is nothing to do. */
 export interface LeaderMove {

@@ -1,4 +1,6 @@
 /** Preconditions shared by all commands that restart members. */
+
+import { lagging } from '@etcd-agent/etcd';
 import type { PendingRestart } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
@@ -6,7 +8,7 @@ import type { FailedAgent } from '../../../cluster/core/ask-agents.js';
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
 import { isUpgrade } from '../../../cluster/core/plan/pending.js';
 import { requireAgents } from '../../../cluster/core/plan/require-agents.js';
-import { blockers, lagging, withoutNodes } from './next-member.js';
+import { blockers, withoutNodes } from './next-member.js';
 import { refuseQuota } from './quota-rules.js';
 
 export interface RestartFacts {

@@ -2,14 +2,8 @@
  * Checks whether the cause of an alarm has been resolved. If an alarm is disarmed too early, etcd either raises it
  * again on the next write or, worse, keeps serving inconsistent data. This module performs no I/O.
  */
-import { effectiveQuota, featuresOf, parseEtcdVersion } from '@etcd-agent/etcd';
+import { effectiveQuota, featuresOf, fullRatio, parseEtcdVersion } from '@etcd-agent/etcd';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
-
-/**
- * The fraction of the quota at which a database is considered full, because the remaining space would last only
- * minutes.
- */
-export const fullRatio = 0.95;
 
 /**
  * Returns any reasons why the NOSPACE alarm cannot be disarmed yet. All members are checked because writes are

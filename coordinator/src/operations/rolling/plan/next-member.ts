@@ -2,10 +2,8 @@
  * Decides whether a rolling restart or defragmentation can take a member out of service, and which member is next. The
  * leader goes last, after a leadership transfer. Performs no I/O.
  */
+import { lagging } from '@etcd-agent/etcd';
 import type { ClusterState, MemberState } from '../../../cluster/core/plan/member-states.js';
-
-/** Maximum number of raft entries by which a member can lag and still count as caught up. */
-const lagMax = 5_000n;
 
 /** Returns the reasons it is unsafe to take a member out of service now, or an empty list if it is safe. */
 export function blockers({ members, listed, alarms }: ClusterState): string[] {
@@ -77,16 +75,4 @@ export function leaderLast(members: readonly MemberState[], nodes: readonly stri
   return members
     .filter(({ node }) => nodes.includes(node))
     .sort((a, b) => Number(a.isLeader === true) - Number(b.isLeader === true));
-}
-
-/** Reports members that lag behind the others. Skips etcd versions before 3.4, which report no applied index. */
-export function lagging(members: readonly MemberState[]): string[] {
-  const placed = members.flatMap(({ node, appliedIndex = '0' }) =>
-    appliedIndex === '0' ? [] : [{ node, applied: BigInt(appliedIndex) }],
-  );
-  let newest = 0n;
-  for (const { applied } of placed) if (applied > newest) newest = applied;
-  return placed
-    .filter(({ applied }) => newest - applied > lagMax)
-    .map(({ node, applied }) => `${node} is ${newest - applied} raft entries behind the other members`);
 }

@@ -1,9 +1,10 @@
 /** Checks that the members' databases fit within a quota. */
+
+import { fullRatio } from '@etcd-agent/etcd';
 import { sizeText } from '@etcd-agent/protocol';
 import { refusals } from '../../../base/advice/refusals.js';
 import { Failure } from '../../../base/failure.js';
 import type { MemberState } from '../../../cluster/core/plan/member-states.js';
-import { fullRatio } from './disarm-rules.js';
 
 /** Reports members whose databases are too large for the given quota. Skips members that already use that quota. */
 function quotaBlockers(members: readonly MemberState[], bytes: number): string[] {

@@ -1,0 +1,160 @@
+/**
+ * Runs the maintenance steps. They can take minutes, so they continue in the background: the healing loop keeps running,
+ * the watchdog sees its heartbeat, and repairs can start. Each step records its own `done` or `failed` event.
+ */
+import {
+  compactMsMax,
+  defragMsMax,
+  type EtcdConnection,
+  EtcdError,
+  type MaintenanceClient,
+} from '@etcd-agent/etcd';
+import { type Evidence, sizeText, timeText } from '@etcd-agent/protocol';
+import type { AgentHost } from '../host/agent-host.js';
+import { observeTimeoutMs } from './etcd-clients.js';
+import type { HealStepContext } from './execute-heal.js';
+import { dataBytes } from './plan/maintenance-facts.js';
+import { type MaintenanceScope, maintenanceScope } from './plan/maintenance-scope.js';
+import type { HealStep } from './plan/step.js';
+
+type BackgroundStep = 'compact' | 'defragment' | 'measurePrefixes';
+
+export const backgroundSteps: ReadonlySet<HealStep['kind']> = new Set<BackgroundStep>([
+  'compact',
+  'defragment',
+  'measurePrefixes',
+]);
+
+/** How long a step keeps the cluster lock. By then, the member is visibly blocked even if this agent dies. */
+const foregroundMs = 1_000;
+/** The timeout for one request of the prefix scan. */
+const scanMs = 10_000;
+
+export async function compact(act: HealStepContext, revision: string): Promise<void> {
+  const { host, maintenance } = act;
+  const { own, isAlarmed } = scopeOf(act);
+  const connection = ownConnection(act);
+  act.stillFresh();
+  await inBackground(act, 'compact', async () => {
+    let failed = true;
+    try {
+      const text = await withClient(host, connection, (client) =>
+        client.compact(revision, compactMsMax),
+      ).then(
+        () => `discarded the history before revision ${revision}`,
+        (error: unknown) => {
+          if (!(error instanceof EtcdError) || error.kind !== 'compacted') throw error;
+          return `the history before revision ${revision} was already discarded`;
+        },
+      );
+      failed = false;
+      return [text, { revision }];
+    } finally {
+      const atMs = host.clock.monotonicMs();
+      maintenance.lastCompaction = {
+        atMs,
+        revision,
+        failed,
+        wasAlarmed: isAlarmed,
+        lowestBytes: dataBytes(own),
+      };
+    }
+  });
+}
+
+export async function defragment(act: HealStepContext): Promise<void> {
+  const { host, maintenance } = act;
+  const { files, paths, clock } = host;
+  const { own, facts } = scopeOf(act);
+  const connection = ownConnection(act);
+  const forMs = defragMsMax(own);
+  await inBackground(act, 'defragment', async () => {
+    const startedMs = clock.monotonicMs();
+    let afterBytes: number | undefined;
+    try {
+      await files.writeAtomic(paths.defragmenting, `${forMs}\n`, { mode: 0o644 });
+      afterBytes = await withClient(host, connection, async (client) => {
+        act.stillFresh();
+        await client.defragment(forMs);
+        return (await client.sizes()).fileBytes;
+      });
+      const tookMs = Math.round(clock.monotonicMs() - startedMs);
+      return [
+        `${sizeText(own.fileBytes)} to ${sizeText(afterBytes)} in ${timeText(tookMs)}`,
+        { beforeBytes: own.fileBytes, afterBytes, tookMs },
+      ];
+    } finally {
+      const isSetback = afterBytes === undefined || afterBytes >= facts.nearBytes;
+      maintenance.lastDefrag = {
+        atMs: clock.monotonicMs(),
+        revision: own.revision,
+        failed: afterBytes === undefined,
+        afterBytes: afterBytes ?? own.fileBytes,
+        setbacks: isSetback ? (facts.lastDefrag?.setbacks ?? 0) + 1 : 0,
+      };
+      if (!isSetback) maintenance.prefixes = undefined;
+      await files.remove(paths.defragmenting).catch(() => {});
+    }
+  });
+}
+
+export async function measurePrefixes(act: HealStepContext): Promise<void> {
+  const { host, maintenance } = act;
+  const connection = { ...ownConnection(act), deadlineMs: scanMs };
+  await inBackground(act, 'measurePrefixes', async () => {
+    let text = 'the largest prefixes could not be measured';
+    try {
+      text = `largest prefixes: ${await host.largestPrefixes(connection)}`;
+      return [text, {}];
+    } finally {
+      maintenance.prefixes = { atMs: host.clock.monotonicMs(), text };
+    }
+  });
+}
+
+async function inBackground(
+  { host, events, maintenance, decision: { rule }, wake }: HealStepContext,
+  kind: BackgroundStep,
+  work: () => Promise<readonly [text: string, evidence: Evidence]>,
+): Promise<void> {
+  const finished = new AbortController();
+  maintenance.running = kind;
+  void work()
+    .then(
+      ([text, evidence]) => events.record('done', rule, `${kind}: ${text}`, { kind, ...evidence }),
+      (error: unknown) => events.record('failed', rule, `${kind}: ${(error as Error).message}`),
+    )
+    .catch((error: unknown) => host.log.error({ err: error }, `cannot record the result of ${kind}`))
+    .finally(() => {
+      if (maintenance.running === kind) maintenance.running = undefined;
+      finished.abort();
+      wake();
+    });
+  await host.clock.sleep(foregroundMs, finished.signal).catch(() => {});
+}
+
+async function withClient<T>(
+  host: AgentHost,
+  connection: EtcdConnection,
+  use: (client: MaintenanceClient) => Promise<T>,
+): Promise<T> {
+  const client = await host.connectMaintenance(connection);
+  try {
+    return await use(client);
+  } finally {
+    client.close();
+  }
+}
+
+function scopeOf({ observed }: HealStepContext): MaintenanceScope {
+  const scope = maintenanceScope(observed);
+  if (scope === undefined) throw new Error('the local member is not ready for maintenance');
+  return scope;
+}
+
+function ownConnection({ observation, spec, credentials }: HealStepContext): EtcdConnection {
+  const endpoint = observation.endpoints.find(({ node }) => node === spec.node)?.admin?.endpoint;
+  if (endpoint === undefined || credentials === undefined)
+    throw new Error('the agent is not connected to the local member');
+  return { endpoint, ...credentials, deadlineMs: observeTimeoutMs };
+}

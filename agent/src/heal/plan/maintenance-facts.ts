@@ -1,0 +1,82 @@
+/** The part of the observed state that the maintenance rules read, and the size thresholds that they share. */
+import type { MemberId } from '@etcd-agent/etcd';
+import type { MaintenancePolicy } from '@etcd-agent/protocol';
+
+export interface MaintenanceFacts {
+  readonly policy: MaintenancePolicy;
+  /** The quota that the local etcd was started with. */
+  readonly quotaBytes: number;
+  /** See `nearQuotaBytes`. */
+  readonly nearBytes: number;
+  /** The members that answered the status request. */
+  readonly members: readonly MemberSpace[];
+  /** The step that is running in the background, if any. */
+  readonly running: 'compact' | 'defragment' | 'measurePrefixes' | undefined;
+  /** The operator's command that postpones all maintenance, if any. */
+  readonly heldBy: string | undefined;
+  readonly isTakingSnapshot: boolean;
+  /** The following fields describe this agent's own actions since it started. */
+  readonly lastCompaction: PastCompaction | undefined;
+  readonly lastDefrag: PastDefrag | undefined;
+  readonly lastDisarmAgoMs: number | undefined;
+  readonly prefixes: { readonly agoMs: number; readonly text: string } | undefined;
+}
+
+export interface MemberSpace {
+  readonly id: MemberId;
+  readonly node: string;
+  readonly version: string;
+  readonly fileBytes: number;
+  /** Undefined before etcd 3.4. etcd updates this value on writes, so it can be too high during a NOSPACE alarm. */
+  readonly usedBytes: number | undefined;
+  readonly revision: string;
+  readonly appliedIndex: string;
+}
+
+export interface PastCompaction {
+  readonly agoMs: number;
+  readonly revision: string;
+  readonly failed: boolean;
+  readonly wasAlarmed: boolean;
+  /** The lowest `dataBytes` observed since the compaction. */
+  readonly lowestBytes: number;
+}
+
+export interface PastDefrag {
+  readonly agoMs: number;
+  /** The member's revision when the defragmentation started. */
+  readonly revision: string;
+  readonly failed: boolean;
+  readonly afterBytes: number;
+  /** The number of consecutive attempts that failed or left the file near the quota. */
+  readonly setbacks: number;
+}
+
+/** etcd's default for `max-request-bytes`, plus the overhead that the quota check adds to a transaction. */
+const requestBytesDefault = 1.5 * 1024 ** 2;
+const requestOverheadBytes = 64 * 1024;
+
+/**
+ * Returns the size from which a database is near its quota. With a very small quota, the threshold is below 80 %,
+ * because a single request can raise the NOSPACE alarm.
+ */
+export function nearQuotaBytes(quotaBytes: number, requestBytes = requestBytesDefault): number {
+  return Math.max(
+    quotaBytes / 2,
+    Math.min(quotaBytes * 0.8, quotaBytes - requestBytes - requestOverheadBytes),
+  );
+}
+
+/** The change in size that justifies repeating a compaction or defragmentation. */
+export function progressBytes({ quotaBytes }: Pick<MaintenanceFacts, 'quotaBytes'>): number {
+  return quotaBytes * 0.05;
+}
+
+/** Returns the size of the keys and their history, or the file size if etcd does not report it. */
+export function dataBytes({ fileBytes, usedBytes }: MemberSpace): number {
+  return usedBytes ?? fileBytes;
+}
+
+export function reclaimableBytes(member: MemberSpace): number {
+  return member.fileBytes - dataBytes(member);
+}

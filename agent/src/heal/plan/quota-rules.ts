@@ -1,0 +1,116 @@
+/**
+ * Rules for a database that is near its quota: compact the history, disarm the NOSPACE alarm once there is space again,
+ * and report what fills the database if there is not. Defragmentation is in defrag-rules.ts.
+ */
+import { fullRatio } from '@etcd-agent/etcd';
+import { sizeText, timeText } from '@etcd-agent/protocol';
+import { isFirstHealthyVoter } from './cluster-rules.js';
+import { ownNeed } from './defrag-rules.js';
+import { dataBytes, progressBytes } from './maintenance-facts.js';
+import { isAnyDefragmenting, type MaintenanceScope, maintenanceScope } from './maintenance-scope.js';
+import type { ObservedState } from './observed-state.js';
+import { type HealOutcome, nothing, report, step } from './step.js';
+
+/** Minimum interval before an action is repeated without evidence that it helps. */
+const retryMs = 60_000;
+/** The same interval for compaction without an alarm. It lets deletions take effect in a database that is not growing. */
+const recompactMs = 10 * 60_000;
+/** How long the data must stay near the quota, with no alarm, before the agent reports it. */
+const nearQuotaMs = 30_000;
+/** Interval between scans for the largest prefixes. */
+const measureMs = 60 * 60_000;
+
+/**
+ * Each agent compacts through its own member, even if a peer has already compacted at that revision. etcd responds only
+ * once that member has freed the pages, which must happen before it is defragmented.
+ */
+export function compactHistory(observed: ObservedState): HealOutcome {
+  if (observed.maintenance?.running === 'compact')
+    return report('compactHistory', 'the compaction is running');
+  const scope = maintenanceScope(observed);
+  const revision = scope && compactionTarget(scope);
+  if (scope === undefined || revision === undefined || scope.facts.running === 'defragment') return nothing;
+  const { facts, own, isAlarmed } = scope;
+  const why = `${isAlarmed ? 'a NOSPACE alarm is active' : usageText(scope)}; keeping the last ${facts.policy.emergencyRetention} revisions`;
+  const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes, latestRevision: own.revision };
+  if (facts.heldBy !== undefined)
+    return report('compactHistory/otherWork', `${why}; waiting for ${facts.heldBy}`, evidence);
+  return step('compactHistory', { kind: 'compact', revision }, why, evidence);
+}
+
+function compactionTarget({ facts, own, isAlarmed }: MaintenanceScope): string | undefined {
+  const { policy, lastCompaction: last } = facts;
+  if (policy.emergencyRetention === undefined) return undefined;
+  if ((isAlarmed ? own.fileBytes : dataBytes(own)) < facts.nearBytes) return undefined;
+  const target = BigInt(own.revision) - BigInt(policy.emergencyRetention);
+  if (target < 1n) return undefined;
+  if (last === undefined) return String(target);
+  if (last.failed) return last.agoMs >= retryMs ? String(target) : undefined;
+  if (target === BigInt(last.revision)) return undefined;
+  const isDue =
+    dataBytes(own) >= last.lowestBytes + progressBytes(facts) ||
+    (isAlarmed && !last.wasAlarmed) ||
+    last.agoMs >= (isAlarmed ? retryMs : recompactMs);
+  return isDue ? String(target) : undefined;
+}
+
+/** Disarms only NOSPACE alarms, and only when every member is below the limit that `alarm disarm` also applies. */
+export function disarmNoSpace(observed: ObservedState): HealOutcome {
+  const scope = maintenanceScope(observed);
+  if (scope === undefined || !scope.isAlarmed || !isFirstHealthyVoter(observed)) return nothing;
+  const { facts, cluster } = scope;
+  const largest = Math.max(...facts.members.map(({ fileBytes }) => fileBytes));
+  if (largest >= facts.quotaBytes * fullRatio || isAnyDefragmenting(observed)) return nothing;
+  // A member that is still near the quota would raise the alarm again, so let it finish its maintenance first.
+  const isQueued = observed.peers.some((peer) => peer.kind === 'up' && peer.view.maintenance === 'queued');
+  const isNear = largest >= facts.nearBytes;
+  if (isNear && (isQueued || facts.running === 'compact')) return nothing;
+  const why = `the largest database file takes ${sizeText(largest)} of its ${sizeText(facts.quotaBytes)} quota`;
+  const unseen = cluster.members.find(({ id }) => !facts.members.some((member) => member.id === id));
+  if (unseen !== undefined)
+    return report('disarmNoSpace/members', `${why}; ${unseen.node || unseen.id} has not reported its size`);
+  if (facts.heldBy !== undefined)
+    return report('disarmNoSpace/otherWork', `${why}; waiting for ${facts.heldBy}`);
+  const { lastDisarmAgoMs: agoMs = retryMs, lastDefrag } = facts;
+  const hasFreedSpace = !isNear && lastDefrag !== undefined && lastDefrag.agoMs < agoMs;
+  if (agoMs < retryMs && !hasFreedSpace)
+    return report(
+      'disarmNoSpace/backoff',
+      `${why}; the alarm has returned, so the next attempt is due in ${timeText(retryMs - agoMs)}`,
+    );
+  const alarms = cluster.alarms.filter(({ type }) => type === 'NOSPACE');
+  return step('disarmNoSpace', { kind: 'disarm', alarms }, why, { fileBytes: largest });
+}
+
+/** Reports a database that stays near its quota although maintenance has done all that it may. */
+export function quotaFull(observed: ObservedState): HealOutcome {
+  const scope = maintenanceScope(observed);
+  if (scope === undefined || dataBytes(scope.own) < scope.facts.nearBytes) return nothing;
+  const { facts, own, isAlarmed } = scope;
+  const isSettled = isAlarmed
+    ? ownNeed(scope) === undefined || (facts.lastDefrag?.failed === false && facts.lastDefrag.setbacks > 0)
+    : (observed.durations.nearQuota ?? 0) >= nearQuotaMs &&
+      (own.usedBytes !== undefined || facts.lastDefrag !== undefined);
+  if (!isSettled || facts.running === 'compact' || facts.running === 'defragment') return nothing;
+  const retention = facts.policy.emergencyRetention;
+  const why = `${usageText(scope)}, ${retention === undefined ? 'and the agents may not compact the history' : `counting the live keys and the last ${retention} revisions`}`;
+  const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes };
+  const isStale = facts.prefixes === undefined || facts.prefixes.agoMs >= measureMs;
+  if (isStale && facts.running === undefined && isFirstHealthyVoter(observed))
+    return step('quotaFull', { kind: 'measurePrefixes' }, why, evidence);
+  return report(
+    retention === undefined ? 'quotaFull/noRetention' : 'quotaFull',
+    facts.prefixes === undefined ? why : `${why}; ${facts.prefixes.text}`,
+    evidence,
+  );
+}
+
+function usageText({ own, facts }: MaintenanceScope): string {
+  return `the data takes ${sizeText(dataBytes(own))} of the ${sizeText(facts.quotaBytes)} quota`;
+}
+
+/** Returns true while the local member's data is near the quota. */
+export function isNearQuota(observed: ObservedState): boolean {
+  const scope = maintenanceScope(observed);
+  return scope !== undefined && dataBytes(scope.own) >= scope.facts.nearBytes;
+}
