@@ -10,6 +10,7 @@
  */
 
 import { adoptRefusals } from './refusals/adopt.js';
+import { backupRefusals } from './refusals/backup.js';
 import { bootstrapRefusals } from './refusals/bootstrap.js';
 import { certificateRefusals } from './refusals/certificates.js';
 import { checkRefusals } from './refusals/checks.js';
@@ -38,6 +39,7 @@ import { walDirRefusals } from './refusals/wal-dir.js';
 export const refusals = {
   ...usageRefusals,
   ...adoptRefusals,
+  ...backupRefusals,
   ...bootstrapRefusals,
   ...certificateRefusals,
   ...clientRefusals,

@@ -4,11 +4,11 @@ import { coordinator } from '../../base/advice/coordinator.js';
 import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
+import { readEditedTopology } from '../../cluster/core/lost-cluster.js';
 import { applyChange } from '../../operations/apply/apply-change.js';
 import type { ApplyRequest } from '../../operations/apply/plan/apply-facts.js';
 import { isReaddressingTo, readdressMsMax } from '../../operations/readdress/readdress-change.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
-import { readTopology } from '../../store/topology/read.js';
 import { appliedView, applyPreview, plannedView, storedTopologyView } from '../output/apply.js';
 import { readdress } from './readdress.js';
 import { resumeRestore } from './restore.js';
@@ -26,7 +26,7 @@ export interface ApplyFlags
 
 export async function apply(context: CommandContext, flags: ApplyFlags): Promise<View> {
   const { file, remove, noRestart, disconnectClients = false, dryRun, yes } = flags;
-  const reading = readTopology(file);
+  const reading = readEditedTopology(file, context.stateDir);
   if (!dryRun && (await isReaddressingTo(context.stateDir, reading.topology)))
     return resumeRestore(context, readdressMsMax);
   const request = {

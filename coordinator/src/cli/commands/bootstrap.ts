@@ -1,5 +1,7 @@
 /** `coordinator bootstrap`: creates the cluster, or resumes an interrupted bootstrap. */
+
 import { coordinator, sameCommand } from '../../base/advice/coordinator.js';
+import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -39,6 +41,7 @@ export async function bootstrapCommand(context: CommandContext, flags: Bootstrap
       };
     case 'done': {
       const { left, notes, seen, findings } = outcome.result;
+      if (seen === undefined) return awaitingRestore(cluster);
       const view = summary(
         { ...cluster, nodeAddresses: cluster.nodeAddresses.filter(({ name }) => !left.includes(name)) },
         seen,
@@ -49,6 +52,14 @@ export async function bootstrapCommand(context: CommandContext, flags: Bootstrap
         : { ...view, notes: [`${left.join(', ')} has left the cluster`, ...notes, ...(view.notes ?? [])] };
     }
   }
+}
+
+function awaitingRestore({ topology: { name, snapshots } }: Cluster): View {
+  return {
+    document: { kind: 'Bootstrap', outcome: 'awaitingRestore', cluster: name },
+    table: `The new hosts of ${name} are configured. The restore will start etcd.`,
+    notes: [`next: ${refusals.restoreRebuilt({ hasS3: snapshots?.s3 !== undefined }).next}`],
+  };
 }
 
 function summary(

@@ -5,6 +5,7 @@ import { shellWord } from '../../base/advice/shell-word.js';
 import type { CommandContext } from '../../base/context.js';
 import { durationText } from '../../base/durations.js';
 import type { View } from '../../base/view.js';
+import { readEditedTopology } from '../../cluster/core/lost-cluster.js';
 import { openMaintenance } from '../../cluster/core/open-maintenance.js';
 import { isRenewalDue } from '../../operations/certificates/renew.js';
 import { executeStage } from '../../operations/converge/execute-stage.js';
@@ -19,7 +20,6 @@ import { readPackageFiles } from '../../operations/install/package-files.js';
 import { checkedSshOptions, targetsOf } from '../../operations/install/targets.js';
 import { runStages } from '../../operations/runner/run-stages.js';
 import { nodeAddressesOf } from '../../store/topology/node-addresses.js';
-import { readTopology } from '../../store/topology/read.js';
 import { convergePreview, convergeView } from '../output/converge.js';
 import type { ApplyFlags } from './apply.js';
 import { type SshFlags, sshWords } from './install.js';
@@ -28,7 +28,7 @@ import { withRenewal } from './with-renewal.js';
 type ConvergeFlags = ApplyFlags & SshFlags;
 
 export async function converge(context: CommandContext, flags: ConvergeFlags): Promise<View> {
-  const request = await requestOf(flags);
+  const request = await requestOf(flags, context.stateDir);
   const subject = { request, stateDir: context.stateDir };
   const outcome = await runStages<ConvergeStage, ConvergePlan>(
     context,
@@ -53,9 +53,9 @@ export async function converge(context: CommandContext, flags: ConvergeFlags): P
     : { ...renewed, document: { ...view.document!, changed: true } };
 }
 
-async function requestOf(flags: ConvergeFlags): Promise<ConvergeRequest> {
+async function requestOf(flags: ConvergeFlags, stateDir: string): Promise<ConvergeRequest> {
   const { file, remove, parallel, dryRun, canary, soakMs, disconnectClients = false } = flags;
-  const reading = readTopology(file);
+  const reading = readEditedTopology(file, stateDir);
   const words = [
     ...sshWords(flags),
     ...(canary === undefined ? [] : ['--canary', canary, '--soak', durationText(soakMs)]),

@@ -1,5 +1,7 @@
 /** Creates and saves the cluster record, which stores the cluster's IDs, members and configuration generation. */
+
 import { randomBytes, randomUUID } from 'node:crypto';
+import { previousClustersMax } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import { expectedIds } from '../../store/topology/node-addresses.js';
@@ -8,11 +10,12 @@ import type { Cluster } from './open-cluster.js';
 /**
  * Creates the cluster record for a new bootstrap. The bootstrap ID and initial cluster token are random, so etcd
  * generates new member and cluster IDs even if the peer URLs are reused. The caller fills in the record's generation
- * and digest.
+ * and digest. A cluster that replaces a `lost` one inherits its history.
  */
 export function newRecord(
   { topology, nodeAddresses }: Cluster,
   etcdVersion: string,
+  lost?: ClusterRecord,
 ): Omit<ClusterRecord, 'generation' | 'specsSha256'> {
   const token = `${topology.name}-${randomBytes(16).toString('hex')}`;
   return {
@@ -22,7 +25,14 @@ export function newRecord(
     etcdVersion,
     unwanted: [],
     replaces: [],
-    previous: [],
+    previous:
+      lost === undefined
+        ? []
+        : [{ bootstrapId: lost.bootstrapId, clusterId: lost.clusterId }, ...lost.previous].slice(
+            0,
+            previousClustersMax,
+          ),
+    ...(lost?.revisions && { revisions: lost.revisions }),
     recordedAt: new Date().toISOString(),
   };
 }

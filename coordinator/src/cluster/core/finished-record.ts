@@ -1,8 +1,10 @@
 /** Loads the cluster record for commands that require a completed bootstrap. */
+
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
+import { readLostCluster } from './lost-cluster.js';
 import { type Cluster, readClusterRecord } from './open-cluster.js';
 
 /** Returns the cluster record. Throws Failure if the bootstrap has not completed or a restore is in progress. */
@@ -10,6 +12,12 @@ export async function requireBootstrappedRecord({ state, topology }: Cluster): P
   const record = await readClusterRecord(state);
   refuseDuringRestore(record);
   if (record?.completedAt !== undefined && record.resetting === undefined) return record;
+  if (record !== undefined && (await readLostCluster(state)) !== undefined)
+    throw new Failure({
+      exit: 'failed',
+      what: `cluster ${topology.name} is being rebuilt and has no data yet`,
+      ...refusals.restoreRebuilt({ hasS3: topology.snapshots?.s3 !== undefined }),
+    });
   throw new Failure({
     exit: 'failed',
     what: `cluster ${topology.name} is not ${record === undefined ? 'bootstrapped' : 'fully bootstrapped'} yet`,

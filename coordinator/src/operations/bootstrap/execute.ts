@@ -146,8 +146,8 @@ export class BootstrapExecution {
    * interrupted bootstrap resumes from the saved record.
    */
   private async keepNextRecord(what: 'new' | 'next'): Promise<void> {
-    const { cluster, links } = this.parts;
-    const base = what === 'new' ? newRecord(cluster, this.etcdVersion) : this.record!;
+    const { cluster, links, situation } = this.parts;
+    const base = what === 'new' ? newRecord(cluster, this.etcdVersion, situation.lost) : this.record!;
     const generation =
       Math.max(this.record?.generation ?? 0, ...links.all.map(({ hello }) => hello.generation)) + 1;
     this.record = { ...base, generation, ...links.digests(base) };

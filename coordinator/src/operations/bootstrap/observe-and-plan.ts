@@ -1,6 +1,7 @@
 /** Reads the current state of the nodes and plans the bootstrap steps. Makes no changes. */
 
 import { Failure } from '../../base/failure.js';
+import { readLostCluster } from '../../cluster/core/lost-cluster.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import type { ClusterRecord } from '../../store/state/records.js';
@@ -26,7 +27,8 @@ export interface Observed extends Connected {
 
 export async function observeNodes(observed: Connected): Promise<Observed> {
   const { cluster, links, record, reset } = observed;
-  if (record === undefined) refuseAdoptedBootstrap(cluster.topology);
+  const lost = await readLostCluster(cluster.state);
+  if (record === undefined && lost === undefined) refuseAdoptedBootstrap(cluster.topology);
   const before = await situations(observed);
   const started = record === undefined || reset ? [] : await everStarted(cluster, before);
   // Query the nodes again, because a member may have finished starting while we were reading etcd's member list.
@@ -37,6 +39,7 @@ export async function observeNodes(observed: Connected): Promise<Observed> {
   const situation = {
     nodes,
     record,
+    lost,
     reset,
     specsDiffer: digests !== undefined && digests.specsSha256 !== record?.specsSha256,
     settingsDiffer:

@@ -29,8 +29,8 @@ interface Result extends Awaited<ReturnType<typeof removeLeaving>> {
   readonly record: ClusterRecord;
   /** Preflight warnings. */
   readonly findings: readonly Finding[];
-  /** The cluster state at the final verification. */
-  readonly seen: ClusterView;
+  /** The cluster state at the final verification, or undefined if etcd waits for a restore. */
+  readonly seen: ClusterView | undefined;
 }
 
 export function bootstrap(
@@ -98,9 +98,9 @@ async function execute(
   const { state, nodeAddresses } = observed.cluster;
   const { left, notes } = await removeLeaving(parts.context, operation);
   const staying = nodeAddresses.filter(({ name }) => !left.includes(name));
-  // Every plan ends with a verification. Reuse its result unless members were removed afterward.
+  // Reuse the result of the verification unless members were removed afterward.
   const seen =
-    left.length === 0 ? execution.seen! : await viewCluster(staying, await readAdminCredentials(state));
+    left.length === 0 ? execution.seen : await viewCluster(staying, await readAdminCredentials(state));
   return { record: execution.record!, findings: execution.warnings, seen, left, notes };
 }
 

@@ -5,8 +5,8 @@ import { Cancellation } from '../../base/cancellation.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
+import { readEditedTopology } from '../../cluster/core/lost-cluster.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
-import { readTopology } from '../../store/topology/read.js';
 import { applyChange } from '../apply/apply-change.js';
 import type { Observed } from '../bootstrap/observe-and-plan.js';
 import { bootstrap } from '../bootstrap/run.js';
@@ -38,7 +38,7 @@ export async function executeStage(
   });
   switch (stage.name) {
     case 'init':
-      if (!isDeepStrictEqual(readTopology(file).sources, reading.sources))
+      if (!isDeepStrictEqual(readEditedTopology(file, context.stateDir).sources, reading.sources))
         throw new Failure({
           exit: 'refused',
           what: `${file} has changed since the plan was made`,

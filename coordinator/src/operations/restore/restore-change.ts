@@ -1,4 +1,5 @@
 /** Restores a cluster from a snapshot file, replacing its current data. */
+
 import { type AuthSettings, effectiveQuota, readStoredAuth } from '@etcd-agent/etcd';
 import type { SnapshotContent } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -6,6 +7,7 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { expectedAuth } from '../../cluster/core/auth-drift.js';
 import { requireBootstrappedRecord, wantedNodes } from '../../cluster/core/finished-record.js';
+import { readLostCluster } from '../../cluster/core/lost-cluster.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { KnownAuth } from '../../cluster/core/plan/authentication.js';
@@ -165,10 +167,17 @@ export class RestoreChange implements Change<ObservedRestore, RestorePlan, Opera
 
 /**
  * Reads the cluster record. Throws Failure if any operation other than an address change is in progress. A failed
- * address change can leave the cluster with no usable data, so a restore must remain possible.
+ * address change can leave the cluster with no usable data, so a restore must remain possible. A cluster that is being
+ * rebuilt is restored before its bootstrap completes.
  */
 export async function restorableRecord(cluster: Cluster): Promise<ClusterRecord> {
   const record = await readClusterRecord(cluster.state);
+  if (
+    record !== undefined &&
+    record.resetting === undefined &&
+    (await readLostCluster(cluster.state)) !== undefined
+  )
+    return record;
   return record?.readdressing === undefined ? requireBootstrappedRecord(cluster) : record;
 }
 

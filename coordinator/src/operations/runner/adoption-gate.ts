@@ -4,7 +4,7 @@ import { Failure } from '../../base/failure.js';
 import { readClusterRecord } from '../../cluster/core/open-cluster.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 
-const alwaysAllowed = /^(adopt \w+|heal \w+|snapshot prune|state refresh|install)$/;
+const alwaysAllowed = /^(adopt \w+|heal \w+|snapshot prune|state refresh|install|rebuild)$/;
 /** These need an agent and the coordinator's own credentials on every member. */
 const allowedOnceTaken =
   /^(restart|defrag|compact|alarm disarm|member move-leader|data delete|data restore|node accept-disk)$/;

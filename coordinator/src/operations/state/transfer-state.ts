@@ -1,14 +1,15 @@
 /** Exports and imports the state directory, including the CA keys, as an encrypted file. */
+
 import { open, readFile } from 'node:fs/promises';
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { audit } from '../../store/audit/audit.js';
+import { saveBackupReceipt, stateDigest } from '../../store/state/backup-receipt.js';
 import { passphraseCharsMin, type StateFiles, seal, unseal } from '../../store/state/sealed.js';
 import { StateDir } from '../../store/state/state-dir.js';
-
-const folders = ['ca', 'admin', 'link', 'nodes', 'tokens', 'cfssl'] as const;
+import { readStateFiles, writeStateFiles } from '../../store/state/state-files.js';
 
 /** Exports the state directory to an encrypted file, and returns the cluster name. */
 export async function writeExport(
@@ -26,7 +27,7 @@ export async function writeExport(
     });
   }
   await state.whileLocked('coordinator state export', async () => {
-    const files = await collect(state);
+    const files = await readStateFiles(state);
     const sealed = await progress.phase('Encrypt', () => seal(files, topology.name, passphrase));
     await writeNew(file, sealed);
     await audit(state, { action: 'state export', outcome: 'ok', detail: { file } });
@@ -44,44 +45,21 @@ export async function unpackExport(
     throw new Failure({ exit: 'usage', what: `cannot read ${file} (${error.code})` }, { cause: error });
   });
   const passphrase = await askPassphrase();
-  const files = await progress.phase('Decrypt', () => unseal(text, passphrase, file));
+  await createState(stateDir, await progress.phase('Decrypt', () => unseal(text, passphrase, file)), file);
+}
+
+/** Creates the state directory from the files of an export or a backup. */
+export async function createState(stateDir: string, files: StateFiles, source: string): Promise<void> {
   const { state, lock } = await StateDir.create(stateDir, 'coordinator state import');
   try {
-    await restore(state, files);
-    await audit(state, { action: 'state import', outcome: 'ok', detail: { file } });
+    // The imported state may be old, so it must not become the newest backup until a command changes it.
+    if ('backup-key.json' in files)
+      await saveBackupReceipt(state, { sha256: stateDigest(files), uploads: [] });
+    await writeStateFiles(state, files);
+    await audit(state, { action: 'state import', outcome: 'ok', detail: { file: source } });
   } finally {
     await lock.release();
   }
-}
-
-async function collect(state: StateDir): Promise<StateFiles> {
-  const files: Record<string, string> = {};
-  for (const name of await state.names()) {
-    if (
-      /^(cluster\.yaml|audit\.jsonl|snapshots\.json|bootstrap.*\.json|before-adoption\.json|backup-key\.json)$/.test(
-        name,
-      )
-    )
-      files[name] = (await state.text(name))!;
-  }
-  for (const folder of folders) {
-    for (const name of await state.names(folder))
-      files[`${folder}/${name}`] = (await state.text(folder, name))!;
-  }
-  return files;
-}
-
-/** Writes the imported files. The topology goes last, because its presence marks the state directory as complete. */
-async function restore(state: StateDir, files: StateFiles): Promise<void> {
-  const names = Object.keys(files).sort(
-    (a, b) => Number(a === 'cluster.yaml') - Number(b === 'cluster.yaml'),
-  );
-  for (const folder of new Set(
-    names.filter((name) => name.includes('/')).map((name) => name.split('/')[0]!),
-  )) {
-    await state.makeDirectory(folder);
-  }
-  for (const name of names) await state.write(files[name]!, ...name.split('/'));
 }
 
 /** Creates the file with mode 0600. Never overwrites an existing file. */

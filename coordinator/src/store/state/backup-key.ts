@@ -2,17 +2,20 @@
  * The backup key that `backup init` stores: the public key that snapshots are encrypted to, and the passphrase that
  * seals state backups. The private key exists only in the operator's recovery file.
  */
+import { createHash } from 'node:crypto';
 import { instantSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { StateDir } from './state-dir.js';
 
-export const backupKeyFile = 'backup-key.json';
+const backupKeyFile = 'backup-key.json';
 
 const backupKeySchema = z.strictObject({
   /** An `age` public key. */
   recipient: z.string().startsWith('age1'),
   passphrase: z.string().min(1),
   createdAt: instantSchema,
+  /** The `destinationDigest` of the destination in the recovery file. */
+  destination: z.string().optional(),
 });
 export type BackupKey = z.infer<typeof backupKeySchema>;
 
@@ -23,4 +26,12 @@ export function readBackupKey(state: StateDir): Promise<BackupKey | undefined> {
 
 export function saveBackupKey(state: StateDir, key: BackupKey): Promise<void> {
   return state.writeJson(key, backupKeyFile);
+}
+
+/** Identifies the location of the backups. Settings that only affect the connection are ignored. */
+export function destinationDigest(settings: Record<'endpoint' | 'bucket' | 'prefix', string>): string {
+  const { endpoint, bucket, prefix } = settings;
+  return createHash('sha256')
+    .update(JSON.stringify([endpoint, bucket, prefix]))
+    .digest('hex');
 }

@@ -4,7 +4,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 
 const unfinishedName =
-  /^(ca|admin|link|cfssl|etcd|nodes|tokens|audit\.jsonl|commit\.json|snapshots\.json|backup-key\.json|before-adoption\.json|bootstrap.*\.json)$/;
+  /^(ca|admin|link|cfssl|etcd|nodes|tokens|audit\.jsonl|commit\.json|snapshots\.json|(backup-key|backup-receipt|s3-owner|before-adoption)\.json|bootstrap.*\.json)$/;
 
 /**
  * Matches directory entries that `init` can ignore: the coordinator's lock files, its temporary files, and anything an

@@ -42,10 +42,14 @@ const contentSchema = z.record(pathSchema, z.string());
 /** File contents, keyed by path relative to the state directory. */
 export type StateFiles = Readonly<Record<string, string>>;
 
-export async function seal(files: StateFiles, cluster: string, passphrase: string): Promise<string> {
+export async function seal(
+  files: StateFiles,
+  cluster: string,
+  passphrase: string,
+  exportedAt = new Date().toISOString(),
+): Promise<string> {
   const salt = randomBytes(16);
   const iv = randomBytes(12);
-  const exportedAt = new Date().toISOString();
   const cipher = createCipheriv('aes-256-gcm', await deriveKey(passphrase, salt), iv);
   cipher.setAAD(additional(cluster, exportedAt));
   const content = Buffer.concat([
@@ -66,9 +70,14 @@ export async function seal(files: StateFiles, cluster: string, passphrase: strin
 
 /**
  * Decrypts a state export. Throws a Failure with exit status `usage` if the file is not an export. A wrong passphrase
- * or a modified file causes a Failure with exit status `identity`.
+ * or a modified file causes a Failure with exit status `identity`, and so does an export time other than `expectedAt`.
  */
-export async function unseal(text: string, passphrase: string, label: string): Promise<StateFiles> {
+export async function unseal(
+  text: string,
+  passphrase: string,
+  label: string,
+  expectedAt?: string,
+): Promise<StateFiles> {
   const parsed = sealedSchema.safeParse(parseJson(text));
   if (!parsed.success) {
     throw new Failure({
@@ -78,6 +87,12 @@ export async function unseal(text: string, passphrase: string, label: string): P
     });
   }
   const { kdf, cipher, content, cluster, exportedAt } = parsed.data;
+  // The time is authenticated below, so an old export cannot be passed off under a newer name.
+  if (expectedAt !== undefined && exportedAt !== expectedAt)
+    throw new Failure({
+      exit: 'identity',
+      what: `${label} is a renamed copy of the backup from ${exportedAt}`,
+    });
   const key = await deriveKey(passphrase, Buffer.from(kdf.salt, 'base64'));
   try {
     const decipher = createDecipheriv('aes-256-gcm', key, Buffer.from(cipher.iv, 'base64'), {

@@ -34,6 +34,13 @@ export interface StateLock extends FileLock {
   whileAsking<T>(ask: () => Promise<T>): Promise<T>;
 }
 
+const lockedPaths = new Set<string>();
+
+/** Whether this process has locked the directory. Commands lock it before they change anything but its logs. */
+export function hasLocked(path: string): boolean {
+  return lockedPaths.has(path);
+}
+
 export class StateDir {
   protected constructor(readonly path: string) {}
 
@@ -147,6 +154,7 @@ export class StateDir {
   private async acquire(purpose: string): Promise<FileLock> {
     try {
       const lock = await acquireLock(this.file('lock'), purpose);
+      lockedPaths.add(this.path);
       await completeCommit(this);
       return lock;
     } catch (error) {

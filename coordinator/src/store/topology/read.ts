@@ -31,11 +31,11 @@ export interface TopologyReading {
 
 /**
  * Reads and validates a topology file. If the file is invalid, throws a Failure that lists each problem and its line
- * number.
+ * number. `locate` can substitute the path of a file that the topology references.
  */
-export function readTopology(file: string): TopologyReading {
+export function readTopology(file: string, locate = (_name: string, path: string) => path): TopologyReading {
   return parseTopology(readText(file), file, (name, kind) => {
-    const path = resolve(dirname(file), name);
+    const path = locate(name, resolve(dirname(file), name));
     // A CA file may be in a binary format or include the private key, so decode it and keep only the certificates.
     return kind === 'text' ? readText(path) : decodeCertificateFile(readBytes(path), name).join('');
   });

@@ -35,9 +35,12 @@ export type BootstrapPlan =
 export function planBootstrap(situation: Situation): BootstrapPlan {
   const no = refusalsOf(situation);
   if (no.length > 0) return { kind: 'refuse', refusals: no };
+  const omitted = situation.lost === undefined ? [] : ['start', 'verify'];
   return {
     kind: 'steps',
-    steps: stepsOf(situation).filter((step) => !('nodes' in step) || step.nodes.length > 0),
+    steps: stepsOf(situation).filter(
+      (step) => !omitted.includes(step.kind) && (!('nodes' in step) || step.nodes.length > 0),
+    ),
   };
 }
 

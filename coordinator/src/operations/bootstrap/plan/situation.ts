@@ -14,6 +14,8 @@ export type NodeSituation = { readonly nodeAddress: NodeAddress } & (
 export interface Situation {
   readonly nodes: readonly NodeSituation[];
   readonly record: ClusterRecord | undefined;
+  /** The record of the lost cluster that these nodes replace. If set, only a restore may start etcd. */
+  readonly lost?: ClusterRecord | undefined;
   /** If true, discard the previous bootstrap and start over. */
   readonly reset: boolean;
   /** Whether the member specs have changed since the cluster record was last saved. */
