@@ -36,7 +36,7 @@ export default {
         'hosts/bench/*.ts',
         'selinux/main.ts',
         'worlds/careless/main.ts',
-        'worlds/{kubernetes,legacy,userland}/install.ts',
+        'worlds/{kubernetes,legacy,s3,userland}/install.ts',
       ],
       project: ['**/*.ts'],
     },

@@ -22,6 +22,10 @@ await runScript(async () => {
     await prepare();
     await runInTerminal(process.execPath, ['test/dist/worlds/legacy/install.js']);
   }
+  if (chosen.length === 0 || chosen.some((word) => /s3|offsite|backup|remote|total-loss/.test(word))) {
+    await prepare();
+    await runInTerminal(process.execPath, ['test/dist/worlds/s3/install.js']);
+  }
   if (chosen.length > 0) return runChosen(chosen);
   return runWhole({
     run: 'all',

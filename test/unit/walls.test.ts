@@ -37,7 +37,7 @@ const mentions =
 const forPlans = [
   /^\.\//,
   /\/plan\//,
-  /^@etcd-agent\/(protocol|etcd|pki)$/,
+  /^@etcd-agent\/(protocol|etcd|pki|offsite\/formats)$/,
   /\/base\/(advice\/[a-z-]+|failure)\.js$/,
   /\/store\/topology\/(?!read\.js)/,
 ];
@@ -83,12 +83,12 @@ const walls: readonly Wall[] = [
     of: (path) => layerOf(path) !== -1 && !isTest(path) && !path.includes('/operations/runner/'),
     breach: mentions(/nothing (was|has been) changed/i),
   },
-  ...['protocol', 'pki', 'etcd', 'platform', 'strict-yaml'].map((name) => ({
+  ...['protocol', 'pki', 'etcd', 'platform', 'strict-yaml', 'offsite'].map((name) => ({
     name: `packages/${name} imports nothing of ours`,
     of: inFolder(`packages/${name}`),
     breach: (source: Source) => imports(source, (from) => from.startsWith('@etcd-agent/')),
   })),
-  ...['protocol', 'pki', 'etcd'].map((name) => ({
+  ...['protocol', 'pki', 'etcd', 'offsite/src/formats'].map((name) => ({
     name: `packages/${name} does no host I/O`,
     of: inFolder(`packages/${name}`),
     breach: (source: Source) =>
@@ -108,7 +108,7 @@ const walls: readonly Wall[] = [
     name: 'nothing reaches into another package by a path',
     of: () => true,
     breach: (source) =>
-      imports(source, (from) => /^@etcd-agent\/[^/]+\//.test(from)) ??
+      imports(source, (from) => /^@etcd-agent\/(?!offsite\/formats$)[^/]+\//.test(from)) ??
       imports(
         source,
         (from) => from.startsWith('.') && packageOf(join(source.path, '..', from)) !== packageOf(source.path),
@@ -133,6 +133,8 @@ const walls: readonly Wall[] = [
   },
   onlyIn('node-forge', 'packages/pki/'),
   onlyIn('etcd3', 'packages/etcd/'),
+  onlyIn('aws4fetch', 'packages/offsite/src/s3/'),
+  onlyIn('age-encryption', 'packages/offsite/src/age/'),
   onlyIn('ws', 'packages/platform/'),
   onlyIn('pino', 'packages/platform/'),
   onlyIn('systeminformation', 'packages/platform/'),

@@ -1,0 +1,78 @@
+/** Reads the AWS shared credentials format and environment files. Errors name lines and keys, never values. */
+import { z } from 'zod';
+import { OffsiteError } from './offsite-error.js';
+import { trimmedLines } from './text-lines.js';
+
+const token = z.string().regex(/^[!-~]{1,8192}$/);
+
+export const credentialsSchema = z.strictObject({
+  accessKeyId: token,
+  secretAccessKey: token,
+  sessionToken: token.optional(),
+  /** `USER:PASSWORD` for the HTTP proxy. */
+  proxyAuth: z
+    .string()
+    .max(1024)
+    .regex(/^[^:]+:.*$/)
+    .optional(),
+});
+
+export type Credentials = z.infer<typeof credentialsSchema>;
+
+const keys: Readonly<Record<keyof Credentials, string>> = {
+  accessKeyId: 'aws_access_key_id',
+  secretAccessKey: 'aws_secret_access_key',
+  sessionToken: 'aws_session_token',
+  proxyAuth: 'proxy_auth',
+};
+
+const expectedFormat =
+  'The file needs the lines "aws_access_key_id = ID" and "aws_secret_access_key = SECRET". ' +
+  'It can also have "aws_session_token = TOKEN" and "proxy_auth = USER:PASSWORD".';
+
+/** Uses the profile `default`, or the only profile. @throws {OffsiteError} `invalidFile` */
+export function parseCredentials(text: string, fileName: string): Credentials {
+  const invalid = (problem: string, remedy = expectedFormat) =>
+    new OffsiteError('invalidFile', `the credentials file ${fileName} ${problem}`, remedy);
+  if (text.includes('\0')) throw invalid('is not UTF-8 text', 'Save the file with the UTF-8 encoding.');
+  const profiles = readProfiles(text, invalid);
+  if (profiles.size > 1 && !profiles.has('default'))
+    throw invalid(
+      `has ${profiles.size} profiles, but none is named "default"`,
+      'Rename the profile for backups to [default], or copy it to a separate file.',
+    );
+  const values = profiles.get('default') ?? [...profiles.values()][0];
+  const fields = Object.entries(keys).flatMap(([field, key]) =>
+    values?.get(key) ? [[field, values.get(key)]] : [],
+  );
+  const result = credentialsSchema.safeParse(Object.fromEntries(fields));
+  if (result.success) return result.data;
+  const key = keys[result.error.issues[0]?.path[0] as keyof Credentials];
+  throw invalid(values?.get(key) ? `has an invalid value for ${key}` : `has no ${key}`);
+}
+
+function readProfiles(text: string, invalid: (problem: string) => Error): Map<string, Map<string, string>> {
+  const profiles = new Map<string, Map<string, string>>();
+  let profile = 'default';
+  for (const [index, line] of trimmedLines(text).entries()) {
+    if (/^($|[#;])/.test(line)) continue;
+    const heading = /^\[(?:profile )?([^\]]+)\]/.exec(line)?.[1];
+    if (heading !== undefined) {
+      profile = heading.trim();
+      continue;
+    }
+    const [, name, value] = /^(?:export\s+)?([\w.-]+)\s*=(.*)$/.exec(line) ?? [];
+    if (name === undefined || value === undefined) throw invalid(`has no KEY = VALUE on line ${index + 1}`);
+    const key = name.toLowerCase();
+    if (!Object.values(keys).includes(key)) continue;
+    const values = profiles.get(profile) ?? new Map<string, string>();
+    if (values.has(key)) throw invalid(`repeats ${key} on line ${index + 1}`);
+    profiles.set(profile, values.set(key, unquote(value.trim())));
+  }
+  return profiles;
+}
+
+/** Removes quotes and a trailing comment. */
+function unquote(value: string): string {
+  return /^(["'])(.*?)\1\s*(?:[#;].*)?$/.exec(value)?.[2] ?? value.replace(/\s[#;].*$/, '').trim();
+}

@@ -1,0 +1,25 @@
+/** Names, schemas and file formats of off-site backups. This entry point does no I/O and loads no cryptography. */
+export { parseIdentities, recipientProblem } from './age-keys.js';
+export { type Credentials, credentialsSchema, parseCredentials } from './credentials.js';
+export { type SnapshotDescription, snapshotDescriptionSchema } from './description.js';
+export {
+  bucketProblem,
+  type Destination,
+  describeDestination,
+  destinationSchema,
+  endpointProblem,
+  prefixProblem,
+  proxyProblem,
+} from './destination.js';
+export {
+  parseSnapshotName,
+  parseStateKey,
+  type SnapshotNameParts,
+  snapshotKeys,
+  snapshotName,
+  snapshotsPrefix,
+  stateKey,
+  statePrefix,
+} from './layout.js';
+export { isOffsiteError, OFFSITE_ERROR_KINDS, OffsiteError, type OffsiteErrorKind } from './offsite-error.js';
+export { formatRecoveryFile, parseRecoveryFile, type Recovery } from './recovery-file.js';

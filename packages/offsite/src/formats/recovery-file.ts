@@ -1,0 +1,76 @@
+/**
+ * The recovery file is an age identity file, so `age --identity` accepts it. Its comment lines hold the other values
+ * that a recovery needs, except for the S3 credentials.
+ */
+import { parseIdentities, recipientProblem } from './age-keys.js';
+import { type Destination, destinationSchema } from './destination.js';
+import { OffsiteError } from './offsite-error.js';
+import { trimmedLines } from './text-lines.js';
+
+export interface Recovery {
+  /** The private key that decrypts snapshots. */
+  readonly identity: string;
+  readonly recipient: string;
+  /** Opens the state backups. One line, without leading or trailing spaces. */
+  readonly passphrase: string;
+  readonly cluster: string;
+  readonly destination?: Destination | undefined;
+}
+
+const destinationFields = ['endpoint', 'bucket', 'prefix', 'region', 'addressing', 'proxy'] as const;
+
+export function formatRecoveryFile(recovery: Recovery): string {
+  const { cluster, destination } = recovery;
+  return [
+    '# etcd-agent recovery file. Keep it secret, and store it away from the cluster and the coordinator.',
+    '# Backups cannot be decrypted without it.',
+    '# To decrypt a snapshot manually, run: age --decrypt --identity THIS_FILE --output snapshot.db NAME.db.age',
+    '#',
+    field('cluster', cluster),
+    field('passphrase', recovery.passphrase),
+    ...destinationFields.flatMap((name) => (destination?.[name] ? [field(name, destination[name])] : [])),
+    ...(destination?.ca ? trimmedLines(destination.ca.trim()).map((line) => field('ca', line)) : []),
+    field('public key', recovery.recipient),
+    recovery.identity,
+    '',
+  ].join('\n');
+}
+
+/** @throws {OffsiteError} `invalidFile` */
+export function parseRecoveryFile(text: string, fileName: string): Recovery {
+  const invalid = (problem: string) =>
+    new OffsiteError(
+      'invalidFile',
+      `the recovery file ${fileName} ${problem}`,
+      'Use a complete copy of the file that "coordinator backup init" wrote, including the lines that start with #.',
+    );
+  const identity = parseIdentities(text, fileName)[0] as string;
+  const lines = trimmedLines(text);
+  const values = (name: string) =>
+    lines.filter((line) => line.startsWith(`# ${name}:`)).map((line) => line.slice(name.length + 3).trim());
+  const required = (name: string): string => {
+    const [value, ...others] = values(name);
+    if (!value) throw invalid(`has no "# ${name}:" line`);
+    if (others.length > 0) throw invalid(`has more than one "# ${name}:" line`);
+    return value;
+  };
+  const recovery = {
+    identity,
+    passphrase: required('passphrase'),
+    cluster: required('cluster'),
+    recipient: required('public key'),
+  };
+  if (recipientProblem(recovery.recipient) !== undefined) throw invalid('has a damaged public key');
+  const fields = destinationFields.flatMap((name) => (values(name)[0] ? [[name, required(name)]] : []));
+  if (fields.length === 0) return recovery;
+  const ca = values('ca').length > 0 ? { ca: `${values('ca').join('\n')}\n` } : {};
+  const result = destinationSchema.safeParse({ prefix: '', ...Object.fromEntries(fields), ...ca });
+  if (result.success) return { ...recovery, destination: result.data };
+  throw invalid(`has a missing or invalid "# ${String(result.error.issues[0]?.path[0])}:" line`);
+}
+
+function field(name: string, value: string): string {
+  if (/[\r\n]/.test(value) || value !== value.trim())
+    throw new Error(`the ${name} in a recovery file must be one line without leading or trailing spaces`);
+  return `# ${name}: ${value}`.trimEnd();
+}

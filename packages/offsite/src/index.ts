@@ -1,0 +1,15 @@
+/** The S3 client and age encryption. Programs load this entry point on demand, with `import()`. */
+export { generateIdentity, recipientOf } from './age/identity.js';
+export { decrypt, encrypt } from './age/streams.js';
+export * from './formats/index.js';
+export { type BucketAccess, probeBucket } from './probe.js';
+export { Bucket, type BucketOptions } from './s3/bucket.js';
+export type { StoredObject } from './s3/listing.js';
+export {
+  deleteSnapshot,
+  downloadSnapshot,
+  listSnapshots,
+  type RemoteSnapshot,
+  readDescription,
+  uploadSnapshot,
+} from './snapshots.js';

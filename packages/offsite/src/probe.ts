@@ -1,0 +1,53 @@
+import { randomUUID } from 'node:crypto';
+import { clusterPrefix } from './formats/layout.js';
+import { isOffsiteError, OffsiteError } from './formats/offsite-error.js';
+import type { Bucket } from './s3/bucket.js';
+
+/** What the credentials allow in addition to writing. */
+export interface BucketAccess {
+  readonly read: boolean;
+  readonly list: boolean;
+  readonly delete: boolean;
+}
+
+/**
+ * Writes, reads, lists and deletes a small object. Each caller (`who`) has a fixed key, so credentials that cannot
+ * delete leave only one object behind.
+ * @param prefix Where to write, for credentials that are limited to `snapshotsPrefix` or `statePrefix`.
+ * @throws {OffsiteError} if the write fails, or if another request fails for a reason other than permissions
+ */
+export async function probeBucket(
+  bucket: Bucket,
+  cluster: string,
+  who: string,
+  prefix = clusterPrefix(bucket.destination, cluster),
+): Promise<BucketAccess> {
+  const key = `${prefix}probe-${who}`;
+  const content = Buffer.from(
+    `etcd-agent wrote this object to test the bucket. You can delete it.\n${randomUUID()}\n`,
+  );
+  await bucket.put(key, content);
+  const readBack = async () => {
+    if (content.equals(await bucket.get(key, 4096))) return;
+    throw new OffsiteError(
+      'badResponse',
+      `s3://${bucket.destination.bucket}/${key} differs from what was just written`,
+      'A cache in front of the server returns old data, or another cluster with the same name uses this prefix.',
+    );
+  };
+  return {
+    read: await isAllowed(readBack()),
+    list: await isAllowed(bucket.list(key)),
+    delete: await isAllowed(bucket.delete(key)),
+  };
+}
+
+async function isAllowed(request: Promise<unknown>): Promise<boolean> {
+  try {
+    await request;
+    return true;
+  } catch (error) {
+    if (isOffsiteError(error) && error.kind === 'accessDenied') return false;
+    throw error;
+  }
+}

@@ -1,0 +1,156 @@
+/** A real S3 server: SeaweedFS on loopback. Start one per test file, and create a bucket per test. */
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Bucket, type Credentials, type Destination } from '@etcd-agent/offsite';
+import { type S3Program, s3Packages, s3Program } from '../worlds/s3/programs.js';
+import { freePorts } from './ports.js';
+import { waitFor } from './wait.js';
+
+export const s3Missing = Object.keys(s3Packages).some((name) => !existsSync(s3Program(name as S3Program)));
+
+/** The title of a skipped test, in the form that the summary of a test run lists. */
+export const s3NotRun = (what: string) =>
+  `${what} (not run here: SeaweedFS, age or rclone is not installed; npm run test:all needs micromamba for that)`;
+
+export const ageProgram = () => s3Program('age');
+export const rcloneProgram = () => s3Program('rclone');
+
+const allowedActions = {
+  full: ['s3:*'],
+  writeOnly: ['s3:PutObject', 's3:AbortMultipartUpload'],
+  noDelete: ['s3:PutObject', 's3:AbortMultipartUpload', 's3:Get*', 's3:List*'],
+};
+
+type Identity = keyof typeof allowedActions;
+
+export interface S3Server {
+  readonly endpoint: string;
+  readonly pid: number;
+  readonly credentials: Readonly<Record<Identity, Credentials>>;
+  /** Creates an empty bucket. The destination has the prefix `backups`. */
+  createBucket(): Promise<Destination>;
+  stop(): Promise<void>;
+}
+
+/** Buckets are also served as `BUCKET.s3.test`, a name that only `startProxy` resolves. */
+export const virtualHostDomain = 's3.test';
+
+export async function startS3Server(): Promise<S3Server> {
+  const dir = mkdtempSync(join(tmpdir(), 'etcd-agent-s3-'));
+  const identity = (name: Identity) => ({
+    accessKeyId: `AKIA${name.toUpperCase()}`,
+    secretAccessKey: randomUUID(),
+  });
+  const credentials = {
+    full: identity('full'),
+    writeOnly: identity('writeOnly'),
+    noDelete: identity('noDelete'),
+  };
+  writeFileSync(join(dir, 's3.json'), JSON.stringify(accessConfig(credentials)));
+  const portNames = ['s3', 'filer', 'master', 'volume'].flatMap((name) => [
+    `${name}.port`,
+    `${name}.port.grpc`,
+  ]);
+  const ports = await freePorts(portNames.length);
+  const [endpoint, filer] = [`http://127.0.0.1:${ports[0]}`, `http://127.0.0.1:${ports[2]}`];
+  const options = [
+    ...['server', '-s3', '-ip=127.0.0.1', '-ip.bind=127.0.0.1', `-dir=${dir}`, '-master.telemetry=false'],
+    ...portNames.map((name, index) => `-${name}=${ports[index]}`),
+    ...['-s3.port.iceberg=0', `-s3.config=${dir}/s3.json`, `-s3.domainName=${virtualHostDomain}`],
+    ...[`-s3.localSocket=${dir}/s3.sock`, `-filer.localSocket=${dir}/filer.sock`],
+    ...['-master.peers=none', '-master.volumeSizeLimitMB=4096', '-volume.max=1000', '-volume.minFreeSpace=0'],
+  ];
+  // The server must not outlive a test process that is killed.
+  const child = spawn('setpriv', ['--pdeathsig', 'KILL', s3Program('weed'), `-logdir=${dir}`, ...options], {
+    cwd: dir,
+    env: { PATH: process.env.PATH, HOME: dir, TMPDIR: dir, WEED_MASTER_VOLUME_GROWTH_COPY_1: '1' },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  let log = '';
+  child.stderr.on('data', (chunk) => {
+    log = `${log}${chunk}`.slice(-4_000);
+  });
+  const closed = once(child, 'close').catch(() => {});
+  let bucketCount = 0;
+  const server: S3Server = {
+    endpoint,
+    pid: child.pid as number,
+    credentials,
+    async createBucket() {
+      bucketCount += 1;
+      const bucket = `bucket-${bucketCount}`;
+      const response = await fetch(`${filer}/buckets/${bucket}/`, { method: 'POST' });
+      if (!response.ok) throw new Error(`cannot create ${bucket}: ${await response.text()}`);
+      return { endpoint, bucket, prefix: 'backups', region: 'us-east-1' };
+    },
+    async stop() {
+      child.kill('SIGKILL');
+      await closed;
+      rmSync(dir, { recursive: true, force: true });
+      // SeaweedFS has no option for the location of these sockets.
+      for (const [index, name] of portNames.entries())
+        rmSync(`/tmp/seaweedfs-${name.split('.')[0]}-grpc-${ports[index]}.sock`, { force: true });
+    },
+  };
+  const isWritable = async () => {
+    if (child.exitCode !== null) throw new Error(`exit code ${child.exitCode}`);
+    const write = async () =>
+      new Bucket(await server.createBucket(), credentials.full, { attempts: 1 }).put(
+        'ready',
+        Buffer.alloc(8_192),
+      );
+    const isListening = await fetch(`${endpoint}/status`).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+    return (
+      isListening &&
+      write().then(
+        () => true,
+        () => false,
+      )
+    );
+  };
+  await waitFor('SeaweedFS accepts writes', isWritable, 120_000, 100).catch(async (error) => {
+    await server.stop();
+    throw new Error(`SeaweedFS did not start: ${error.message}\n${log}`);
+  });
+  return server;
+}
+
+export function credentialsText({
+  accessKeyId,
+  secretAccessKey,
+  sessionToken,
+  proxyAuth,
+}: Credentials): string {
+  return [
+    '[default]',
+    `aws_access_key_id = ${accessKeyId}`,
+    `aws_secret_access_key = ${secretAccessKey}`,
+    ...(sessionToken ? [`aws_session_token = ${sessionToken}`] : []),
+    ...(proxyAuth ? [`proxy_auth = ${proxyAuth}`] : []),
+    '',
+  ].join('\n');
+}
+
+function accessConfig(credentials: S3Server['credentials']): object {
+  return {
+    identities: Object.entries(credentials).map(([name, { accessKeyId, secretAccessKey }]) => ({
+      name,
+      credentials: [{ accessKey: accessKeyId, secretKey: secretAccessKey }],
+      ...(name === 'full' ? { actions: ['Admin'] } : { policyNames: [name] }),
+    })),
+    policies: Object.entries(allowedActions).map(([name, Action]) => ({
+      name,
+      content: JSON.stringify({
+        Version: '2012-10-17',
+        Statement: [{ Effect: 'Allow', Action, Resource: ['arn:aws:s3:::*'] }],
+      }),
+    })),
+  };
+}
