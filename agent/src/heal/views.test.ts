@@ -18,11 +18,12 @@ it('an etcd that has lost the others is unhealthy for as long as that is so, how
   const healer = {
     observationHistory,
     nowMs: 95_000,
+    maintenance: { published: () => undefined },
     lastAssessment: () => ({
       observation: observation(false),
       spec: { generation: 1, cluster: { bootstrapId: 'b', clusterId: 'c' }, unwanted: [], agents: [] },
       observed: { me: { node: 'etcd0', memberId: 'a' }, service: { kind: 'active', upMs: 94_000 } },
-      plan: { intent: 'none' },
+      plan: { intent: 'none', waiting: [] },
     }),
   } as unknown as Healer;
   expect(peerView('etcd0', healer)).toMatchObject({ etcd: 'unhealthy', etcdForMs: 5_000 });

@@ -9,6 +9,7 @@ import { snapshotsToPrune } from '@etcd-agent/protocol';
 import type { Assessment } from '../heal/assessment.js';
 import { type ClusterLock, underLock } from '../heal/cluster-lock.js';
 import type { Healer } from '../heal/healer.js';
+import { isAnyDefragmenting } from '../heal/plan/maintenance-scope.js';
 import type { AgentHost } from '../host/agent-host.js';
 import { type Candidate, planSnapshot, type SnapshotDecision } from './plan/plan-snapshot.js';
 import type { Snapshots } from './snapshots.js';
@@ -93,12 +94,14 @@ export class SnapshotSchedule {
     try {
       // If etcd is rejecting writes, the lock cannot be acquired and the snapshot proceeds without it. In that case,
       // the agents rely on their staggered start times to avoid concurrent snapshots.
-      const locked = await underLock(snapshotLock, this.host.clock, [own], spec.node, async () => {
-        // Now that the lock is held, check that a snapshot is still due. Another agent may have just taken one.
-        const again = await this.healer.assess();
-        const decided = again === undefined ? undefined : await this.decide(policy, again);
-        if (decided?.kind === 'take') await this.take(spec, policy, decided.why);
-      });
+      const locked = await underLock(snapshotLock, this.host.clock, [own], spec.node, () =>
+        this.healer.maintenance.duringSnapshot(async () => {
+          // Now that the lock is held, check that a snapshot is still due. Another agent may have just taken one.
+          const again = await this.healer.assess();
+          const decided = again === undefined ? undefined : await this.decide(policy, again);
+          if (decided?.kind === 'take') await this.take(spec, policy, decided.why);
+        }),
+      );
       if (locked.kind === 'busy') this.activity = `${locked.owner} is taking a snapshot`;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
@@ -111,6 +114,8 @@ export class SnapshotSchedule {
     { spec, observation, observed }: Assessment,
   ): Promise<SnapshotDecision> {
     const { own, cluster, journal, me } = observed;
+    if (isAnyDefragmenting(observed))
+      return { kind: 'wait', why: 'a member is being defragmented', notable: false };
     const leader = own.kind === 'answers' ? own.leader : 'none';
     const memberOf = (node: string) =>
       cluster.kind === 'known' ? cluster.members.find((each) => each.node === node)?.id : undefined;

@@ -63,6 +63,7 @@ const sample: UnionToIntersection<RowFacts> = {
   types: ['NOSPACE', 'CORRUPT'],
   revision: '7',
   prefix: '/app/',
+  retention: 1_000,
   theirs: '3.6',
   ours: '3.5',
   bytes: 8_000_000_000,

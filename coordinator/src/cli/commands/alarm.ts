@@ -9,7 +9,7 @@ import { runChange } from '../../operations/runner/run-change.js';
 import { alarmLineTable, corruptSteps, memberSizeTable, noSpaceSteps } from '../output/maintenance.js';
 
 export async function alarmList({ stateDir }: CommandContext): Promise<View> {
-  const { observe } = await openMaintenance(stateDir);
+  const { observe, cluster } = await openMaintenance(stateDir);
   const seen = await observe();
   healthyMember(seen);
   const lines = alarmLines(seen.alarms, seen.members);
@@ -21,7 +21,10 @@ export async function alarmList({ stateDir }: CommandContext): Promise<View> {
         ? 'no alarm is active'
         : `${alarmLineTable(lines)}\n\n${memberSizeTable(seen.members)}`,
     exit: lines.length === 0 ? 'ok' : 'degraded',
-    notes: [...(has('NOSPACE') ? noSpaceSteps() : []), ...(has('CORRUPT') ? corruptSteps() : [])],
+    notes: [
+      ...(has('NOSPACE') ? noSpaceSteps(cluster.topology.maintenance) : []),
+      ...(has('CORRUPT') ? corruptSteps() : []),
+    ],
   };
 }
 

@@ -5,6 +5,7 @@ import { sizeText } from '@etcd-agent/protocol';
 import { coordinator } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { AlarmLine, ClusterState, MemberState } from '../../cluster/core/plan/member-states.js';
+import type { MaintenanceSettings } from '../../store/topology/maintenance-settings.js';
 import { table } from './table.js';
 
 /** Warn when the database exceeds this fraction of the quota. The etcd maintainers recommend staying below this level. */
@@ -54,7 +55,7 @@ export function alarmLineTable(lines: readonly AlarmLine[]): string {
 }
 
 /** Returns the steps for clearing a NOSPACE alarm, in the order in which they must be run. */
-export function noSpaceSteps(): readonly string[] {
+export function noSpaceSteps(maintenance: MaintenanceSettings): readonly string[] {
   const steps: readonly (readonly [string, string])[] = [
     [
       `${coordinator()} data list`,
@@ -72,6 +73,9 @@ export function noSpaceSteps(): readonly string[] {
     'etcd is rejecting all writes except deletions. To recover, run these commands in order:',
     ...steps.map(([command, what], index) => `  ${index + 1}. ${command.padEnd(width)}   ${what}`),
     `If you need all the data: ${coordinator()} quota set SIZE, then step 4.`,
+    maintenance?.emergencyRetention === undefined
+      ? 'To let the agents run steps 2 to 4, add "maintenance: { emergencyRetention: 1000 }" to the topology.'
+      : `The agents normally run steps 2 to 4 themselves. To see what they are waiting for: ${coordinator()} heal status`,
   ];
 }
 

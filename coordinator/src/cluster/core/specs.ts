@@ -6,6 +6,7 @@ import { createHash } from 'node:crypto';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { healingPolicy } from '../../store/topology/healing-settings.js';
+import { maintenancePolicy } from '../../store/topology/maintenance-settings.js';
 import type { NodeAddress } from '../../store/topology/node-addresses.js';
 import type { TopologyFile } from '../../store/topology/schema.js';
 import { snapshotPolicy } from '../../store/topology/snapshot-settings.js';
@@ -13,7 +14,7 @@ import type { Enrolled } from '../link/node-records.js';
 import { etcdSettingsOf, tuningOfNode } from './plan/tuning.js';
 
 export interface SpecInputs {
-  readonly topology: Pick<TopologyFile, 'name' | 'etcd' | 'healing' | 'snapshots'>;
+  readonly topology: Pick<TopologyFile, 'name' | 'etcd' | 'healing' | 'snapshots' | 'maintenance'>;
   readonly nodeAddresses: readonly NodeAddress[];
   readonly record: Pick<
     ClusterRecord,
@@ -79,6 +80,7 @@ export function memberSpecs(
     healing,
     ...(topology.snapshots === undefined ? {} : { snapshots: snapshotPolicy(topology.snapshots) }),
     ...(topology.snapshots?.s3 === undefined ? {} : { s3: topology.snapshots.s3 }),
+    ...(topology.maintenance === undefined ? {} : { maintenance: maintenancePolicy(topology.maintenance) }),
     unwanted: [...record.unwanted].sort(),
     ...replacesOf(nodeAddress, record),
     ...(record.underWay === undefined ? {} : { hold: record.underWay }),
@@ -124,6 +126,7 @@ export function specDigests(inputs: SpecInputs): SpecDigests {
           healing: __,
           snapshots: ___,
           s3: _s3,
+          maintenance: _maintenance,
           unwanted: ____,
           replaces: _____,
           hold: ______,

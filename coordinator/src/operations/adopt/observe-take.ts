@@ -2,6 +2,7 @@
 import { parse, stringify } from 'yaml';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { agentLevels } from '../../cluster/core/agent-level.js';
 import {
   type Cluster,
   credentialsOf,
@@ -9,6 +10,7 @@ import {
   parseStoredTopology,
   readClusterRecord,
 } from '../../cluster/core/open-cluster.js';
+import { requireAgents } from '../../cluster/core/plan/require-agents.js';
 import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import { reachAll, runOnAllAgents } from '../../cluster/link/connect.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
@@ -73,6 +75,8 @@ export async function observeTake(
       ...refusals.agentsMissing(),
     });
   refuseUnsettled(statuses);
+  if (topology.maintenance !== undefined)
+    requireAgents(await agentLevels(reached), 6, 'the maintenance section');
   const taken = takenNodes(record, statuses);
   const [hosts, found] = await Promise.all([
     inspectHosts(nodeAddresses, reached),

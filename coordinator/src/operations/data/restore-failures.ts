@@ -5,8 +5,16 @@ import { Failure } from '../../base/failure.js';
 import { etcdFailure } from '../../cluster/core/etcd-failure.js';
 import type { KeyRestoreRequest } from './restore-request.js';
 
-/** Converts an error to a Failure that starts with `what`. Unexpected errors are returned unchanged. */
-export function restoreFailure(error: unknown, what: string, { prefix, source }: KeyRestoreRequest): unknown {
+/**
+ * Converts an error to a Failure that starts with `what`. Unexpected errors are returned unchanged.
+ * @param retention the topology's `maintenance.emergencyRetention`
+ */
+export function restoreFailure(
+  error: unknown,
+  what: string,
+  { prefix, source }: KeyRestoreRequest,
+  retention?: number,
+): unknown {
   const failure = (why: string, advice: { readonly next: string }) =>
     new Failure({ exit: 'failed', what: `${what}: ${why}`, ...advice }, { cause: error });
   if (error instanceof Failure)
@@ -16,7 +24,10 @@ export function restoreFailure(error: unknown, what: string, { prefix, source }:
   if (error.kind !== 'compacted') return etcdFailure(error, what, refusals.onlyWhenHealthy());
   // The source revision is never newer than the compared one, so it is always the first to be compacted.
   return 'revision' in source
-    ? failure(`revision ${source.revision} has been compacted`, refusals.revisionCompacted({ prefix }))
+    ? failure(
+        `revision ${source.revision} has been compacted`,
+        refusals.revisionCompacted({ prefix, retention }),
+      )
     : failure('the revision of the comparison has been compacted', refusals.comparisonOutdated());
 }
 

@@ -129,6 +129,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
             error,
             `stopped after restoring ${tally.created + tally.overwritten} of ${total} keys`,
             request,
+            cluster.topology.maintenance?.emergencyRetention,
           );
         });
       return { ...tally, interrupted: end === 'interrupted', seconds: (performance.now() - began) / 1_000 };
@@ -155,7 +156,12 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
     } = this;
     const { prefix, source } = request;
     const fail = (error: unknown): never => {
-      throw restoreFailure(error, 'cannot compare the keys', request);
+      throw restoreFailure(
+        error,
+        'cannot compare the keys',
+        request,
+        cluster.topology.maintenance?.emergencyRetention,
+      );
     };
     if ('file' in source)
       this.snapshot = await progress.phase('Verify the snapshot', () => SnapshotSource.open(source.path));

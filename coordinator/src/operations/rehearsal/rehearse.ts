@@ -69,6 +69,8 @@ export async function rehearse(
     requireAgents(await agentLevels({ links, failures: [] }), 5, 'etcd.clientCertificates');
   if (nodeAddressesOf(topology).some(usesPlaintext))
     requireAgents(await agentLevels({ links: peers, failures: [] }), 5, 'etcd.plaintext');
+  if (topology.maintenance !== undefined)
+    requireAgents(await agentLevels({ links: peers, failures: [] }), 6, 'the maintenance section');
   const inherited = await refuseHarmfulSettings(stateDir, topology, names);
   return progress.phase(`Test the etcd settings on ${names.join(', ')}`, async () => {
     const lookups = await checkNames(stateDir, peers);

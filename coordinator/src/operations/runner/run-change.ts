@@ -8,6 +8,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { reachAgents } from '../../cluster/core/ask-agents.js';
+import { withMaintenanceHeld } from '../../cluster/core/hold-maintenance.js';
 import { type Cluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { refuseOlderState } from '../../cluster/core/publish-specs.js';
 import type { Reached } from '../../cluster/link/connect.js';
@@ -23,6 +24,10 @@ import type { Change, Outcome, Outline, RunOptions, Scope } from './change.js';
 import { isConfirmed, promptFor } from './confirm.js';
 
 export const unchanged = 'nothing was changed';
+
+/** Changes that must not overlap with automatic maintenance. Repairs are not listed, because they must never wait for it. */
+const overlapsMaintenance =
+  /^(adopt|alarm|apply|auth|certs rotate|compact|defrag|member move-leader|migrate|quota|restart|restore|upgrade)\b/;
 
 export async function runChange<O, P, R>(
   context: CommandContext,
@@ -106,7 +111,9 @@ class Run<O, P, R> implements Scope {
     }
     const isFresh = consent === 'given' && rehearsal === undefined;
     const current = isFresh ? first : await this.planAgain(first.outline);
-    const result = await this.execute(current);
+    const result = await (overlapsMaintenance.test(change.action)
+      ? withMaintenanceHeld(this.context, change.action, () => this.execute(current))
+      : this.execute(current));
     return {
       kind: 'done',
       observed: current.observed,

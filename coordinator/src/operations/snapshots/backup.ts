@@ -5,15 +5,17 @@
 import { FileError } from '@etcd-agent/platform';
 import type { CommandContext } from '../../base/context.js';
 import { requireBootstrappedRecord } from '../../cluster/core/finished-record.js';
+import { withMaintenanceHeld } from '../../cluster/core/hold-maintenance.js';
 import { openCluster } from '../../cluster/core/open-cluster.js';
 import { runAudited } from '../../store/audit/operation.js';
 import type { TakeSnapshotRequest } from './take-snapshot.js';
 import { type TakenSnapshot, takeSnapshot, verifyTakenSnapshot } from './take-snapshot.js';
 
 export async function backUp(
-  { stateDir, progress, cancellation }: CommandContext,
+  context: CommandContext,
   request: TakeSnapshotRequest & { readonly verify: boolean },
 ): Promise<TakenSnapshot> {
+  const { stateDir, progress, cancellation } = context;
   const cluster = await openCluster(stateDir);
   await requireBootstrappedRecord(cluster);
   const plan = [
@@ -26,10 +28,12 @@ export async function backUp(
     { action: 'snapshot save', plan },
     async (operation) => {
       const saved = await operation.step('save', () =>
-        cancellation.abortable(async (signal) => {
-          whole = await takeSnapshot(cluster, { ...request, signal }, progress);
-          return whole;
-        }),
+        withMaintenanceHeld(context, 'snapshot save', () =>
+          cancellation.abortable(async (signal) => {
+            whole = await takeSnapshot(cluster, { ...request, signal }, progress);
+            return whole;
+          }),
+        ),
       );
       return request.verify
         ? operation.step('verify', () => verifyTakenSnapshot(cluster, saved, progress))

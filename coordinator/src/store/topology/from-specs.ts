@@ -52,6 +52,7 @@ export function topologyFromSpecs(
     },
     { snapshots: newest.snapshots && snapshotSettings(newest.snapshots, newest.s3) },
   );
+  update([], { maintenance: stored.maintenance }, { maintenance: newest.maintenance });
 
   const nodes = nodesOf({ ...stored, agent, etcd }, newest, specs);
   const names = (list: readonly Node[]) => list.map(({ name }) => name).join();

@@ -6,6 +6,7 @@ import * as z from 'zod';
 import { goDurationText } from '../../base/durations.js';
 import { optionsSchema } from './etcd-options.js';
 import { healingSchema } from './healing-settings.js';
+import { maintenanceSchema } from './maintenance-settings.js';
 import { duration, milliseconds, retention, size } from './quantities.js';
 import { snapshotsSchema } from './snapshot-settings.js';
 
@@ -255,6 +256,9 @@ export const topologySchema = z.strictObject({
     .prefault({}),
   healing: healingSchema.describe('Controls how agents automatically repair a failed member.'),
   snapshots: snapshotsSchema.describe('Scheduled snapshots taken by the agents. Disabled if omitted.'),
+  maintenance: maintenanceSchema.describe(
+    'Automatic defragmentation and NOSPACE recovery. Disabled if omitted.',
+  ),
   pki: z
     .strictObject({
       key: keySchema.optional(),

@@ -73,6 +73,14 @@ snapshots:
   #   credentialsFile: /etc/etcd-coordinator/s3-credentials   # on this host; never put keys in the topology
   #   keep: 30                       # number of snapshots to keep in the bucket
 
+# Automatic defragmentation and recovery from a full database. Remove this section to disable both.
+maintenance:
+  minReclaimableBytes: 100MiB        # defragment a member once this much space can be reclaimed,
+  minReclaimablePercent: 50          # provided that it is at least this share of the database file
+  emergencyRetention: 1000           # near the quota, discard all history but this many revisions; remove to never compact
+  # Restrict routine defragmentation to a window. Clusters of one or two members need one.
+  # window: { days: [sat, sun], from: "22:00", to: "04:00", timeZone: Europe/Berlin }
+
 # Certificate settings. key and names use cfssl syntax.
 pki:
   key: { algo: rsa, size: 4096 }     # or { algo: ecdsa, size: 256 }, which is much faster to generate

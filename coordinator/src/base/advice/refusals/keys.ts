@@ -23,8 +23,8 @@ export const keyRefusals = {
   restoreUsage: () => ({
     next: `${coordinator()} data restore PREFIX --from FILE\n${coordinator()} data restore PREFIX --revision N`,
   }),
-  revisionCompacted: ({ prefix }: { prefix: string }) => ({
-    cause: 'etcd discards its history up to the compacted revision',
+  revisionCompacted: ({ prefix, retention }: { prefix: string; retention?: number | undefined }) => ({
+    cause: `etcd discards its history up to the compacted revision${retention === undefined ? '' : `; when the database is near its quota, the agents keep only the last ${retention} revisions (maintenance.emergencyRetention)`}`,
     next: `${coordinator()} snapshot list   # find a snapshot that has the keys\n${restoreCommand(prefix)} --from FILE`,
   }),
   revisionInFuture: ({ prefix }: { prefix: string }) => ({

@@ -7,7 +7,7 @@ import { topologyKeys } from '../../inspect/plan/draft-topology.js';
 import type { StoredDocument } from './derive-topology.js';
 import type { FoundMember } from './refuse-take.js';
 
-/** Adds the settings of the newest spec. The operator's own `healing` and `snapshots` sections take precedence. */
+/** Adds the settings of the newest spec. The operator's own `healing`, `snapshots` and `maintenance` sections take precedence. */
 export function withPreviousSpecs(document: StoredDocument, specs: readonly MemberSpec[]): StoredDocument {
   const [newest] = specs.toSorted((a, b) => b.generation - a.generation);
   if (newest === undefined) return document;
@@ -16,6 +16,7 @@ export function withPreviousSpecs(document: StoredDocument, specs: readonly Memb
     etcd: { ...document.etcd, options: undefined, ...settingsOf(newest) },
     healing: document.healing ?? healingSettings(newest.healing),
     snapshots: document.snapshots ?? (newest.snapshots && snapshotSettings(newest.snapshots, newest.s3)),
+    maintenance: document.maintenance ?? newest.maintenance,
   };
 }
 

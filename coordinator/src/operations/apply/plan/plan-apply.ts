@@ -44,6 +44,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
   const changes = changesByName(cluster.topology, target);
   refuseUnknownNames(request, facts, record);
   refuseChanges(changes, record, { file, leaving: [...request.remove, ...(record.leaving ?? [])] });
+  if (target.maintenance !== undefined) requireAgents(live.levels, 6, 'the maintenance section');
   const moves = planMoves(request, facts, record, live);
   checkPlaintext(cluster.nodeAddresses, nodeAddressesOf(target), live, request.disconnectClients === true);
   const added = addedNodes(changes);
