@@ -31,7 +31,7 @@ import { HealStore } from './host/memory.js';
 import { ensureReserve, withReserve } from './host/reserved-space.js';
 import { Store } from './host/store.js';
 import { installedEtcd } from './member/installed-version.js';
-import { describeLargestPrefixes } from './member/largest-prefixes.js';
+import { scanLargestPrefixes } from './member/largest-prefixes.js';
 import { ManagedFiles } from './rewrites/managed-files.js';
 import { openPeerLinks } from './rpc/peer-links.js';
 import { withLabels } from './selinux/label-directories.js';
@@ -98,7 +98,7 @@ export function linuxSystemPorts(): Pick<
     peers: openPeerLinks(),
     connectEtcd,
     connectMaintenance,
-    largestPrefixes: describeLargestPrefixes,
+    largestPrefixes: scanLargestPrefixes,
     cancelDowngrade: (connection) => cancelDowngrade(connection, openGrpc),
   };
 }

@@ -15,6 +15,7 @@ import { observeTimeoutMs } from './etcd-clients.js';
 import type { HealStepContext } from './execute-heal.js';
 import { dataBytes } from './plan/maintenance-facts.js';
 import { type MaintenanceScope, maintenanceScope } from './plan/maintenance-scope.js';
+import { prefixReport } from './plan/prefix-report.js';
 import type { HealStep } from './plan/step.js';
 
 type BackgroundStep = 'compact' | 'defragment' | 'measurePrefixes';
@@ -102,12 +103,12 @@ export async function measurePrefixes(act: HealStepContext): Promise<void> {
   const { host, maintenance } = act;
   const connection = { ...ownConnection(act), deadlineMs: scanMs };
   await inBackground(act, 'measurePrefixes', async () => {
-    let text = 'the largest prefixes could not be measured';
+    let report = prefixReport({ prefixes: [], complete: false });
     try {
-      text = `largest prefixes: ${await host.largestPrefixes(connection)}`;
-      return [text, {}];
+      report = prefixReport(await host.largestPrefixes(connection));
+      return [report.text, report.evidence];
     } finally {
-      maintenance.prefixes = { atMs: host.clock.monotonicMs(), text };
+      maintenance.prefixes = { atMs: host.clock.monotonicMs(), ...report };
     }
   });
 }

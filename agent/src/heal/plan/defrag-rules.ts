@@ -18,6 +18,11 @@ import { type HealOutcome, nothing, report, step } from './step.js';
 const backoffMs = 30_000;
 /** The longest backoff, and the minimum interval between routine defragmentations of one member. */
 const intervalMs = 60 * 60_000;
+/**
+ * During an alarm, etcd's in-use size may not reflect a compaction by another component. An ineffective attempt is
+ * therefore repeated after this time even if nothing appears to have changed.
+ */
+const blindRetryMs = 10 * 60_000;
 /** How long the leader waits for a follower to join the queue. An idle agent polls every 5 s. */
 const followersMs = 12_000;
 
@@ -36,7 +41,7 @@ export function defragment(observed: ObservedState): HealOutcome {
   const obstacle =
     localObstacle(scope, need) ??
     windowObstacle(scope, need) ??
-    clusterObstacle(scope) ??
+    clusterObstacle(scope, need) ??
     turnObstacle(scope);
   if (obstacle !== undefined) return report(`defragment/${obstacle[0]}`, `${why}; ${obstacle[1]}`, evidence);
   const transferee = cluster.members.find(({ id }) => id !== own.id);
@@ -60,7 +65,9 @@ export function ownNeed(scope: MaintenanceScope): Need | undefined {
   if (Math.max(reclaimableBytes(own), own.fileBytes - last.afterBytes) >= progressBytes(facts)) return need;
   // During an alarm, only deletions raise the revision.
   const mayHaveShrunk =
-    last.revision !== own.revision || (lastCompaction !== undefined && lastCompaction.agoMs < last.agoMs);
+    last.agoMs >= blindRetryMs ||
+    last.revision !== own.revision ||
+    (lastCompaction !== undefined && lastCompaction.agoMs < last.agoMs);
   return need === 'noSpace' && mayHaveShrunk ? need : undefined;
 }
 
@@ -118,7 +125,7 @@ function windowObstacle({ observed, cluster, facts }: MaintenanceScope, need: Ne
   return isOpen ? undefined : ['window', `waiting for the maintenance window (${windowText(window)})`];
 }
 
-function clusterObstacle({ observed, cluster, facts }: MaintenanceScope): Obstacle {
+function clusterObstacle({ observed, cluster, facts }: MaintenanceScope, need: Need): Obstacle {
   const { me, policy, watchedMs } = observed;
   const peers = memberPeers({ observed, cluster });
   // An agent with this generation has accepted the maintenance policy, so it is new enough to take part.
@@ -142,7 +149,10 @@ function clusterObstacle({ observed, cluster, facts }: MaintenanceScope): Obstac
   if (busy?.maintenance === 'held')
     return ['turn', `a snapshot or an operator's command is running on ${busy.node}`];
   if (busy !== undefined) return ['turn', `${busy.node} is being defragmented`];
+  // A cluster that is short of a member during a repair must not be treated as a smaller cluster.
+  const missing = observed.peers.filter((peer) => !peers.includes(peer) && !me.unwanted.includes(peer.node));
   const [problem] = [
+    ...(need === 'noSpace' ? [] : missing.map(({ node }) => `${node} is not a member yet`)),
     ...views.filter(({ intent }) => intent !== 'none').map(({ node }) => `${node} is being repaired`),
     ...othersInFlight(cluster, observed).map(({ node, id }) => `${node || id} is still joining`),
     ...cluster.members
@@ -187,5 +197,7 @@ export function isDefragDue(observed: ObservedState): boolean {
   const scope = maintenanceScope(observed);
   const need = scope && ownNeed(scope);
   if (scope === undefined || need === undefined || observed.pause !== undefined) return false;
-  return (localObstacle(scope, need) ?? windowObstacle(scope, need) ?? clusterObstacle(scope)) === undefined;
+  return (
+    (localObstacle(scope, need) ?? windowObstacle(scope, need) ?? clusterObstacle(scope, need)) === undefined
+  );
 }

@@ -1,6 +1,7 @@
 /** The part of the observed state that the maintenance rules read, and the size thresholds that they share. */
 import type { MemberId } from '@etcd-agent/etcd';
 import type { MaintenancePolicy } from '@etcd-agent/protocol';
+import type { PrefixReport } from './prefix-report.js';
 
 export interface MaintenanceFacts {
   readonly policy: MaintenancePolicy;
@@ -19,7 +20,7 @@ export interface MaintenanceFacts {
   readonly lastCompaction: PastCompaction | undefined;
   readonly lastDefrag: PastDefrag | undefined;
   readonly lastDisarmAgoMs: number | undefined;
-  readonly prefixes: { readonly agoMs: number; readonly text: string } | undefined;
+  readonly prefixes: ({ readonly agoMs: number } & PrefixReport) | undefined;
 }
 
 export interface MemberSpace {

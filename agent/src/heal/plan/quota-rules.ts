@@ -96,12 +96,12 @@ export function quotaFull(observed: ObservedState): HealOutcome {
   const why = `${usageText(scope)}, ${retention === undefined ? 'and the agents may not compact the history' : `counting the live keys and the last ${retention} revisions`}`;
   const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes };
   const isStale = facts.prefixes === undefined || facts.prefixes.agoMs >= measureMs;
-  if (isStale && facts.running === undefined && isFirstHealthyVoter(observed))
+  if (isStale && facts.running === undefined)
     return step('quotaFull', { kind: 'measurePrefixes' }, why, evidence);
   return report(
     retention === undefined ? 'quotaFull/noRetention' : 'quotaFull',
     facts.prefixes === undefined ? why : `${why}; ${facts.prefixes.text}`,
-    evidence,
+    { ...evidence, ...facts.prefixes?.evidence },
   );
 }
 

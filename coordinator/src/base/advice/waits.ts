@@ -36,6 +36,17 @@ const lostQuorum = () => [
   `if the data on those hosts is lost: ${coordinator()} recover --dry-run   # shows what can be recovered without making changes`,
 ];
 
+/** Suggests listing each prefix that the agent has reported. Applications choose the names, so they must be quoted. */
+function largestPrefixes({ evidence = {} }: AdviceContext): string[] {
+  const lines = [1, 2, 3].flatMap((rank) => {
+    const prefix = evidence[`prefix${rank}`];
+    return prefix === undefined
+      ? []
+      : `to inspect ${evidence[`usage${rank}`]}: ${coordinator()} data list ${shellWord(String(prefix))}`;
+  });
+  return lines.length > 0 ? lines : [`to count the keys by prefix: ${coordinator()} data list`];
+}
+
 const dns = {
   cause:
     'a DNS name in the topology does not resolve to its host; restarts and repairs are suspended until it does',
@@ -188,8 +199,8 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   quotaFull: {
     cause:
       'the live keys and the emergency retention fill the quota; the agents never delete keys or raise the quota',
-    next: () => [
-      `to see the largest prefixes: ${coordinator()} heal status`,
+    next: (about) => [
+      ...largestPrefixes(about),
       `after deleting keys that you do not need: ${coordinator()} compact`,
       `if you need all the data: ${coordinator()} quota set SIZE`,
     ],
@@ -349,9 +360,10 @@ export const causeAdvice: Readonly<Record<WaitCause, Row>> = {
   noRetention: {
     cause:
       'the database is near its quota, and the agents compact its history only if maintenance.emergencyRetention is set',
-    next: () => [
+    next: (about) => [
       `to discard the history now: ${coordinator()} compact`,
       `to let the agents do so: ${applied('set maintenance.emergencyRetention')}`,
+      ...largestPrefixes(about),
       `if you need all the data: ${coordinator()} quota set SIZE`,
     ],
   },
