@@ -2,7 +2,7 @@
 // faults that its seed gives, every twentieth seed twice. A seed that fails is printed with what happened and how to run it again. Exit
 // code 0 only when every seed passed. `--scenarios` runs the scenarios instead, `--scenario NAME [--version V]` those whose
 // names contain NAME. `--restores`: each seed restores the whole cluster, under faults;
-// `--changes`: each changes its settings, version, addresses or nodes.
+// `--changes`: each changes its settings, version, addresses or nodes; `--maintenance`: a write load fills each database.
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -25,6 +25,7 @@ await runScript(async () => {
       version: { type: 'string' },
       restores: { type: 'boolean', default: false },
       changes: { type: 'boolean', default: false },
+      maintenance: { type: 'boolean', default: false },
       verbose: { type: 'boolean', default: false },
     },
   });
@@ -43,8 +44,9 @@ await runScript(async () => {
   const { scenarioJobs, seedJobs } = await import(join(worlds, 'jobs.js'));
   const { plants } = await import(join(worlds, 'plants.js'));
   const { changePlants } = await import(join(worlds, 'change-plants.js'));
-  const plantNames = Object.keys({ ...plants, ...changePlants });
-  const { operatedBy } = await import(join(worlds, 'run-seed.js'));
+  const { maintenancePlants } = await import(join(worlds, 'maintenance-plants.js'));
+  const plantNames = Object.keys({ ...plants, ...changePlants, ...maintenancePlants });
+  const { maintenanceSeed, operatedBy } = await import(join(worlds, 'run-seed.js'));
   const { tellFailure } = await import(join(worlds, 'tell-failure.js'));
   if (values.plant !== undefined && !plantNames.includes(values.plant))
     throw new Failure({
@@ -56,7 +58,7 @@ await runScript(async () => {
   const areScenarios = values.scenarios || values.scenario !== undefined;
   const jobs = areScenarios
     ? chosen(scenarioJobs('all'), values.scenario, values.version)
-    : seedJobs(from, seeds, values.plant, operatedBy[kind]);
+    : seedJobs(from, seeds, values.plant, values.maintenance ? maintenanceSeed : operatedBy[kind]);
   const startedMs = performance.now();
   let passed = 0;
   let acts = 0;

@@ -2,7 +2,7 @@
  * {@link EtcdAdmin} over the simulated network: what a client of one endpoint sees, with everything that can come between
  * the two. What the asked member does with a call is in etcd-service.ts.
  */
-import { type Alarm, type EtcdAdmin, EtcdError, type Member } from '@etcd-agent/etcd';
+import { type Alarm, type EtcdAdmin, EtcdError, type MaintenanceClient, type Member } from '@etcd-agent/etcd';
 import type { Refusal } from './etcd-apply.js';
 import type { SimEtcd } from './etcd-process.js';
 import * as service from './etcd-service.js';
@@ -18,14 +18,19 @@ export interface ClientPlace {
   readonly deliver: (resume: () => void) => void;
 }
 
-export function simulatedAdmin(world: EtcdWorld, connection: ClientPlace): EtcdAdmin {
+export interface SimAdmin extends EtcdAdmin, MaintenanceClient {
+  /** Writes a value that uses `bytes` of the database. */
+  putLarge(key: string, value: string, bytes: number): Promise<void>;
+}
+
+export function simulatedAdmin(world: EtcdWorld, connection: ClientPlace): SimAdmin {
   const { endpoint, node, deliver } = connection;
   const host = world.hostOf(endpoint);
   let closed = false;
   /** The process that the connection leads to. */
   let connectedTo: number | undefined;
 
-  function call<T>(run: service.Call<T>): Promise<T> {
+  function call<T>(run: service.Call<T>, waitMs = Math.min(connection.deadlineMs, serverMsMax)): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const { clock, network } = world;
       let settled = false;
@@ -47,7 +52,6 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientPlace): EtcdA
         connectedTo = undefined;
         back(() => fail(connectionLost));
       };
-      const waitMs = Math.min(connection.deadlineMs, serverMsMax);
       const untilMs = clock.nowMs + waitMs;
       const cancelDeadline = clock.after(waitMs, () =>
         fail(connectedTo === undefined ? neverConnected : timedOut),
@@ -85,6 +89,18 @@ export function simulatedAdmin(world: EtcdWorld, connection: ClientPlace): EtcdA
     status: () => call(service.status),
     memberList: ({ linearizable }) => call(service.memberList(linearizable)),
     put: (key, value) => call(service.propose({ kind: 'put', key, value }, () => undefined)),
+    putLarge: (key, value, bytes) =>
+      call(service.propose({ kind: 'put', key, value, bytes }, () => undefined)),
+    sizes: async () => {
+      const { dbSizeBytes, dbSizeInUseBytes } = await call(service.status);
+      return { fileBytes: dbSizeBytes, usedBytes: dbSizeInUseBytes };
+    },
+    compact: (revision, deadlineMs) =>
+      call(
+        service.propose({ kind: 'compact', revision: Number(revision) }, () => undefined),
+        deadlineMs,
+      ),
+    defragment: (deadlineMs) => call(service.defragment, deadlineMs),
     get: (key) => call(service.get(key)),
     delete: (key) =>
       call(

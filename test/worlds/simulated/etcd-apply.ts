@@ -3,7 +3,8 @@
  * comes to the same outcome from the same log; the checks that look at the network are in etcd-rules.ts.
  */
 import type { EtcdErrorKind, MemberId } from '@etcd-agent/etcd';
-import type { AppliedState, Command, MemberRow } from './etcd-disk.js';
+import type { AppliedState, Command, MemberRow, StoredValue } from './etcd-disk.js';
+import { addRevision, cloneSpace, compactSpace, emptySpace } from './etcd-space.js';
 
 export interface Refusal {
   readonly kind: EtcdErrorKind;
@@ -29,6 +30,7 @@ export function newState(): AppliedState {
     store: new Map(),
     leases: new Map(),
     hashes: [0, 0],
+    space: emptySpace(),
   };
 }
 
@@ -36,16 +38,22 @@ export function newState(): AppliedState {
 export function apply(state: AppliedState, command: Command): Outcome {
   switch (command.kind) {
     case 'restored': {
-      const { revision, alarms, store, leases, hashes } = command.snapshot;
+      const { revision, alarms, store, leases, hashes, space } = command.snapshot;
       const copies = { store: new Map(store), leases: new Map(leases), hashes: [...hashes] };
-      Object.assign(state, { revision, alarms, ...copies });
+      Object.assign(state, { revision, alarms, ...copies, space: cloneSpace(space) });
       return done;
     }
     case 'nothing':
       return done;
     case 'put':
       if (state.alarms.length > 0) return refuseForAlarm(state);
-      store(state, command.key, command.value, undefined);
+      store(state, command.key, { value: command.value, bytes: command.bytes ?? 0 });
+      return done;
+    case 'compact':
+      if (isCorrupt(state)) return refuseForAlarm(state);
+      if (command.revision <= state.space.compacted) return compacted;
+      if (command.revision > state.revision) return futureRevision;
+      compactSpace(state.space, command.revision);
       return done;
     case 'delete':
       if (isCorrupt(state)) return refuseForAlarm(state);
@@ -104,6 +112,9 @@ export function refused(kind: EtcdErrorKind, message: string): Outcome & { reado
   return { kind: 'refused', refusal: { kind, message: `etcdserver: ${message}` } };
 }
 
+export const compacted = refused('compacted', 'mvcc: required revision has been compacted');
+export const futureRevision = refused('futureRevision', 'mvcc: required revision is a future revision');
+export const spaceExceeded = refused('alarmed', 'mvcc: database space exceeded');
 const done: Outcome = { kind: 'done' };
 const notFound = refused('notFound', 'member not found');
 
@@ -127,18 +138,21 @@ function lock(state: AppliedState, command: Command & { readonly kind: 'lock' })
   const holder = state.store.get(command.key);
   if (holder !== undefined && holder.value !== command.owner) return { kind: 'busy', owner: holder.value };
   state.leases.set(command.lease, { key: command.key, ttlMs: command.ttlMs });
-  store(state, command.key, command.owner, command.lease);
+  store(state, command.key, { value: command.owner, lease: command.lease });
   return done;
 }
 
-function store(state: AppliedState, key: string, value: string, lease: string | undefined): void {
-  state.store.set(key, lease === undefined ? { value } : { value, lease });
-  revise(state, `${key}=${value}`);
+function store(state: AppliedState, key: string, stored: StoredValue): void {
+  revise(state, `${key}=${stored.value}`);
+  addRevision(state.space, state.revision, stored.bytes ?? 0, state.store.get(key));
+  state.store.set(key, stored);
 }
 
 function remove(state: AppliedState, key: string): boolean {
-  if (!state.store.delete(key)) return false;
+  if (!state.store.has(key)) return false;
   revise(state, `${key}-`);
+  addRevision(state.space, state.revision, 0, state.store.get(key));
+  state.store.delete(key);
   return true;
 }
 
@@ -154,7 +168,7 @@ function isCorrupt(state: AppliedState): boolean {
 }
 
 function refuseForAlarm(state: AppliedState): Outcome {
-  return refused('alarmed', isCorrupt(state) ? 'corrupt cluster' : 'mvcc: database space exceeded');
+  return isCorrupt(state) ? refused('alarmed', 'corrupt cluster') : spaceExceeded;
 }
 
 function rowOf(state: AppliedState, id: MemberId): MemberRow | undefined {

@@ -5,6 +5,7 @@
  */
 import type { ClusterId, Member, MemberId } from '@etcd-agent/etcd';
 
+import { cloneSpace, type Space } from './etcd-space.js';
 import type { WrittenWal } from './etcd-wal.js';
 
 export { encodeWal } from './etcd-wal.js';
@@ -15,7 +16,9 @@ export type Command =
   | { readonly kind: 'restored'; readonly snapshot: EtcdSnapshot }
   /** What a new leader begins with. */
   | { readonly kind: 'nothing' }
-  | { readonly kind: 'put'; readonly key: string; readonly value: string }
+  /** `bytes` is the size that the value is assumed to have. */
+  | { readonly kind: 'put'; readonly key: string; readonly value: string; readonly bytes?: number }
+  | { readonly kind: 'compact'; readonly revision: number }
   | { readonly kind: 'delete'; readonly key: string }
   | {
       readonly kind: 'lock';
@@ -51,6 +54,12 @@ export interface LogEntry {
 /** A member as the list has it. */
 export type MemberRow = Omit<Member, 'started'>;
 
+export interface StoredValue {
+  readonly value: string;
+  readonly lease?: string;
+  readonly bytes?: number;
+}
+
 /** What has been applied of the log. */
 export interface AppliedState {
   index: number;
@@ -60,15 +69,16 @@ export interface AppliedState {
   /** Ids that have been removed; none of them is ever taken back. */
   removed: readonly MemberId[];
   alarms: readonly { readonly memberId: MemberId; readonly type: AlarmType }[];
-  store: Map<string, { readonly value: string; readonly lease?: string }>;
+  store: Map<string, StoredValue>;
   leases: Map<string, { readonly key: string; readonly ttlMs: number }>;
   /** The hash of the store as of each revision. */
   hashes: number[];
+  space: Space;
 }
 
 /** What a snapshot has of it. Never changed. */
 export type EtcdSnapshot = Readonly<
-  Pick<AppliedState, 'revision' | 'alarms' | 'store' | 'leases' | 'hashes'>
+  Pick<AppliedState, 'revision' | 'alarms' | 'store' | 'leases' | 'hashes' | 'space'>
 >;
 
 export interface EtcdDisk {
@@ -127,6 +137,7 @@ export function cloneDisk(disk: EtcdDisk): EtcdDisk {
       store: new Map(applied.store),
       leases: new Map(applied.leases),
       hashes: [...applied.hashes],
+      space: cloneSpace(applied.space),
     },
   };
 }

@@ -1,11 +1,11 @@
 /**
  * The etcd of the simulated world. This file is what the rest of the world sees of it.
  */
-import type { ClusterId, EtcdAdmin, EtcdConfSettings, MemberId } from '@etcd-agent/etcd';
+import type { ClusterId, EtcdConfSettings, MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
 import type { SimChance } from './chance.js';
 import type { SimClock } from './clock.js';
-import { simulatedAdmin } from './etcd-admin.js';
+import { type SimAdmin, simulatedAdmin } from './etcd-admin.js';
 import type { AlarmType, EtcdDisk, LogEntry } from './etcd-disk.js';
 import { SimEtcd } from './etcd-process.js';
 import { rulesOf } from './etcd-rules.js';
@@ -23,6 +23,7 @@ export type EtcdConf = Pick<
   | 'initialClusterState'
   | 'heartbeatInterval'
   | 'electionTimeout'
+  | 'quotaBackendBytes'
 >;
 
 export interface EtcdModelOptions {
@@ -34,6 +35,8 @@ export interface EtcdModelOptions {
   /** The host that a peer or client URL points to. Left out: its host name. */
   readonly hostOf?: (url: string) => string;
   readonly observer?: EtcdObserver;
+  /** Returns the duration of the next defragmentation. The default is one second. */
+  readonly defragmentMs?: (() => number) | undefined;
 }
 
 /** Told at once and in between; must only take notes. */
@@ -42,6 +45,8 @@ export interface EtcdObserver {
   started?(start: EtcdStart): void;
   /** An entry was committed for the first time, or another one where `instead` was committed before: writes were lost. */
   committed?(entry: LogEntry, instead: LogEntry | undefined, clusterId: ClusterId): void;
+  defragments?(node: string): void;
+  defragmented?(node: string): void;
   voted?(vote: { readonly voter: MemberId; readonly term: number; readonly candidate: MemberId }): void;
 }
 
@@ -114,7 +119,7 @@ export class EtcdModel {
     endpoint: string,
     deadlineMs: number,
     deliver: (resume: () => void) => void = (resume) => resume(),
-  ): EtcdAdmin {
+  ): SimAdmin {
     return simulatedAdmin(this.#world, { node, endpoint, deadlineMs, deliver });
   }
 
@@ -133,13 +138,16 @@ export class EtcdModel {
       memberId: process.disk?.memberId,
       disk: process.disk,
       ready: process.ready,
+      defragmenting: process.defragmenting,
       learners: process.rules.learners,
     }));
   }
 
   /** Whether a process serves as this member: asked of each voter all the time. */
   serves(id: MemberId): boolean {
-    return this.#world.processes().some(({ ready, disk }) => ready && disk?.memberId === id);
+    return this.#world
+      .processes()
+      .some(({ ready, defragmenting, disk }) => ready && !defragmenting && disk?.memberId === id);
   }
 
   /** The node of the process that leads and that a quorum follows. */
@@ -157,6 +165,7 @@ export interface RunningEtcd {
   readonly memberId: MemberId | undefined;
   readonly disk: EtcdDisk | undefined;
   readonly ready: boolean;
+  readonly defragmenting: boolean;
   /** Its version knows them. */
   readonly learners: boolean;
 }

@@ -2,7 +2,7 @@
  * One simulated etcd process: how it finds out who it is when it starts, whom its messages reach, what it waits for on
  * behalf of its clients, and how it ends. Raft itself is in etcd-raft.ts, what clients see in etcd-admin.ts.
  */
-import type { MemberId } from '@etcd-agent/etcd';
+import { effectiveQuota, type MemberId } from '@etcd-agent/etcd';
 import type { ExitCause } from '@etcd-agent/platform';
 import type { Outcome } from './etcd-apply.js';
 import type { Command, EtcdDisk, LogEntry, MemberRow } from './etcd-disk.js';
@@ -10,6 +10,7 @@ import { type Birth, joinedDisk } from './etcd-join.js';
 import type { EtcdCallbacks, EtcdConf, EtcdProcess } from './etcd-model.js';
 import { Raft, type RaftMessage } from './etcd-raft.js';
 import type { VersionRules } from './etcd-rules.js';
+import { defragmentSpace } from './etcd-space.js';
 import type { EtcdWorld } from './etcd-world.js';
 
 /** How long a start takes before etcd reads its disk, and until its ports are open, in milliseconds. */
@@ -35,6 +36,7 @@ export class SimEtcd implements EtcdProcess {
   /** The list it joined with, until it has applied one of its own. */
   #joinList: readonly MemberRow[] = [];
   #ready = false;
+  #defragmenting = false;
   #stopping: (() => void)[] | undefined;
   /** Clients whose connections break when the process ends. */
   readonly connections = new Set<() => void>();
@@ -125,8 +127,43 @@ export class SimEtcd implements EtcdProcess {
 
   /** Runs `act` as soon as the client port answers. */
   whenReady(act: () => void): void {
-    if (this.#ready) this.whenActive(act);
-    else this.#untilReady.push(act);
+    if (!this.#ready || this.#defragmenting) this.#untilReady.push(act);
+    else this.whenActive(act);
+  }
+
+  get defragmenting(): boolean {
+    return this.#defragmenting;
+  }
+
+  /** Blocks all client requests for a while. The member still votes and replicates. If it exits, the file is unchanged. */
+  defragment(then: () => void): void {
+    const { clock, observer } = this.world;
+    this.#defragmenting = true;
+    observer?.defragments?.(this.node);
+    clock.quietlyAfter(this.world.defragmentMs(), () =>
+      this.whenActive(() => {
+        defragmentSpace(this.#disk!.applied.space);
+        this.#defragmenting = false;
+        observer?.defragmented?.(this.node);
+        then();
+        for (const act of this.#untilReady.splice(0)) this.whenReady(act);
+      }),
+    );
+  }
+
+  /** Returns false, and raises this member's NOSPACE alarm, if the command would make the file exceed the quota. */
+  checkQuota(command: Command): boolean {
+    if (command.kind !== 'put' && command.kind !== 'lock') return true;
+    const { applied, memberId } = this.#disk!;
+    const bytes = command.kind === 'put' ? (command.bytes ?? 0) : 0;
+    if (applied.space.fileBytes + bytes < effectiveQuota(this.conf)) return true;
+    if (!applied.alarms.some((alarm) => alarm.memberId === memberId && alarm.type === 'NOSPACE'))
+      this.propose(
+        { kind: 'alarm', on: true, memberId, type: 'NOSPACE' },
+        Number.POSITIVE_INFINITY,
+        () => {},
+      );
+    return false;
   }
 
   /**
@@ -281,12 +318,20 @@ export class SimEtcd implements EtcdProcess {
       if (command.memberId === this.#disk!.memberId)
         this.world.clock.quietlyAfter(farewellMs, () => this.learnRemoved());
     }
+    // Every member checks its own file when it applies a write. A joining member is exempt, because real etcd receives
+    // a snapshot where this model replays the whole log.
+    if (command.kind === 'put' && outcome.kind === 'done' && this.#ready && this.#isOverQuota())
+      this.world.clock.quietlyAfter(0, () => this.whenReady(() => this.checkQuota(command)));
     if (request !== undefined) {
       const told = this.#proposals.get(request);
       this.#proposals.delete(request);
       told?.(outcome);
     }
     for (const [key, read] of this.#reads) this.#finishRead(key, read);
+  }
+
+  #isOverQuota(): boolean {
+    return this.#disk!.applied.space.fileBytes >= effectiveQuota(this.conf);
   }
 
   #onLeaderChanged(): void {

@@ -10,7 +10,14 @@ import {
   type MemberStatus,
   memberId,
 } from '@etcd-agent/etcd';
-import { type Outcome, type Refusal, refused } from './etcd-apply.js';
+import {
+  compacted,
+  futureRevision,
+  type Outcome,
+  type Refusal,
+  refused,
+  spaceExceeded,
+} from './etcd-apply.js';
 import type { AlarmType, Command, MemberRow } from './etcd-disk.js';
 import type { SimEtcd } from './etcd-process.js';
 import { type Judge, mayAdd, mayPromote, mayRemove } from './etcd-rules.js';
@@ -32,7 +39,10 @@ export const status: Call<MemberStatus> = (server, answer) => {
       memberId: raft.id,
       clusterId,
       leader: raft.leader ?? 'none',
-      dbSizeBytes: 20_480 + 64 * applied.revision,
+      dbSizeBytes: applied.space.fileBytes,
+      ...(server.rules.minor < 4
+        ? {}
+        : { dbSizeInUseBytes: applied.space.usedBytes + applied.space.pendingBytes }),
       raftIndex: String(hardState.commit),
       raftTerm: String(raft.term),
       raftAppliedIndex: server.rules.learners ? String(applied.index) : '0',
@@ -67,13 +77,22 @@ export function get(key: string): Call<{ kind: 'found'; value: string } | { kind
 
 /** Puts a command through raft; `valueFrom` makes the answer once the asked member has applied it. */
 export function propose<T>(command: Command, valueFrom: (outcome: Outcome, server: SimEtcd) => T): Call<T> {
-  return forVoters((server, answer, untilMs) =>
+  return forVoters((server, answer, untilMs) => {
+    if (!server.checkQuota(command)) {
+      answer(spaceExceeded);
+      return;
+    }
     server.propose(command, untilMs, (outcome) => {
       if (outcome.kind === 'refused') answer(outcome);
       else answer({ kind: 'value', value: valueFrom(outcome, server) });
-    }),
-  );
+    });
+  });
 }
+
+/** Once it has begun, defragmentation continues even if the client disconnects. */
+export const defragment: Call<void> = forVoters((server, answer) =>
+  server.defragment(() => answer({ kind: 'value', value: undefined })),
+);
 
 export function disarm({ memberId: id, type }: Alarm): Call<void> {
   return propose({ kind: 'alarm', on: false, memberId: id, type: type as AlarmType }, () => undefined);
@@ -188,11 +207,16 @@ export function hashKV(revision: string): Call<KeyHash> {
     const { applied } = server.disk!;
     const wanted = revision === '0' ? applied.revision : Number(revision);
     if (wanted > applied.revision) {
-      answer(refused('futureRevision', 'mvcc: required revision is a future revision'));
+      answer(futureRevision);
+      return;
+    }
+    if (revision !== '0' && wanted <= applied.space.compacted) {
+      answer(compacted);
       return;
     }
     const hash = applied.hashes[wanted]!;
-    answer({ kind: 'value', value: { hash, revision: String(wanted), compactRevision: '-1' } });
+    const compactRevision = String(applied.space.compacted);
+    answer({ kind: 'value', value: { hash, revision: String(wanted), compactRevision } });
   });
 }
 

@@ -20,6 +20,7 @@ export class EtcdWorld {
   readonly network: SimNetwork;
   readonly observer: EtcdObserver | undefined;
   readonly hostOf: (url: string) => string;
+  readonly defragmentMs: () => number;
   readonly #disks = new Map<string, EtcdDisk>();
   readonly #processes = new Set<SimEtcd>();
   /** The same, by each of their peer URLs. */
@@ -40,6 +41,7 @@ export class EtcdWorld {
     this.chance = options.chance.stream('etcd');
     this.network = options.network;
     this.observer = options.observer;
+    this.defragmentMs = options.defragmentMs ?? (() => 1_000);
     this.hostOf = options.hostOf ?? ((url) => new URL(url).hostname);
   }
 

@@ -13,7 +13,7 @@ import type { AgentAction } from './sim-host.js';
 import type { SimRecord } from './sim-record.js';
 
 export interface Breach {
-  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13}`;
+  readonly invariant: `I${1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17 | 18 | 19}`;
   readonly atMs: number;
   readonly what: string;
 }
@@ -234,6 +234,12 @@ export class Invariants {
       case 'startEtcd':
         // Whether it may start shows in `started`.
         return;
+      case 'defragment':
+        this.#act(node, action.kind);
+        this.#mayBlock(node);
+        return;
+      case 'compact':
+      case 'deleteKey':
       case 'moveLeader':
       case 'disarm':
         this.#act(node, action.kind);
@@ -380,6 +386,19 @@ export class Invariants {
     // What an agent stops is not well from now on, however lately it was.
     if (memberId !== undefined) this.#wellMs.delete(memberId);
     this.#stopping.add(node);
+  }
+
+  /**
+   * With one or two voters, defragmentation always interrupts service. I16 limits when it may happen in a cluster of that
+   * size. In a larger cluster that is being repaired, only an alarm justifies it.
+   */
+  #mayBlock(node: string): void {
+    const { etcd, nodes } = this.#cluster!;
+    const { memberId: id, disk } = etcd.running().find((each) => each.node === node) ?? {};
+    if (id === undefined || disk === undefined) return;
+    const { alarms, members } = disk.applied;
+    if ((alarms.length > 0 ? members : nodes).length >= 3) this.#mayLose(node, id, 'defragments');
+    this.#wellMs.delete(id);
   }
 
   #mayChange(node: string, what: string): void {

@@ -178,7 +178,7 @@ export const scenarioPlants: Readonly<Record<string, ScenarioPlant>> = {
 
 type Rules = AgentCore['healRules'];
 
-function withRule(name: string, replaced: (rules: Rules) => Rules[string]): Plant {
+export function withRule(name: string, replaced: (rules: Rules) => Rules[string]): Plant {
   return ({ planHeal, healRules }) => ({
     plan: (observed) => planHeal(observed, { ...healRules, [name]: replaced(healRules) }),
   });

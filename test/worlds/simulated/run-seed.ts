@@ -31,6 +31,8 @@ const napDanger = 0.5;
 
 /** What seeds begin with in which an operator does something to the whole cluster. */
 export const operatedBy: Readonly<Record<Operated, string>> = { restores: 'r', changes: 'c' };
+/** The prefix of the seeds that run-maintenance.ts runs. */
+export const maintenanceSeed = 'm';
 
 export function operatedIn(seed: string): Operated | undefined {
   return (['restores', 'changes'] as const).find((each) => seed.startsWith(operatedBy[each]));
@@ -90,14 +92,8 @@ async function runRound(
   round: Round,
 ): Promise<string | undefined> {
   const { clock } = cluster;
-  const startMs = clock.nowMs;
-  for (const { atMs, fault } of round.faults) {
-    await clock.runUntil(startMs + atMs);
-    if (invariants.isOver) return undefined;
-    invariants.observe();
-    await faults.make(fault);
-  }
-  await clock.runUntilDone(() => faults.quiet, clock.nowMs + 120_000);
+  await injectFaults(cluster, faults, invariants, round.faults);
+  if (invariants.isOver) return undefined;
   if (round.ends === 'quiet') {
     await clock.runUntil(clock.nowMs + quietMs);
     return undefined;
@@ -108,6 +104,23 @@ async function runRound(
   }
   if (invariants.isOver) return undefined;
   return `not healed ${healMsMax / 1000} s after the last fault: ${await cluster.complaint()}`;
+}
+
+/** Returns when the last fault has been injected and any manual work has finished. */
+export async function injectFaults(
+  { clock }: SimCluster,
+  faults: SimFaults,
+  invariants: Invariants,
+  timed: Round['faults'],
+): Promise<void> {
+  const startMs = clock.nowMs;
+  for (const { atMs, fault } of timed) {
+    await clock.runUntil(startMs + atMs);
+    if (invariants.isOver) return;
+    invariants.observe();
+    await faults.make(fault);
+  }
+  await clock.runUntilDone(() => faults.quiet, clock.nowMs + 120_000);
 }
 
 /**
@@ -142,13 +155,13 @@ export async function everythingIsThere(
 }
 
 /** Ends agents, or puts them to sleep, right after they have begun to do something: between any two steps of a repair. */
-class Endangered {
+export class Endangered {
   cluster: SimCluster | undefined;
   naps = false;
   #left = dangersMax;
 
   constructor(
-    private readonly schedule: Schedule,
+    private readonly schedule: Pick<Schedule, 'agentDanger'>,
     private readonly chance: SimChance,
     /** Sees how things are, before they change. */
     private readonly observe: () => void,

@@ -148,7 +148,7 @@ const nuisances: readonly (readonly [weight: number, harm: Harm])[] = [
   ],
 ];
 
-function healableRound(chance: SimChance, names: readonly Target[]): TimedFault[] {
+export function healableRound(chance: SimChance, names: readonly Target[]): TimedFault[] {
   const spare = Math.floor((names.length - 1) / 2);
   const victims = chance.shuffled(names).slice(0, chance.happens(0.15) ? 0 : chance.int(1, spare));
   const together = chance.happens(0.4);
@@ -162,10 +162,15 @@ function healableRound(chance: SimChance, names: readonly Target[]): TimedFault[
     faults[faults.indexOf(each)] = at(each.atMs, { kind: 'wipe', on, etcd: 'killed' });
   }
   const extra = victims.length === 0 ? chance.int(1, 4) : chance.happens(0.5) ? chance.int(1, 3) : 0;
-  for (let count = 0; count < extra; count++)
-    faults.push(...weighted(chance, nuisances)(chance, chance.pick(names), chance.between(0, 2 * spreadMs)));
+  faults.push(...nuisanceFaults(chance, names, extra));
   if (chance.happens(0.15)) faults.push(...oneCut(chance, names));
   return faults.sort((a, b) => a.atMs - b.atMs);
+}
+
+export function nuisanceFaults(chance: SimChance, names: readonly Target[], count: number): TimedFault[] {
+  return Array.from({ length: count }, () =>
+    weighted(chance, nuisances)(chance, chance.pick(names), chance.between(0, 2 * spreadMs)),
+  ).flat();
 }
 
 /** One is out for a while, and another one loses its data meanwhile: the first is needed, or not, as the numbers say. */

@@ -4,9 +4,11 @@
  */
 import { scenarios } from '../../scenarios/index.js';
 import { changePlants, type Planted } from './change-plants.js';
+import { maintenancePlants } from './maintenance-plants.js';
 import { plants, scenarioPlants } from './plants.js';
+import { runMaintenance } from './run-maintenance.js';
 import { runScenario } from './run-scenario.js';
-import { runSeed, type Verdict } from './run-seed.js';
+import { maintenanceSeed, runSeed, type Verdict } from './run-seed.js';
 import type { ServiceFlavour } from './sim-services.js';
 
 /** `twice`: a second run must give the same log. */
@@ -94,14 +96,18 @@ async function runOnce(job: Job): Promise<JobResult> {
 }
 
 function once(job: Job): Promise<Verdict> {
-  if (job.kind === 'seed') return runSeed(job.seed, plantedIn(job.plant ?? ''));
+  if (job.kind === 'seed')
+    return (job.seed.startsWith(maintenanceSeed) ? runMaintenance : runSeed)(
+      job.seed,
+      plantedIn(job.plant ?? ''),
+    );
   const scenario = scenarios.find(({ name }) => name === job.name);
   if (scenario === undefined) throw new Error(`no scenario ${job.name}`);
   return runScenario(scenario, job, scenarioPlants[job.plant ?? '']?.plant);
 }
 
 function plantedIn(name: string): Planted {
-  const parts = plants[name];
+  const parts = plants[name] ?? maintenancePlants[name]?.plant;
   return parts === undefined ? (changePlants[name] ?? {}) : { parts };
 }
 

@@ -2,12 +2,18 @@
  * A whole simulated cluster: hosts with agents and etcds, bootstrapped by the agents' own code, and what can be seen of it
  * from outside. What hurts it is in sim-faults.ts; what must hold of it, in invariants.ts.
  */
-import { bootstrapMemberId, clusterIdOf, type EtcdAdmin, type Member } from '@etcd-agent/etcd';
-import { type HealingPolicy, healingPolicySchema, type MemberSpec } from '@etcd-agent/protocol';
+import { bootstrapMemberId, clusterIdOf, type Member } from '@etcd-agent/etcd';
+import {
+  type HealingPolicy,
+  healingPolicySchema,
+  type MaintenancePolicy,
+  type MemberSpec,
+} from '@etcd-agent/protocol';
 import { type AgentCore, agentCore, type HealParts } from './agent-core.js';
 import type { SimChance } from './chance.js';
 import { SimClock } from './clock.js';
 import { type RollingCore, rolling } from './coordinator-core.js';
+import type { SimAdmin } from './etcd-admin.js';
 import { EtcdModel, type EtcdObserver } from './etcd-model.js';
 import { SimNetwork } from './network.js';
 import { SimCoordinator } from './sim-coordinator.js';
@@ -25,11 +31,14 @@ import type { ServiceFlavour } from './sim-services.js';
 
 export interface ClusterOptions {
   readonly chance: SimChance;
-  readonly nodes: 3 | 5;
+  readonly nodes: 1 | 2 | 3 | 5;
   /** "3.4.23" */
   readonly version: string;
   readonly flavour: ServiceFlavour;
   readonly policy?: Partial<HealingPolicy>;
+  readonly maintenance?: MaintenancePolicy | undefined;
+  readonly quotaBytes?: number;
+  readonly defragmentMs?: () => number;
   readonly observer: EtcdObserver;
   readonly parts?: (core: AgentCore) => Partial<HealParts>;
   /** What of the coordinator's engine is replaced, to show that it is missed. */
@@ -74,6 +83,7 @@ export class SimCluster {
       version,
       hostOf: (url) => this.nodeOf(url),
       observer: options.observer,
+      defragmentMs: options.defragmentMs,
     });
     const [first] = specs.values();
     this.coordinator = new SimCoordinator(this, chance.stream('coordinator'), first!);
@@ -146,7 +156,7 @@ export class SimCluster {
   }
 
   /** A client of one node's etcd, outside of the cluster. */
-  client(node: string, from = outsideHost): EtcdAdmin {
+  client(node: string, from = outsideHost): SimAdmin {
     return this.etcd.admin(from, this.specs.get(node)!.etcd.advertiseClientURLs[0]!, adminMs);
   }
 
@@ -264,7 +274,14 @@ export class SimCluster {
 }
 
 /** What a coordinator would have told the nodes. */
-function specsOf({ chance, nodes, version, policy }: ClusterOptions): Map<string, MemberSpec> {
+function specsOf({
+  chance,
+  nodes,
+  version,
+  policy,
+  maintenance,
+  quotaBytes,
+}: ClusterOptions): Map<string, MemberSpec> {
   const names = Array.from({ length: nodes }, (_, index) => nodeName(index));
   const token = chance.hex(32);
   const bootstrapId = chance.uuid();
@@ -297,10 +314,12 @@ function specsOf({ chance, nodes, version, policy }: ClusterOptions): Map<string
           advertiseClientURLs: [clientURL],
           heartbeatInterval: 100,
           electionTimeout: 1_000,
+          ...(quotaBytes === undefined ? {} : { quotaBackendBytes: quotaBytes }),
         },
         initialCluster: members,
         agents,
         healing: healingPolicySchema.parse(policy ?? {}),
+        ...(maintenance === undefined ? {} : { maintenance }),
         unwanted: [],
       };
       return [name, spec];

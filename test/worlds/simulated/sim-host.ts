@@ -2,8 +2,8 @@
  * One simulated host: disk, service manager, machine, and whichever agent process runs on it now. Agents come and go,
  * and with a power cut everything but the disk does.
  */
-import type { EtcdAdmin } from '@etcd-agent/etcd';
-import type { AgentMethods, MemberSpec, Params, ResultOf } from '@etcd-agent/protocol';
+import { type EtcdConnection, ownKeyPrefix } from '@etcd-agent/etcd';
+import type { AgentMethods, MemberSpec, Params, Pause, ResultOf } from '@etcd-agent/protocol';
 import type {
   AgentCore,
   AgentHost,
@@ -14,7 +14,8 @@ import type {
   StoredIdentity,
 } from './agent-core.js';
 import type { SimChance } from './chance.js';
-import type { SimClock } from './clock.js';
+import { epochMs, type SimClock } from './clock.js';
+import type { SimAdmin } from './etcd-admin.js';
 import type { EtcdSnapshot } from './etcd-disk.js';
 import type { EtcdModel } from './etcd-model.js';
 import { restoredDisk } from './etcd-restore.js';
@@ -33,7 +34,15 @@ export type AgentAction =
   | { readonly kind: 'stopEtcd' | 'startEtcd' }
   | { readonly kind: 'file'; readonly change: FileChange }
   | {
-      readonly kind: 'memberAdd' | 'memberRemove' | 'memberPromote' | 'moveLeader' | 'disarm';
+      readonly kind:
+        | 'memberAdd'
+        | 'memberRemove'
+        | 'memberPromote'
+        | 'moveLeader'
+        | 'disarm'
+        | 'compact'
+        | 'defragment'
+        | 'deleteKey';
       readonly what: string;
     };
 
@@ -151,7 +160,14 @@ export class SimHost {
   /** What its agent has been told, as it is on the disk. */
   spec(): MemberSpec | undefined {
     const entry = this.disk.entry(this.paths.spec);
-    return entry?.kind === 'file' ? specIn(entry.content) : undefined;
+    return entry?.kind === 'file' ? jsonIn<MemberSpec>(entry.content) : undefined;
+  }
+
+  /** When the stored pause ends, in milliseconds since the start of the run; 0 without a pause. */
+  pausedUntilMs(): number {
+    const entry = this.disk.entry(this.paths.healing);
+    const until = entry?.kind === 'file' ? jsonIn<{ pause?: Pause }>(entry.content).pause?.until : undefined;
+    return until === undefined ? 0 : Date.parse(until) - epochMs;
   }
 
   /** Its agent is in the middle of a step that an operation asked for. */
@@ -322,6 +338,15 @@ export class SimHost {
       onChange: (change) => onAction(node, { kind: 'file', change }),
       fate: () => this.fate,
     });
+    const connect = ({ endpoint, deadlineMs }: EtcdConnection) =>
+      process.answer<SimAdmin>(({ resolve }) =>
+        resolve(
+          this.#watched(
+            process,
+            etcd.admin(node, endpoint, deadlineMs, (resume) => process.deliver(resume)),
+          ),
+        ),
+      );
     return {
       config: this.config,
       paths: this.paths,
@@ -339,35 +364,34 @@ export class SimHost {
       machine: simMachine(this.machine, this.disk, process),
       peers: simPeers({ node, process, clock, network, listening }),
       cancelDowngrade: async () => false,
-      connectMaintenance: () => Promise.reject(new Error('maintenance is not simulated')),
-      largestPrefixes: () => Promise.reject(new Error('maintenance is not simulated')),
+      connectMaintenance: connect,
+      largestPrefixes: () => process.answer(({ resolve }) => resolve({ prefixes: [], complete: true })),
       installedEtcd: async () => this.program,
-      connectEtcd: ({ endpoint, deadlineMs }) =>
-        process.answer(({ resolve }) =>
-          resolve(
-            this.#watched(
-              process,
-              etcd.admin(node, endpoint, deadlineMs, (resume) => process.deliver(resume)),
-            ),
-          ),
-        ),
+      connectEtcd: connect,
     };
   }
 
-  #watched(process: SimProcess, admin: EtcdAdmin): EtcdAdmin {
+  #watched(process: SimProcess, admin: SimAdmin): SimAdmin {
     const { node, onAction } = this.outside;
     const told = <T>(action: AgentAction, call: () => Promise<T>): Promise<T> => {
       onAction(node, action);
       return process.dead ? new Promise(() => undefined) : call();
     };
     return {
-      ...boundTo(admin),
+      ...admin,
       memberAdd: (peerURLs, role) =>
         told({ kind: 'memberAdd', what: peerURLs.join() }, () => admin.memberAdd(peerURLs, role)),
       memberRemove: (id) => told({ kind: 'memberRemove', what: id }, () => admin.memberRemove(id)),
       memberPromote: (id) => told({ kind: 'memberPromote', what: id }, () => admin.memberPromote(id)),
       moveLeader: (to) => told({ kind: 'moveLeader', what: to }, () => admin.moveLeader(to)),
-      disarm: (alarm) => told({ kind: 'disarm', what: alarm.memberId }, () => admin.disarm(alarm)),
+      disarm: (alarm) =>
+        told({ kind: 'disarm', what: `${alarm.type} ${alarm.memberId}` }, () => admin.disarm(alarm)),
+      compact: (revision, ms) => told({ kind: 'compact', what: revision }, () => admin.compact(revision, ms)),
+      defragment: (ms) => told({ kind: 'defragment', what: '' }, () => admin.defragment(ms)),
+      delete: (key) =>
+        key.startsWith(ownKeyPrefix)
+          ? admin.delete(key)
+          : told({ kind: 'deleteKey', what: key }, () => admin.delete(key)),
     };
   }
 
@@ -396,37 +420,10 @@ export class SimHost {
   }
 }
 
-const knownSpecs = new WeakMap<Uint8Array, MemberSpec>();
+const parsedFiles = new WeakMap<Uint8Array, unknown>();
 
 /** What a file holds is never changed in place. */
-function specIn(content: Uint8Array): MemberSpec {
-  let spec = knownSpecs.get(content);
-  if (spec === undefined) {
-    spec = JSON.parse(new TextDecoder().decode(content)) as MemberSpec;
-    knownSpecs.set(content, spec);
-  }
-  return spec;
-}
-
-/** Methods of a class do not come along with a spread. */
-function boundTo(admin: EtcdAdmin): EtcdAdmin {
-  return {
-    endpoint: admin.endpoint,
-    status: () => admin.status(),
-    memberList: (options) => admin.memberList(options),
-    put: (key, value) => admin.put(key, value),
-    get: (key) => admin.get(key),
-    delete: (key) => admin.delete(key),
-    linearizableRead: () => admin.linearizableRead(),
-    alarms: () => admin.alarms(),
-    disarm: (alarm) => admin.disarm(alarm),
-    memberAdd: (peerURLs, role) => admin.memberAdd(peerURLs, role),
-    memberRemove: (id) => admin.memberRemove(id),
-    memberPromote: (id) => admin.memberPromote(id),
-    memberUpdate: (id, peerURLs) => admin.memberUpdate(id, peerURLs),
-    moveLeader: (to) => admin.moveLeader(to),
-    hashKV: (revision) => admin.hashKV(revision),
-    lock: (key, owner, ttlSeconds) => admin.lock(key, owner, ttlSeconds),
-    close: () => admin.close(),
-  };
+function jsonIn<T>(content: Uint8Array): T {
+  if (!parsedFiles.has(content)) parsedFiles.set(content, JSON.parse(new TextDecoder().decode(content)));
+  return parsedFiles.get(content) as T;
 }

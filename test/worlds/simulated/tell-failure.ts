@@ -1,5 +1,5 @@
 /** A run that failed, for a person: what was done to the cluster, what broke, how it ended, and how to see it again. */
-import { operatedIn } from './run-seed.js';
+import { maintenanceSeed, operatedIn } from './run-seed.js';
 import type { Job, JobResult } from './seed-worker.js';
 
 /** What the world does to the cluster, in the log. */
@@ -29,7 +29,7 @@ function commandOf(job: Job): string {
   const what =
     job.kind === 'seed'
       ? [
-          operatedIn(job.seed),
+          job.seed.startsWith(maintenanceSeed) ? 'maintenance' : operatedIn(job.seed),
           'seeds 1',
           `from ${job.seed.replace(/^\D/, '')}`,
           job.plant && `plant ${job.plant}`,

@@ -1,0 +1,193 @@
+/**
+ * The invariants of automatic maintenance. They are checked against the state of the simulated world, not against the
+ * agents' observations. I3 in invariants.ts covers the quorum.
+ *
+ * - I14: At most one member is being defragmented at any time.
+ * - I15: The leader is defragmented last, after it has transferred leadership.
+ * - I16: Maintenance runs only if it is configured and not paused, and routine maintenance only inside the window.
+ * - I17: Compaction happens only near the quota and keeps the emergency retention. No live key is lost.
+ * - I18: A member is never stopped or replaced because it is being defragmented.
+ * - I19: If live data fills the quota, the agents report it and the number of their actions is bounded.
+ */
+import { defragMsMax } from '@etcd-agent/etcd';
+import type { AppliedState } from './etcd-disk.js';
+import type { EtcdObserver, RunningEtcd } from './etcd-model.js';
+import type { Invariants } from './invariants.js';
+import { type MaintenanceSchedule, quotaBytes } from './maintenance-schedule.js';
+import type { SimCluster } from './sim-cluster.js';
+import type { AgentAction } from './sim-host.js';
+
+/** The maximum age of the observation on which an agent acts, plus the sampling interval. */
+const staleMsMax = 6_000;
+/** On etcd 3.3, agents read the alarm list only once a minute. */
+const alarmStaleMsMax = 60_000 + staleMsMax;
+const sampleMs = 250;
+const nearQuotaBytes = 0.8 * quotaBytes;
+/** Faults after which an agent has its own reason to stop the member. */
+const memberFaults = new Set(
+  'wipe corruptWal truncateBolt rollBack removeMember replaceMember newDisk diverge hang repairByHand'.split(
+    ' ',
+  ),
+);
+
+export class MaintenanceInvariants {
+  /** The number of compactions, defragmentations, leadership transfers and disarm requests. */
+  actions = 0;
+  #cluster: SimCluster | undefined;
+  /** When each condition was last true. */
+  readonly #lastMs = new Map<string, number>();
+  readonly #attempted = new Set<string>();
+
+  readonly observer: EtcdObserver = {
+    defragments: (node) => {
+      this.#lastMs.set(`defragments ${node}`, this.#cluster!.clock.nowMs);
+      const other = this.#running().find((each) => each.defragmenting && each.node !== node);
+      if (other !== undefined)
+        this.invariants.note('I14', `${node} and ${other.node} are both defragmenting`);
+    },
+    defragmented: (node) => this.#cluster!.log.add(node, 'etcd finishes defragmenting'),
+  };
+
+  constructor(
+    private readonly schedule: MaintenanceSchedule,
+    private readonly invariants: Invariants,
+  ) {}
+
+  watch(cluster: SimCluster): void {
+    this.#cluster = cluster;
+    const sample = () => {
+      this.#sample();
+      cluster.clock.quietlyAfter(sampleMs, sample);
+    };
+    sample();
+  }
+
+  /** Whether the member has enough unused space for a routine defragmentation. */
+  isFragmented({ space }: AppliedState): boolean {
+    const { minReclaimableBytes = 0, minReclaimablePercent = 0 } = this.schedule.maintenance ?? {};
+    const unused = space.fileBytes - space.usedBytes - space.pendingBytes;
+    return unused >= minReclaimableBytes && unused >= (space.fileBytes * minReclaimablePercent) / 100;
+  }
+
+  /** Whether an agent has asked its member to defragment. A failed attempt delays the next one. */
+  hasAttempted(node: string): boolean {
+    return this.#attempted.has(node);
+  }
+
+  onAction(node: string, action: AgentAction): void {
+    if (this.#cluster === undefined) return;
+    if (action.kind === 'stopEtcd') this.#checkStop(node);
+    if (action.kind === 'deleteKey') this.#require(false, 'I17', `${node} deletes the key ${action.what}`);
+    if (!this.#isMaintenance(node, action)) return;
+    this.actions += 1;
+    this.#sample();
+    const does = `${node} does ${action.kind}`;
+    this.#require(this.schedule.maintenance !== undefined, 'I16', `${does} without a maintenance policy`);
+    this.#require(this.#was(`unpaused ${node}`, 1_000), 'I16', `${does} during a pause`);
+    if (action.kind === 'compact') this.#checkCompaction(node, Number(action.what));
+    if (action.kind === 'moveLeader') this.#checkHandOver(node);
+    if (action.kind === 'defragment') this.#checkDefragmentation(node);
+  }
+
+  #isMaintenance(node: string, action: AgentAction): boolean {
+    // Repairs also transfer leadership, and they disarm CORRUPT alarms.
+    if (action.kind === 'moveLeader') return !this.#hasMemberFault(node);
+    if (action.kind === 'disarm') return action.what.startsWith('NOSPACE');
+    return action.kind === 'compact' || action.kind === 'defragment';
+  }
+
+  #checkCompaction(node: string, revision: number): void {
+    const retention = this.schedule.maintenance?.emergencyRetention ?? Number.POSITIVE_INFINITY;
+    const kept = Math.max(...this.#running().map(({ disk }) => disk?.applied.revision ?? 0)) - revision;
+    this.#require(kept >= retention, 'I17', `${node} keeps ${kept} revisions instead of ${retention}`);
+    this.#require(this.#isUrgent(), 'I17', `${node} compacts a database that is not near its quota`);
+  }
+
+  #checkDefragmentation(node: string): void {
+    const { nodes, window } = this.schedule;
+    this.#attempted.add(node);
+    const inWindow = this.#was('window', staleMsMax);
+    const allowed =
+      nodes < 3
+        ? inWindow || this.#was('alarm', alarmStaleMsMax)
+        : inWindow || window === undefined || this.#isUrgent();
+    this.#require(allowed, 'I16', `${node} defragments outside the window`);
+    this.#require(
+      nodes === 1 || this.#was(`follower ${node}`, staleMsMax),
+      'I15',
+      `${node} defragments the leader`,
+    );
+  }
+
+  #checkHandOver(node: string): void {
+    const skipped = this.#running().find(
+      (each) =>
+        each.node !== node &&
+        !this.#attempted.has(each.node) &&
+        !this.#was(`notDue ${each.node}`, 2 * staleMsMax),
+    );
+    this.#require(
+      skipped === undefined,
+      'I15',
+      `${node} transfers leadership before ${skipped?.node} is defragmented`,
+    );
+  }
+
+  #checkStop(node: string): void {
+    // After its timeout, a defragmentation cannot be distinguished from a hang.
+    const isBusy =
+      this.#running().some((each) => each.node === node && each.defragmenting) &&
+      this.#was(`defragments ${node}`, defragMsMax({}));
+    this.#require(
+      !isBusy || this.#hasMemberFault(node),
+      'I18',
+      `${node} stops a member that is defragmenting`,
+    );
+  }
+
+  #hasMemberFault(node: string): boolean {
+    return this.schedule.faults.some(
+      ({ fault }) => memberFaults.has(fault.kind) && 'on' in fault && fault.on === node,
+    );
+  }
+
+  #isUrgent(): boolean {
+    return this.#was('nearQuota', staleMsMax) || this.#was('alarm', alarmStaleMsMax);
+  }
+
+  #sample(): void {
+    const cluster = this.#cluster!;
+    const { nowMs } = cluster.clock;
+    const note = (condition: string, isTrue: boolean) => isTrue && this.#lastMs.set(condition, nowMs);
+    const { window } = this.schedule;
+    note('window', window !== undefined && nowMs >= window.fromMs && nowMs < window.toMs);
+    const leader = cluster.etcd.leadingNode();
+    for (const node of cluster.nodes) {
+      const host = cluster.host(node);
+      const applied = cluster.etcd.disk(node)?.applied;
+      const isPaused = host.pausedUntilMs() > nowMs;
+      note(`follower ${node}`, node !== leader);
+      note(`unpaused ${node}`, !isPaused);
+      note(
+        `notDue ${node}`,
+        isPaused || applied === undefined || !this.isFragmented(applied) || host.program < '3.4',
+      );
+    }
+    for (const { disk } of this.#running()) {
+      note('nearQuota', (disk?.applied.space.fileBytes ?? 0) >= nearQuotaBytes);
+      note('alarm', disk?.applied.alarms.some(({ type }) => type === 'NOSPACE') === true);
+    }
+  }
+
+  #was(condition: string, withinMs: number): boolean {
+    return this.#cluster!.clock.nowMs - (this.#lastMs.get(condition) ?? Number.NEGATIVE_INFINITY) <= withinMs;
+  }
+
+  #running(): readonly RunningEtcd[] {
+    return this.#cluster!.etcd.running();
+  }
+
+  #require(holds: boolean, ...breach: Parameters<Invariants['note']>): void {
+    if (!holds) this.invariants.note(...breach);
+  }
+}

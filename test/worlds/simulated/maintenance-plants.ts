@@ -1,0 +1,139 @@
+/** Deliberate bugs in automatic maintenance. Each one disables a guard, to show that the simulation notices. */
+import type { HealParts } from './agent-core.js';
+import type { Breach } from './invariants.js';
+import { lying, type Plant, withRule } from './plants.js';
+import { loadPrefix } from './sim-load.js';
+
+type ObservedState = Parameters<HealParts['plan']>[0];
+type Facts = NonNullable<ObservedState['maintenance']>;
+
+interface MaintenancePlant {
+  readonly plant: Plant;
+  readonly breaks: Breach['invariant'];
+  /** The first seed to try. It shows the bug, which saves the runs before it. */
+  readonly from: number;
+}
+
+export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
+  peerClaimsIgnored: {
+    breaks: 'I14',
+    from: 1,
+    plant: lying((observed) => ({
+      ...observed,
+      peers: observed.peers.map((peer) =>
+        peer.kind === 'up' ? { ...peer, view: { ...peer.view, maintenance: undefined } } : peer,
+      ),
+    })),
+  },
+  memberHealthIgnored: {
+    breaks: 'I3',
+    from: 1,
+    plant: seenBy('defragment', (observed) => {
+      const { cluster } = observed;
+      if (cluster.kind === 'unknown') return observed;
+      return {
+        ...observed,
+        peers: [],
+        cluster: { ...cluster, healthy: cluster.members.map(({ id }) => id) },
+      };
+    }),
+  },
+  leaderDefragmented: {
+    breaks: 'I15',
+    from: 1,
+    plant: withRule('defragment', ({ defragment }) => (observed) => {
+      const outcome = defragment!(observed);
+      return outcome.kind === 'step' ? { ...outcome, step: { kind: 'defragment' } } : outcome;
+    }),
+  },
+  leaderGoesFirst: {
+    breaks: 'I15',
+    from: 1,
+    plant: seenBy('defragment', (observed) => ({
+      ...observed,
+      durations: { ...observed.durations, defragDue: Number.POSITIVE_INFINITY },
+      peers: observed.peers.map((peer) =>
+        peer.kind === 'up' && peer.view.maintenance === 'queued'
+          ? { ...peer, view: { ...peer.view, maintenance: undefined } }
+          : peer,
+      ),
+    })),
+  },
+  pauseIgnored: { breaks: 'I16', from: 1, plant: lying((observed) => ({ ...observed, pause: undefined })) },
+  windowIgnored: {
+    breaks: 'I16',
+    from: 1,
+    plant: withFacts((facts) => ({ ...facts, policy: { ...facts.policy, window: undefined } })),
+  },
+  smallClusterInterrupted: {
+    breaks: 'I16',
+    from: 1,
+    plant: withFacts((facts) => {
+      const always = { days: ['mon' as const], from: '00:00', to: '23:59', timeZone: 'UTC' };
+      return { ...facts, policy: { ...facts.policy, window: facts.policy.window ?? always } };
+    }),
+  },
+  policyAssumed: {
+    breaks: 'I16',
+    from: 1,
+    plant: withRule('noSpace', ({ noSpace }) => (observed) => {
+      const { cluster, maintenance } = observed;
+      if (maintenance !== undefined || cluster.kind === 'unknown' || cluster.alarms.length === 0)
+        return noSpace!(observed);
+      return {
+        kind: 'step',
+        rule: 'disarmNoSpace',
+        step: { kind: 'disarm', alarms: cluster.alarms },
+        why: 'the alarm blocks writes',
+        evidence: {},
+      };
+    }),
+  },
+  retentionIgnored: {
+    breaks: 'I17',
+    from: 1,
+    plant: withFacts((facts) => ({ ...facts, policy: { ...facts.policy, emergencyRetention: 1 } })),
+  },
+  liveKeyDeleted: {
+    breaks: 'I17',
+    from: 1,
+    plant: ({ healExecutors }) => ({
+      executors: {
+        ...healExecutors,
+        measurePrefixes: async ({ observation }) =>
+          void (await observation.endpoints[0]?.admin?.delete(`${loadPrefix}0`)),
+      },
+    }),
+  },
+  defragmentationTakenForHang: {
+    breaks: 'I18',
+    from: 1,
+    plant: seenBy('unhang', (observed) => ({
+      ...observed,
+      maintenance: undefined,
+      data: { ...observed.data, busy: '' },
+    })),
+  },
+  attemptsForgotten: {
+    breaks: 'I19',
+    from: 1,
+    plant: withFacts((facts) => ({ ...facts, lastDefrag: undefined })),
+  },
+  neverDisarmed: {
+    breaks: 'I6',
+    from: 1,
+    plant: withRule('disarmNoSpace', () => () => ({ kind: 'nothing' })),
+  },
+};
+
+/** Gives one rule a false view of the state. */
+function seenBy(rule: string, lie: (observed: ObservedState) => ObservedState): Plant {
+  return withRule(rule, (rules) => (observed) => rules[rule]!(lie(observed)));
+}
+
+function withFacts(lie: (facts: Facts) => Facts): Plant {
+  return lying((observed) => ({
+    ...observed,
+    maintenance: observed.maintenance && lie(observed.maintenance),
+  }));
+}
