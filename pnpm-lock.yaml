@@ -201,6 +201,9 @@ importers:
       '@etcd-agent/protocol':
         specifier: workspace:*
         version: link:../packages/protocol
+      aws4fetch:
+        specifier: ^1.0.20
+        version: 1.0.20
       yaml:
         specifier: ^2.8.0
         version: 2.9.1

@@ -6,6 +6,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Bucket, type Credentials, type Destination } from '@etcd-agent/offsite';
+import { AwsClient } from 'aws4fetch';
 import { type S3Program, s3Packages, s3Program } from '../worlds/s3/programs.js';
 import { freePorts } from './ports.js';
 import { waitFor } from './wait.js';
@@ -19,10 +20,13 @@ export const s3NotRun = (what: string) =>
 export const ageProgram = () => s3Program('age');
 export const rcloneProgram = () => s3Program('rclone');
 
+/** SeaweedFS's `Write` includes deleting, so each bucket has a policy that denies it to the restricted identities. */
 const allowedActions = {
-  full: ['s3:*'],
-  writeOnly: ['s3:PutObject', 's3:AbortMultipartUpload'],
-  noDelete: ['s3:PutObject', 's3:AbortMultipartUpload', 's3:Get*', 's3:List*'],
+  // The only identity whose write to a missing bucket creates the bucket.
+  admin: ['Admin'],
+  full: ['Read', 'Write', 'List'],
+  writeOnly: ['Write'],
+  noDelete: ['Read', 'Write', 'List'],
 };
 
 type Identity = keyof typeof allowedActions;
@@ -46,6 +50,7 @@ export async function startS3Server(): Promise<S3Server> {
     secretAccessKey: randomUUID(),
   });
   const credentials = {
+    admin: identity('admin'),
     full: identity('full'),
     writeOnly: identity('writeOnly'),
     noDelete: identity('noDelete'),
@@ -56,7 +61,7 @@ export async function startS3Server(): Promise<S3Server> {
     `${name}.port.grpc`,
   ]);
   const ports = await freePorts(portNames.length);
-  const [endpoint, filer] = [`http://127.0.0.1:${ports[0]}`, `http://127.0.0.1:${ports[2]}`];
+  const endpoint = `http://127.0.0.1:${ports[0]}`;
   const options = [
     ...['server', '-s3', '-ip=127.0.0.1', '-ip.bind=127.0.0.1', `-dir=${dir}`, '-master.telemetry=false'],
     ...portNames.map((name, index) => `-${name}=${ports[index]}`),
@@ -83,8 +88,7 @@ export async function startS3Server(): Promise<S3Server> {
     async createBucket() {
       bucketCount += 1;
       const bucket = `bucket-${bucketCount}`;
-      const response = await fetch(`${filer}/buckets/${bucket}/`, { method: 'POST' });
-      if (!response.ok) throw new Error(`cannot create ${bucket}: ${await response.text()}`);
+      await createBucket(endpoint, bucket, credentials.admin);
       return { endpoint, bucket, prefix: 'backups', region: 'us-east-1' };
     },
     async stop() {
@@ -143,14 +147,24 @@ function accessConfig(credentials: S3Server['credentials']): object {
     identities: Object.entries(credentials).map(([name, { accessKeyId, secretAccessKey }]) => ({
       name,
       credentials: [{ accessKey: accessKeyId, secretKey: secretAccessKey }],
-      ...(name === 'full' ? { actions: ['Admin'] } : { policyNames: [name] }),
-    })),
-    policies: Object.entries(allowedActions).map(([name, Action]) => ({
-      name,
-      content: JSON.stringify({
-        Version: '2012-10-17',
-        Statement: [{ Effect: 'Allow', Action, Resource: ['arn:aws:s3:::*'] }],
-      }),
+      actions: allowedActions[name as Identity],
     })),
   };
+}
+
+async function createBucket(endpoint: string, bucket: string, admin: Credentials): Promise<void> {
+  const { accessKeyId, secretAccessKey } = admin;
+  const client = new AwsClient({ accessKeyId, secretAccessKey, service: 's3', retries: 0 });
+  const Statement = ['writeOnly', 'noDelete'].map((name) => ({
+    Effect: 'Deny',
+    Principal: `arn:aws:iam::*:user/${name}`,
+    Action: ['s3:DeleteObject'],
+    Resource: [`arn:aws:s3:::${bucket}/*`],
+  }));
+  const policy = JSON.stringify({ Version: '2012-10-17', Statement });
+  for (const [query, body] of Object.entries({ '': '', '?policy': policy })) {
+    const response = await client.fetch(`${endpoint}/${bucket}${query}`, { method: 'PUT', body });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`cannot create ${bucket}: ${text}`);
+  }
 }
