@@ -23,6 +23,8 @@ import { type AgentListener, type Caller, openListener } from './rpc/listener.js
 import { migrateBinaries } from './selinux/migrate-binaries.js';
 import { SnapshotSchedule } from './snapshots/schedule.js';
 import { Snapshots } from './snapshots/snapshots.js';
+import { runJob } from './uploads/run-job.js';
+import { Uploader } from './uploads/uploader.js';
 import { version } from './version.js';
 import type { LoopHeartbeat } from './watchdog/stalled-loops.js';
 import { statusLine } from './watchdog/status-line.js';
@@ -77,7 +79,13 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
   void installer.finishInterrupted();
   const snapshots = new Snapshots(host);
   void snapshots.removeInterrupted();
-  const schedule = new SnapshotSchedule(host, reconciler.healer, snapshots);
+  const uploader = new Uploader(host, {
+    events: reconciler.healer.events,
+    runJob,
+    locate: (sha256) => snapshots.locate(sha256),
+  });
+  uploader.start();
+  const schedule = new SnapshotSchedule(host, reconciler.healer, snapshots, uploader);
   schedule.start();
   const certificates = new CertificateWatch(host, reconciler.healer.events);
   certificates.start();
@@ -93,7 +101,7 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
     async close() {
       adoption.close();
       await listener.close();
-      await Promise.all([schedule.close(), certificates.close()]);
+      await Promise.all([uploader.close(), schedule.close(), certificates.close()]);
       await reconciler.close();
       await rewrites.close();
     },
@@ -115,10 +123,12 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
       installer,
       snapshots,
       schedule,
+      uploader,
       rewrites,
       onSpec: (applied) => {
         trustPeersOf(applied);
         reconciler.healer.wake();
+        uploader.configure().catch((error: unknown) => log.error({ err: error }, 'cannot update the S3 credentials'));
       },
       onRenewed: (renewed) => {
         identity = renewed;

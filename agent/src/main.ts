@@ -1,6 +1,7 @@
 /** Entry point of `etcd-agent`. Runs the CLI defined in program.ts and prints all errors. */
 import { ConfigError } from './host/config.js';
 import { program } from './program.js';
+import { workerArgument } from './uploads/job.js';
 
 /** Exit codes match the coordinator's. */
 const exit = { ok: 0, failed: 1, usage: 2 } as const;
@@ -16,7 +17,8 @@ void main().then((code) => {
 
 async function main(): Promise<number> {
   try {
-    await program.parseAsync();
+    if (process.argv[2] === workerArgument) await (await import('./uploads/worker.js')).runWorker();
+    else await program.parseAsync();
     return exit.ok;
   } catch (error) {
     return show(error);

@@ -10,6 +10,7 @@ import type { Reconciler } from '../reconciler/reconciler.js';
 import type { RewriteWatch } from '../rewrites/rewrite-watch.js';
 import type { SnapshotSchedule } from '../snapshots/schedule.js';
 import type { Snapshots } from '../snapshots/snapshots.js';
+import type { Uploader } from '../uploads/uploader.js';
 import type { Caller } from './listener.js';
 
 /**
@@ -26,6 +27,7 @@ export interface CallContext {
   readonly installer: Installer;
   readonly snapshots: Snapshots;
   readonly schedule: SnapshotSchedule;
+  readonly uploader: Uploader;
   readonly rewrites: RewriteWatch;
   /**
    * The agent's background loops. Handlers lock `reconciler.mutex` so that a handler and a loop never modify the node

@@ -33,6 +33,7 @@ import { recordRefusals } from './refusals.js';
 import { rehearsalHandlers } from './rehearsal-handlers.js';
 import { revocationHandlers } from './revocation-handlers.js';
 import { snapshotHandlers } from './snapshot-handlers.js';
+import { uploadHandlers } from './upload-handlers.js';
 
 const agentUnit = 'etcd-agent.service';
 
@@ -151,6 +152,7 @@ const answers: Handlers<AgentMethods, CallContext> = {
   ...rehearsalHandlers,
   ...revocationHandlers,
   ...snapshotHandlers,
+  ...uploadHandlers,
   ...operationHandlers,
 };
 

@@ -147,6 +147,13 @@ export class Snapshots {
     for (const snapshot of snapshots) await store.remove(snapshot);
   }
 
+  /** Returns the path of a stored snapshot, or undefined if there is none with this checksum. */
+  async locate(sha256: string): Promise<string | undefined> {
+    const store = await this.store();
+    const snapshot = await store.find(sha256);
+    return snapshot && store.pathOf(snapshot);
+  }
+
   async freeBytes(): Promise<number> {
     return this.host.files.freeBytes((await this.store()).directory);
   }

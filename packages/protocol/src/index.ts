@@ -129,6 +129,7 @@ export {
   type UploadResult,
   type UploadStatus,
   uploadConfigSchema,
+  uploadConfigText,
   uploadedSnapshotSchema,
   uploadProblemSchema,
   uploadStatusSchema,

@@ -55,9 +55,10 @@ const precedenceMsMax = 5 * 60_000;
 const watchMsMin = 10_000;
 const retryMsMin = 30_000;
 const retryMsMax = 60 * 60_000;
+const notEligible = 'this node cannot serve linearizable reads, or a repair or operation is in progress';
 
 export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
-  const { policy, me, peers, freeBytes, dbSizeBytes } = situation;
+  const { policy, me, peers } = situation;
   const newest = [me, ...peers]
     .filter(({ ageMs }) => ageMs !== null)
     .reduce<Candidate | undefined>((a, b) => (a === undefined || b.ageMs! < a.ageMs! ? b : a), undefined);
@@ -66,8 +67,7 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
     return wait(
       `the latest snapshot is ${timeText(newest!.ageMs!)} old (${newest!.node}); the next is due in ${timeText(-dueMs)}`,
     );
-  if (!me.eligible)
-    return wait('this node cannot serve linearizable reads, or a repair or operation is in progress');
+  if (!me.eligible) return wait(notEligible);
   if (situation.watchedMs < watchMsMin)
     return wait(
       `this agent has monitored the cluster for only ${timeText(situation.watchedMs)}; ${timeText(watchMsMin)} is required before it takes a snapshot`,
@@ -77,12 +77,8 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
     return wait(
       `the last attempt failed ${timeText(situation.failedAgoMs)} ago; the retry delay is ${timeText(retryMs)}`,
     );
-  const wanted = 2 * dbSizeBytes + testRestoreBytes + policy.minFreeBytes;
-  if (freeBytes < wanted)
-    return wait(
-      `the snapshot directory has ${sizeText(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${sizeText(wanted)}`,
-      true,
-    );
+  const shortage = spaceShortage(situation);
+  if (shortage !== undefined) return wait(shortage, true);
   const before = peers.filter((peer) => peer.eligible && ranksBefore(peer, me));
   const turnMs =
     Math.min(Math.max(policy.everyMs / precedenceShare, precedenceMsMin), precedenceMsMax) * before.length;
@@ -97,6 +93,18 @@ export function planSnapshot(situation: SnapshotSituation): SnapshotDecision {
       ? 'no snapshot exists yet'
       : `the latest snapshot is ${timeText(newest.ageMs!)} old (${newest.node})`;
   return { kind: 'take', why: `${age}; the interval is ${timeText(policy.everyMs)}` };
+}
+
+/** Decides on a snapshot that an operator requested. Only the conditions that protect the member apply. */
+export function planRequestedSnapshot(situation: SnapshotSituation): SnapshotDecision {
+  const obstacle = situation.me.eligible ? spaceShortage(situation) : notEligible;
+  return obstacle === undefined ? { kind: 'take', why: 'requested by an operator' } : wait(obstacle);
+}
+
+function spaceShortage({ policy, freeBytes, dbSizeBytes }: SnapshotSituation): string | undefined {
+  const wanted = 2 * dbSizeBytes + testRestoreBytes + policy.minFreeBytes;
+  if (freeBytes >= wanted) return undefined;
+  return `the snapshot directory has ${sizeText(freeBytes)} free, but a snapshot, its test restore and minFreeBytes require ${sizeText(wanted)}`;
 }
 
 /**

@@ -33,6 +33,7 @@ import { spaceRefusals } from './refusals/space.js';
 import { sshRefusals } from './refusals/ssh.js';
 import { stateRefusals } from './refusals/state.js';
 import { topologyRefusals } from './refusals/topology.js';
+import { uploadRefusals } from './refusals/uploads.js';
 import { usageRefusals } from './refusals/usage.js';
 import { walDirRefusals } from './refusals/wal-dir.js';
 
@@ -62,5 +63,6 @@ export const refusals = {
   ...sshRefusals,
   ...stateRefusals,
   ...topologyRefusals,
+  ...uploadRefusals,
   ...walDirRefusals,
 };

@@ -14,6 +14,7 @@ import { hardeningLines } from '../../cluster/status/hardening.js';
 import { reachabilityProblems } from '../../cluster/status/reachability.js';
 import { resumeRotation, rotationLines } from '../../cluster/status/rotation.js';
 import { scheduledLines } from '../../cluster/status/scheduled-snapshots.js';
+import { uploadLines } from '../../cluster/status/uploaded-snapshots.js';
 import { verdictText } from '../../cluster/status/verdict.js';
 import { isUndoing } from '../../operations/restore/run-operation.js';
 import { rotationAdvice } from '../../store/ca/rotation-record.js';
@@ -49,6 +50,7 @@ export function statusDocument(status: ClusterStatus) {
     advice: status.advice,
     sights: status.reachability,
     snapshots: status.snapshots,
+    uploads: status.uploads,
     certificates: status.certificates,
     hardening: status.hardening,
     caExchange: status.rotation ?? null,
@@ -70,7 +72,8 @@ export function statusPage(status: ClusterStatus): string {
   const names = agents.map(({ name }) => name);
   const wanted = names.filter((name) => record?.unwanted.includes(name) !== true);
   const missing = status.withoutVoter.length === 0 ? '' : `; not voting: ${status.withoutVoter.join(', ')}`;
-  const overdue = status.snapshots.overdue ? '; scheduled snapshots are overdue' : '';
+  const late = status.snapshots.overdue ? 'scheduled snapshots' : 'snapshot uploads';
+  const overdue = isBackupOverdue(status) ? `; ${late} are overdue` : '';
   return [
     record?.adoption?.stage === 'taking'
       ? `Cluster ${status.name}${id}: partly adopted: ${record.adoption.taken.length} of ${names.length} nodes taken; healing is off`
@@ -127,7 +130,7 @@ export function statusPage(status: ClusterStatus): string {
         ? []
         : [`to be removed once every new node has joined: ${record.leaving.join(', ')}`],
     ),
-    ...section(record === undefined ? [] : scheduledLines(status.snapshots)),
+    ...section(record === undefined ? [] : [...scheduledLines(status.snapshots), ...uploadLines(status.uploads)]),
     '',
     certificateLine(certificates),
     ...certificateWarnings(certificates),
@@ -181,10 +184,11 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   if (rotation !== undefined) next.add(rotationAdvice(rotation).next);
   for (const command of renewals(certificates)) next.add(`${coordinator()} ${command}`);
   if (status.snapshots.overdue) next.add(refusals.snapshotsOverdue().next);
+  for (const line of uploadAdvice(status)) next.add(line);
   const commands = withoutCommand([...next], 'status').map((line) => `next: ${line}`);
   // `explain` describes repairs, so it does not help if all nodes are healthy and snapshots are overdue.
   const explain =
-    status.snapshots.overdue && status.unwell === undefined
+    isBackupOverdue(status) && status.unwell === undefined
       ? []
       : [
           `next: ${refusals.memberUnhealthy({ node: unwell }).next}   # shows the node's repair status and suggested actions`,
@@ -192,6 +196,18 @@ export function statusNotes(status: ClusterStatus, agentNotes: readonly string[]
   return verdict === 'ok'
     ? commands
     : [...agentNotes, ...new Set([...alarmNotes(alarms), ...commands]), ...explain];
+}
+
+function isBackupOverdue({ snapshots, uploads }: ClusterStatus): boolean {
+  return snapshots.overdue || uploads?.overdue === true;
+}
+
+function uploadAdvice({ snapshots, uploads }: ClusterStatus): readonly string[] {
+  if (uploads === null) return [];
+  const { overdue, failures, unconfigured } = uploads;
+  const needsCredentials = unconfigured.length > 0 || failures.some(({ kind }) => kind === 'wrongCredentials');
+  if (needsCredentials) return [refusals.sendUploadConfig({ file: 'FILE' }).next];
+  return failures.length > 0 || (overdue && !snapshots.overdue) ? [refusals.uploadNow().next] : [];
 }
 
 function stalePage({ name, members }: ClusterStatus, stale: NonNullable<ClusterStatus['stale']>): string {

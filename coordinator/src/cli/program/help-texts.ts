@@ -55,6 +55,7 @@ export const examples: Readonly<Record<string, readonly [string, string]>> = {
   'adopt finish': ['adopt finish --dry-run', 'adopt finish --yes'],
   'snapshot save': ['snapshot save --verify', 'snapshot save backup.db --from etcd2'],
   'snapshot fetch': ['snapshot fetch --to /srv/backup', 'snapshot fetch --to /srv/backup --keep 30'],
+  'snapshot upload': ['snapshot upload', 'snapshot upload --from etcd2'],
   'snapshot list': ['snapshot list', 'snapshot list -o json'],
   'snapshot verify': ['snapshot verify backup.db', 'snapshot verify backup.db --on etcd1'],
   'snapshot prune': ['snapshot prune --dry-run', 'snapshot prune --keep 20 --yes'],

@@ -7,7 +7,7 @@ const keepDefault = 8;
 const maxAgeMsDefault = 30 * 24 * 60 * 60 * 1000;
 
 export function snapshotCommands(): void {
-  const snapshot = commandGroup('snapshot', 'save, fetch, list, verify and prune snapshots');
+  const snapshot = commandGroup('snapshot', 'save, fetch, upload, list, verify and prune snapshots');
   command(snapshot, 'save [file]', 'save a snapshot, from a follower if possible')
     .option('--from <node>', 'take the snapshot from this node, even if it has lost contact with the cluster')
     .option('--verify', 'verify the snapshot with a test restore')
@@ -28,6 +28,13 @@ export function snapshotCommands(): void {
     .action((options: { to: string; keep: number }) =>
       runCommand(async () =>
         (await import('../commands/snapshot-fetch.js')).snapshotFetch(await context(), options),
+      ),
+    );
+  command(snapshot, 'upload', 'take a snapshot now and upload it to the S3 destination')
+    .option('--from <node>', 'take the snapshot on this node')
+    .action((options: { from?: string }) =>
+      runCommand(async () =>
+        (await import('../commands/snapshot-upload.js')).snapshotUpload(await context(), options.from),
       ),
     );
   command(snapshot, 'list', 'list snapshots saved locally and on agents').action(() =>

@@ -16,6 +16,7 @@ import { reachabilityRows } from './reachability.js';
 import { scheduledSnapshots } from './scheduled-snapshots.js';
 import type { Trust } from './trust.js';
 import { diagnoseTrust, remedyFor } from './trust.js';
+import { type UploadedSnapshots, uploadedSnapshots } from './uploaded-snapshots.js';
 import { countVoters, type VoterCounts, verdictOf } from './verdict.js';
 
 export interface ClusterStatus {
@@ -38,6 +39,8 @@ export interface ClusterStatus {
   readonly advice: ReturnType<typeof adviceOnNodes>;
   readonly reachability: ReturnType<typeof reachabilityRows>;
   readonly snapshots: ReturnType<typeof scheduledSnapshots>;
+  /** Null if the topology has no S3 destination. */
+  readonly uploads: UploadedSnapshots | null;
   readonly certificates: readonly CertificateView[];
   readonly trust: Trust;
   readonly hardening: readonly HardeningItem[];
@@ -87,6 +90,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     at: facts.at,
   });
   const snapshots = scheduledSnapshots(topology.snapshots, agents.views, facts.scheduleHistory);
+  const uploads = uploadedSnapshots(topology.snapshots, facts.uploads);
   const unwell = [
     ...missing,
     ...members.filter(({ health }) => health !== 'healthy'),
@@ -103,7 +107,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
       trustDiffers: trust.next.length > 0,
       writesFail: failedWrites.length > 0,
       authChanged: facts.authDrift !== undefined,
-      snapshotsOverdue: snapshots.overdue,
+      snapshotsOverdue: snapshots.overdue || uploads?.overdue === true,
       counts: quorum,
       anyAnswers:
         observed?.endpoints.some((view) => view.status !== undefined) === true ||
@@ -131,6 +135,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
             .filter(({ situation }) => !isTaking || situation !== 'mode'),
     reachability: reachabilityRows(agents.views),
     snapshots,
+    uploads,
     certificates,
     trust,
     hardening: isTaking

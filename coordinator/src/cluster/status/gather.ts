@@ -29,12 +29,14 @@ import { type ClusterView, viewCluster } from '../core/probe-members.js';
 import { reachAll } from '../link/connect.js';
 import { OutdatedCa } from '../link/missed-rotation.js';
 import { caKeyFilesOn, markAdopted } from './adopted-certificates.js';
+import { agentUploads, uploadFacts } from './gather-uploads.js';
 import type { HardeningFacts } from './hardening.js';
 import { scheduleHistory } from './schedule-history.js';
 import type { ScheduleHistory } from './scheduled-snapshots.js';
 import type { HashedCertificate } from './trust.js';
 import type { UnfinishedChange } from './unfinished-change.js';
 import { unfinishedChange } from './unfinished-change.js';
+import type { AgentUploads, UploadFacts } from './uploaded-snapshots.js';
 
 export interface AgentRow {
   readonly name: string;
@@ -66,6 +68,7 @@ export interface StatusFacts {
   readonly authDrift?: AuthDrift | undefined;
   /** Undefined if scheduled snapshots cannot be overdue. */
   readonly scheduleHistory: ScheduleHistory | undefined;
+  readonly uploads?: UploadFacts | undefined;
   readonly at: Date;
   /** The CA rotation in progress, if any. */
   readonly rotation: RotationRecord | undefined;
@@ -97,6 +100,7 @@ export async function gatherStatus(cluster: Cluster): Promise<StatusFacts> {
     agents,
     authDrift: await authDrift(cluster, record),
     scheduleHistory: await scheduleHistory(cluster, record, agents.views),
+    uploads: await uploadFacts(cluster, record, agents.uploads ?? []),
     at: new Date(),
     rotation,
     certificates,
@@ -164,6 +168,7 @@ interface AgentsView {
   /** The entries of `certificates`, each with its SHA-256 fingerprint. */
   readonly hashed: HashedCertificate[];
   readonly caOutdated: boolean;
+  readonly uploads?: readonly AgentUploads[];
   readonly adopted?: HardeningFacts['adopted'];
   readonly caKeyFiles?: HardeningFacts['caKeyFiles'];
   /** The reasons that reachable agents give for postponing self-healing. */
@@ -193,6 +198,8 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
   const healing = new Map<string, HealStatus>();
   const rewritten = new Map<string, readonly RewrittenFile[]>();
   const newerSpecs: MemberSpec[] = [];
+  const uploads: AgentUploads[] = [];
+  const s3 = topology.snapshots?.s3;
   const adopted = await readAdoptedPki(state);
   const keyFiles = new Map<string, readonly string[]>();
   for (const { nodeAddress, failure } of failures) snapshots.set(nodeAddress.name, failure.parts.what);
@@ -202,17 +209,19 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
       try {
         const spec = link.hello.generation > generation ? (await link.call('spec.get', {})).spec : null;
         if (spec !== null) newerSpecs.push(spec);
-        const [snapshot, view, status, changed] = await Promise.all([
+        const [snapshot, view, status, changed, uploaded] = await Promise.all([
           link.call('node.observe', {}),
           // These calls are best effort. If they fail, the node still appears in the status output.
           link.call('peer.view', {}).catch(() => undefined),
           link.call('heal.status', {}).catch(() => undefined),
           link.call('files.rewritten', {}).catch(() => undefined),
+          s3 && agentUploads(link, s3),
         ]);
         snapshots.set(name, snapshot);
         if (adopted !== undefined) keyFiles.set(name, await caKeyFilesOn(link));
         if (view !== undefined) views.set(name, view);
         if (status !== undefined) healing.set(name, status);
+        if (uploaded !== undefined) uploads.push(uploaded);
         if (changed !== undefined) rewritten.set(name, changed.files);
       } catch (error) {
         snapshots.set(name, (error as Error).message);
@@ -259,6 +268,7 @@ async function viewAgents(cluster: Cluster, record: ClusterRecord | undefined): 
     views: nodeAddresses.flatMap(({ name }) => views.get(name) ?? []),
     certificates: hashed.map(({ sha256: _, ...each }) => each),
     hashed,
+    uploads,
     adopted,
     caKeyFiles: nodeAddresses.map(({ name }) => ({ node: name, paths: keyFiles.get(name) ?? [] })),
     caOutdated: failures.some(({ failure }) => failure instanceof OutdatedCa),

@@ -37,14 +37,17 @@ export async function scheduleHistory(
     (reached) => askAgents(reached, (link) => readScheduleEvents(link, withoutSnapshotMs)),
     true,
   );
-  const changes = await Promise.all(
-    ['cluster.yaml', 'bootstrap.json'].map((name) => modifiedAt(cluster.state.file(name))),
-  );
   return {
-    unchangedMs: Date.now() - Math.max(...changes.map(Number)),
+    unchangedMs: await unchangedMs(cluster),
     isComplete: responding.length === wanted.length,
     agents: answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, events: value })),
   };
+}
+
+/** Returns the time since the topology or the cluster record last changed. */
+export async function unchangedMs({ state }: Cluster): Promise<number> {
+  const changes = await Promise.all(['cluster.yaml', 'bootstrap.json'].map((name) => modifiedAt(state.file(name))));
+  return Date.now() - Math.max(...changes.map(Number));
 }
 
 async function readScheduleEvents(link: NodeLink, ageMsMax: number): Promise<ScheduleEvent[]> {

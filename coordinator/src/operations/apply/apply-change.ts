@@ -1,6 +1,7 @@
 /** Implements `coordinator apply`. Also used by `quota set`, which applies an edited copy of the stored topology. */
 
 import { effectiveQuota } from '@etcd-agent/etcd';
+import type { UploadConfig } from '@etcd-agent/protocol';
 import type { CommandContext } from '../../base/context.js';
 import { refuseDuringRestore } from '../../cluster/core/finished-record.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
@@ -27,6 +28,7 @@ import { rehearse } from '../rehearsal/rehearse.js';
 import { observeRestarts } from '../rolling/observe-restarts.js';
 import { outageText } from '../rolling/plan/check-restarts.js';
 import type { Change, Confirmation, Scope } from '../runner/change.js';
+import { observeUploads, rehearseUploads, sendUploads, type UploadsObserved } from './apply-uploads.js';
 import { checkWalMoves } from './check-wal-moves.js';
 import { certifyMoves, executeApply } from './execute-apply.js';
 import { certifyHardening, hardeningWarnings } from './harden-certificates.js';
@@ -49,6 +51,7 @@ export interface ApplyObserved extends ApplyFacts {
   readonly clientNotes: readonly string[];
   /** Warnings shown if some of a removed node's certificates cannot be revoked. */
   readonly revocationNotes?: readonly string[];
+  readonly uploads?: UploadsObserved | undefined;
 }
 
 /**
@@ -65,7 +68,7 @@ export function applyChange(
 ): ApplyChange {
   let issued: readonly IssuedNode[] = [];
   let authorities: StateDraft | undefined;
-  return {
+  return withUploads(context, {
     action: 'apply',
     async observe(scope) {
       const cluster = await openCluster(context.stateDir);
@@ -142,6 +145,31 @@ export function applyChange(
       after:
         published === undefined ? {} : { generation: published.record.generation, told: published.updated },
     }),
+  });
+}
+
+/** Adds the test of the S3 destination to the rehearsal, and the delivery of the credentials to the execution. */
+function withUploads(context: CommandContext, change: ApplyChange): ApplyChange {
+  let tested: UploadConfig | undefined;
+  const ownerOf = ({ cluster }: ApplyObserved) => ({ state: cluster.state, name: cluster.topology.name });
+  return {
+    ...change,
+    rehearse(plan, observed) {
+      const { uploads, reached } = observed;
+      if (plan.kind !== 'live' || uploads === undefined) return change.rehearse!(plan, observed);
+      return rehearseUploads(context, ownerOf(observed), plan, uploads, reached.links).then(async (result) => {
+        tested = result.tested;
+        return [...result.warnings, ...((await change.rehearse!(plan, observed)) ?? [])];
+      });
+    },
+    async execute(plan, observed, operation) {
+      const published = await change.execute(plan, observed, operation);
+      const config = tested;
+      if (published === undefined || config === undefined) return published;
+      return operation.step('send the S3 credentials', () =>
+        sendUploads(context, ownerOf(observed), config, observed.reached.links, published),
+      );
+    },
   };
 }
 
@@ -202,6 +230,7 @@ async function observeApply(
       ...(closing.length === 0 ? [] : clientNotes(clients, targets)),
       ...plaintextNotes(nodeAddresses, targets, plaintextUsers),
     ],
+    uploads: await observeUploads(state, target, file, reached.links),
     revocationNotes: await unreportedWarnings(
       state,
       names.filter((node) => !targets.some(({ name }) => name === node)),

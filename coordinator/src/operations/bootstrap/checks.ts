@@ -2,6 +2,10 @@
 import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
+import { agentLevels } from '../../cluster/core/agent-level.js';
+import { requireAgents } from '../../cluster/core/plan/require-agents.js';
+import { checkDestination } from '../../cluster/offsite/check-destination.js';
+import { readUploadConfig } from '../../cluster/offsite/configure-uploads.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { judge } from '../../cluster/preflight/judge.js';
 import { runPreflight } from '../../cluster/preflight/run.js';
@@ -12,6 +16,7 @@ import { hasData, isRunning, wantedNodes } from './plan/situation.js';
 
 export class BootstrapChecks {
   private readonly rehearsed = new Set<string>();
+  private readonly uploaders = new Set<string>();
 
   constructor(private readonly context: CommandContext) {}
 
@@ -25,7 +30,34 @@ export class BootstrapChecks {
     const unready = steps.flatMap((step) =>
       step.kind === 'enrol' || step.kind === 'install' ? step.nodes : [],
     );
-    return this.rehearse(observed, unready);
+    return [...(await this.destination(observed)), ...(await this.rehearse(observed, unready))];
+  }
+
+  /**
+   * Tests `snapshots.s3` from the connected agents that have no member yet, and returns any warnings. Each node is tested
+   * only once. An unusable bucket stops a new cluster, but not the repair or growth of a running one.
+   */
+  async destination({ cluster: { state, topology }, links, record, reset }: Observed): Promise<string[]> {
+    const settings = topology.snapshots?.s3;
+    if (settings === undefined) return [];
+    const hasClients = record?.completedAt !== undefined && !reset;
+    const untested = links.all.filter(
+      ({ nodeAddress, hello }) => !this.uploaders.has(nodeAddress.name) && (!hasClients || hello.generation === 0),
+    );
+    for (const { nodeAddress } of untested) this.uploaders.add(nodeAddress.name);
+    // Older agents would reject their spec, so this is never just a warning.
+    requireAgents(await agentLevels({ links: untested, failures: [] }), 6, 'snapshots.s3');
+    try {
+      const config = await readUploadConfig(state, settings);
+      if (untested.length === 0) return [];
+      return await this.context.progress.phase('Test the S3 destination', () =>
+        checkDestination(state, topology.name, config, untested),
+      );
+    } catch (error) {
+      if (!(error instanceof Failure) || !hasClients) throw error;
+      const { what, where = [] } = error.parts;
+      return [`warning: new nodes may be unable to upload snapshots: ${[what, ...where].join('; ')}`];
+    }
   }
 
   /** Runs the preflight checks on the given nodes. Throws Failure if a check fails. */

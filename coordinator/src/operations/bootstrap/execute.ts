@@ -10,6 +10,8 @@ import { distributeLogin, ensureLogin } from '../../cluster/core/etcd-login.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
+import { claimDestination } from '../../cluster/offsite/check-destination.js';
+import { configureMissingUploads, configureUploads } from '../../cluster/offsite/configure-uploads.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';
 import { readAdminCredentials } from '../../store/ca/authority.js';
@@ -138,6 +140,7 @@ export class BootstrapExecution {
     const { warnings, etcdVersion } = await checks.preflight(nodes, this.parts);
     this.warnings = warnings;
     this.etcdVersion = etcdVersion;
+    for (const warning of await checks.destination(this.parts)) context.terminal.show(warning);
     for (const warning of await checks.rehearse(this.parts)) context.terminal.show(warning);
   }
 
@@ -162,6 +165,11 @@ export class BootstrapExecution {
     await this.parts.links.onNodes(nodes, (link) =>
       link.call('spec.apply', { spec: specs.find(({ node }) => node === link.nodeAddress.name)! }),
     );
+    const settings = topology.snapshots?.s3;
+    if (settings === undefined) return;
+    if (record.completedAt !== undefined) return configureMissingUploads(this.parts.cluster, this.parts.links.named(nodes));
+    await configureUploads(this.parts.cluster, this.parts.links.named(nodes));
+    await claimDestination(state, topology.name, settings);
   }
 
   private async verify(report: PhaseReport): Promise<void> {
@@ -178,6 +186,8 @@ export class BootstrapExecution {
       report,
     });
     await ensureLogin(cluster.state, cluster.topology, links.named(nodeAddresses.map(({ name }) => name)));
+    // An earlier run may have been interrupted between sending the specs and the credentials.
+    await configureMissingUploads(cluster, links.all);
     if (record.replaces.length > 0) await this.endReplacements(record);
     if (record.completedAt === undefined) {
       this.record = { ...record, completedAt: new Date().toISOString() };

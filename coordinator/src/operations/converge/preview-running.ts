@@ -24,7 +24,7 @@ import type { ConvergeRequest } from './request.js';
 
 export type Preview = Omit<ConvergeFacts, 'target' | 'wanted' | 'lifecycle' | 'hosts'>;
 
-/** The level of agents that can rehearse every setting in the topology. */
+/** The level of agents that can rehearse every setting in the topology except `snapshots.s3`. */
 const currentAgentLevel = 5;
 
 export async function previewRunning(
@@ -93,7 +93,8 @@ export async function previewRunning(
     });
 
   // An agent that is stopped or too old cannot test the change yet. Each stage rehearses again before it acts.
-  const mayRehearse = updated.every((node) => (observed.live!.levels.get(node) ?? 0) >= currentAgentLevel);
+  const neededLevel = target.snapshots?.s3 === undefined ? currentAgentLevel : 6;
+  const mayRehearse = updated.every((node) => (observed.live!.levels.get(node) ?? 0) >= neededLevel);
   const arriving = nodeAddressesOf(target).filter(({ name }) => added.includes(name));
   if (mayRehearse && dnsNamesOf(arriving).length > 0)
     await checkNames(context.stateDir, observed.reached.links, arriving);

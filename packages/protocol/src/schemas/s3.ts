@@ -42,9 +42,14 @@ export const uploadConfigSchema = z.strictObject({
   /** The recipients in the settings, and the public key of the recovery file. */
   recipients: z.array(z.string().min(1).max(200)).min(1).max(17),
   /** Identifies the coordinator state that uses this prefix. Unlike the cluster ID, it survives a rebuild. */
-  owner: z.uuid(),
+  owner: sha256Schema,
 });
 export type UploadConfig = z.infer<typeof uploadConfigSchema>;
+
+/** The canonical text of a configuration. Comparing its SHA-256 shows whether an agent is up to date. */
+export function uploadConfigText(config: UploadConfig): string {
+  return JSON.stringify(uploadConfigSchema.parse(config));
+}
 
 export const uploadProblemSchema = z.strictObject({
   /** A stable name for the class of error, such as `wrongCredentials`. */
@@ -80,17 +85,10 @@ export type UploadResult = z.infer<typeof uploadResultSchema>;
 
 export const uploadStatusSchema = z.strictObject({
   /** Null if the agent has no upload configuration. */
-  config: z
-    .strictObject({
-      sha256: sha256Schema,
-      settings: s3SettingsSchema,
-      /** When the agent first received this destination. */
-      since: instantSchema,
-    })
-    .nullable(),
+  config: z.strictObject({ sha256: sha256Schema, settings: s3SettingsSchema }).nullable(),
   /** This agent's latest complete upload to the configured destination. */
   newest: uploadedSnapshotSchema.nullable(),
-  /** The error of the latest attempt, or null if it succeeded. */
-  failure: z.strictObject({ at: instantSchema, problem: uploadProblemSchema }).nullable(),
+  /** The error of the latest attempt, or null if it succeeded. `since` is the first of the consecutive failures. */
+  failure: z.strictObject({ since: instantSchema, problem: uploadProblemSchema }).nullable(),
 });
 export type UploadStatus = z.infer<typeof uploadStatusSchema>;

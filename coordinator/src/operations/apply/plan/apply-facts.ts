@@ -31,6 +31,8 @@ export interface ApplyFacts {
   readonly target: Topology;
   /** State of the running cluster, read from the agents at their new addresses. Undefined until bootstrap completes. */
   readonly live: LiveFacts | undefined;
+  /** `outdated` lists the agents whose S3 credentials or recipients differ from the coordinator's files. */
+  readonly uploads?: { readonly outdated: readonly string[] } | undefined;
 }
 
 export interface LiveFacts extends RestartFacts {
@@ -76,6 +78,8 @@ export interface LivePlan {
   readonly leaving: readonly string[];
   /** Nodes that this run removes from the topology. Their certificates are revoked. */
   readonly dropped: readonly string[];
+  /** Nodes that receive a new S3 configuration. This can happen without any change to the topology. */
+  readonly uploaders?: readonly string[] | undefined;
   /** The number of members before and after the whole change. */
   readonly voters: { readonly before: number; readonly after: number };
 }

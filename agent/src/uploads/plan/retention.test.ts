@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest';
+import { type RemoteSnapshot, remoteSnapshotsToPrune } from './retention.js';
+
+const snapshot = (name: string, revision: number, more: Partial<RemoteSnapshot> = {}): RemoteSnapshot => ({
+  name,
+  revision,
+  modifiedMs: 0,
+  history: 'current',
+  ...more,
+});
+
+test('keeps the highest revisions, whatever times the names claim', () => {
+  const listed = [snapshot('2099', 1), snapshot('2026', 2), snapshot('1970', 3)];
+  expect(remoteSnapshotsToPrune(listed, '1970', 2)).toEqual(['2099']);
+});
+
+test("orders equal revisions by the server's clock", () => {
+  const listed = [snapshot('a', 5, { modifiedMs: 3 }), snapshot('b', 5, { modifiedMs: 1 }), snapshot('c', 5, { modifiedMs: 2 })];
+  expect(remoteSnapshotsToPrune(listed, 'a', 1)).toEqual(['b', 'c']);
+});
+
+test('a late upload of an old snapshot deletes neither itself nor a newer one', () => {
+  expect(remoteSnapshotsToPrune([snapshot('late', 1, { modifiedMs: 9 }), snapshot('new', 2)], 'late', 1)).toEqual([]);
+});
+
+test('snapshots from before a restore and incomplete ones are neither deleted nor counted', () => {
+  const listed = [
+    snapshot('before', 900, { history: 'previous' }),
+    snapshot('long before', 1, { history: 'previous' }),
+    snapshot('incomplete', 9, { history: undefined }),
+    ...[2, 3, 4].map((revision) => snapshot(`r${revision}`, revision)),
+  ];
+  expect(remoteSnapshotsToPrune(listed, 'r4', 2)).toEqual(['r2']);
+});
+
+test('deletes nothing unless the bucket lists the new upload as complete', () => {
+  const listed = [snapshot('a', 1), snapshot('b', 2), snapshot('c', 3, { history: undefined })];
+  expect(remoteSnapshotsToPrune(listed, 'c', 1)).toEqual([]);
+  expect(remoteSnapshotsToPrune(listed, 'unlisted', 1)).toEqual([]);
+});

@@ -1,0 +1,35 @@
+/** Selects the snapshots to delete from the bucket. No host's clock takes part in the decision. */
+
+export interface RemoteSnapshot {
+  readonly name: string;
+  readonly revision: number;
+  /** When the upload finished, according to the S3 server. */
+  readonly modifiedMs: number;
+  /**
+   * Identifies the cluster between two restores. Revisions are comparable only within one history. Undefined if the
+   * upload is incomplete or its description is unusable.
+   */
+  readonly history: string | undefined;
+}
+
+/** The age at which an unfinished multipart upload is aborted. It exceeds the time limit of a 16 GiB upload. */
+export const abandonedMs = 3 * 24 * 3_600_000;
+
+/**
+ * Returns the names to delete, oldest first. A snapshot is deleted only if all of these are true:
+ * - the bucket lists `uploaded` as complete, and the snapshot has the same history
+ * - `keep` complete snapshots of that history have a later revision, or the same revision and a later upload
+ * - it is not `uploaded` itself
+ *
+ * All agents use the same order, so concurrent runs cannot delete each other's newest snapshots.
+ */
+export function remoteSnapshotsToPrune(snapshots: readonly RemoteSnapshot[], uploaded: string, keep: number): string[] {
+  const history = snapshots.find(({ name }) => name === uploaded)?.history;
+  if (history === undefined) return [];
+  return snapshots
+    .filter((snapshot) => snapshot.history === history)
+    .sort((a, b) => a.revision - b.revision || a.modifiedMs - b.modifiedMs || (a.name < b.name ? -1 : 1))
+    .slice(0, -keep)
+    .map(({ name }) => name)
+    .filter((name) => name !== uploaded);
+}

@@ -1,0 +1,64 @@
+/** The upload worker: a child process that runs one job. The agent's own process never loads this module. */
+import { constants, setPriority } from 'node:os';
+import { json } from 'node:stream/consumers';
+import {
+  Bucket,
+  claimOwnership,
+  foreignOwnerProblem,
+  isOffsiteError,
+  probeBucket,
+  readOwnership,
+  snapshotsPrefix,
+  uploadSnapshot,
+} from '@etcd-agent/offsite';
+import { failed, type Job, type JobResult } from './job.js';
+import { pruneBucket } from './prune-bucket.js';
+
+const parentPollMs = 1_000;
+/** An operator is waiting for a check, so it gives up early. */
+const checkLimits = { idleMs: 10_000, requestMs: 15_000, attempts: 2 } as const;
+
+export async function runWorker(): Promise<void> {
+  const parent = process.ppid;
+  // Exit if the agent is killed, because its successor retries the job.
+  setInterval(() => process.ppid === parent || process.exit(1), parentPollMs).unref();
+  try {
+    setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
+  } catch {
+    // A customized unit may deny the system call. The upload matters more than its priority.
+  }
+  const result = await execute((await json(process.stdin)) as Job).catch((error: Error) =>
+    isOffsiteError(error)
+      ? failed(error.kind, error.message, error.likelyCause)
+      : failed('workerFailed', error.message, 'Check the snapshot directory and the agent log on that host.'),
+  );
+  process.stdout.write(JSON.stringify(result), () => process.exit(0));
+}
+
+async function execute(job: Job): Promise<JobResult> {
+  const { cluster, node, config } = job;
+  const { endpoint, bucket: name, prefix, region, addressing, proxy } = config.settings;
+  const destination = { endpoint, bucket: name, prefix, region, addressing, proxy, ca: config.ca };
+  const bucket = new Bucket(destination, config.credentials, job.kind === 'check' ? checkLimits : {});
+  const ownership = await (job.kind === 'upload' ? claimOwnership : readOwnership)(bucket, cluster, config.owner);
+  if (ownership === 'foreign') {
+    const { kind, message, likelyCause } = foreignOwnerProblem(destination, cluster);
+    return failed(kind, message, likelyCause);
+  }
+  switch (job.kind) {
+    case 'check':
+      return { kind: 'writable', ...(await probeBucket(bucket, cluster, node, snapshotsPrefix(destination, cluster))) };
+    case 'prune':
+      return { kind: 'pruned', names: await pruneBucket(bucket, cluster, job.after, config.settings.keep) };
+    case 'upload': {
+      const { name: _, ...snapshot } = job.snapshot;
+      const { name: uploaded } = await uploadSnapshot(bucket, {
+        file: job.file,
+        description: { ...snapshot, revision: Number(snapshot.revision), cluster, node, testRestore: 'passed', recipients: config.recipients },
+      });
+      const { takenAt, revision, sizeBytes: bytes } = snapshot;
+      const uploadedAt = new Date().toISOString();
+      return { kind: 'uploaded', snapshot: { name: uploaded, takenAt, uploadedAt, revision, bytes } };
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/** Tests an S3 destination from every agent, and the state credentials from the coordinator, before either is used. */
+import type { Bucket } from '@etcd-agent/offsite';
+import { isOffsiteError, statePrefix } from '@etcd-agent/offsite/formats';
+import type { DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/protocol';
+import { Failure } from '../../base/failure.js';
+import { readBackupKey } from '../../store/state/backup-key.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { agentLevels } from '../core/agent-level.js';
+import { askAgents } from '../core/ask-agents.js';
+import { requireAgents } from '../core/plan/require-agents.js';
+import type { NodeLink } from '../link/dial-node.js';
+import { claimPrefix } from './claim-prefix.js';
+import { judgeDestination } from './plan/judge-destination.js';
+import { readCredentials, readDestination } from './s3-access.js';
+
+/** Longer than the agent's own limit for a check. */
+const checkMsMax = 120_000;
+const limits = { idleMs: 10_000, requestMs: 15_000, attempts: 2 } as const;
+
+/** Returns warnings, or throws Failure if uploads would fail. Writes only small probe objects. */
+export async function checkDestination(
+  state: StateDir,
+  cluster: string,
+  config: UploadConfig,
+  links: readonly NodeLink[],
+): Promise<string[]> {
+  const reached = { links, failures: [] };
+  requireAgents(await agentLevels(reached), 6, 'snapshots.s3');
+  const backsUpState = (await readBackupKey(state)) !== undefined;
+  const [{ answered, silent }, own] = await Promise.all([
+    askAgents(reached, (link) => link.call('s3.check', { config }, checkMsMax)),
+    backsUpState ? checkFromCoordinator(cluster, config) : undefined,
+  ]);
+  if (silent[0] !== undefined) throw silent[0].failure;
+  return judgeDestination(answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, check: value })), own);
+}
+
+/** Claims the prefix right away instead of at the first upload. The agents try again if this fails. */
+export async function claimDestination(state: StateDir, cluster: string, settings: S3Settings): Promise<void> {
+  try {
+    await claimPrefix(state, await coordinatorBucket(settings), cluster);
+  } catch (error) {
+    if (!isOffsiteError(error) && !(error instanceof Failure)) throw error;
+  }
+}
+
+async function checkFromCoordinator(cluster: string, { settings, owner }: UploadConfig): Promise<DestinationCheck> {
+  const { foreignOwnerProblem, probeBucket, readOwnership } = await import('@etcd-agent/offsite');
+  const bucket = await coordinatorBucket(settings);
+  try {
+    if ((await readOwnership(bucket, cluster, owner)) === 'foreign')
+      return { kind: 'failed', problem: foreignOwnerProblem(bucket.destination, cluster) };
+    return { kind: 'writable', ...(await probeBucket(bucket, cluster, 'coordinator', statePrefix(bucket.destination, cluster))) };
+  } catch (error) {
+    if (!isOffsiteError(error)) throw error;
+    return { kind: 'failed', problem: { kind: error.kind, message: error.message, likelyCause: error.likelyCause } };
+  }
+}
+
+async function coordinatorBucket(settings: S3Settings): Promise<Bucket> {
+  const credentials = await readCredentials(settings.stateCredentialsFile ?? settings.credentialsFile);
+  const offsite = await import('@etcd-agent/offsite');
+  return new offsite.Bucket(await readDestination(settings), credentials, limits);
+}

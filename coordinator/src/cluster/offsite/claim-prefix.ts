@@ -1,0 +1,36 @@
+/** Keeps two clusters with the same name from sharing a prefix in the bucket. */
+import { createHash } from 'node:crypto';
+import type { Bucket } from '@etcd-agent/offsite';
+import { sha256Schema } from '@etcd-agent/protocol';
+import * as z from 'zod';
+import { Failure } from '../../base/failure.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+
+const ownerFile = 's3-owner.json';
+const ownerSchema = z.strictObject({ owner: sha256Schema });
+
+/**
+ * Returns the ID under which this state owns its prefix. It is derived from the agent CA, so that a dry run or an export
+ * made before the first upload arrives at the same ID. `saveOwnerId` stores it, because the CA can be rotated later.
+ */
+export async function ownerId(state: StateDir): Promise<string> {
+  const stored = await state.json(ownerSchema, ownerFile);
+  if (stored !== undefined) return stored.owner;
+  return createHash('sha256').update(`s3 owner\n${await state.text('ca', 'agent-ca.pem')}`).digest('hex');
+}
+
+export async function saveOwnerId(state: StateDir): Promise<void> {
+  if ((await state.text(ownerFile)) === undefined) await state.writeJson({ owner: await ownerId(state) }, ownerFile);
+}
+
+/**
+ * Marks the prefix as this state's. Throws Failure if another cluster owns it, and OffsiteError if a request fails. Does
+ * nothing in the bucket if the credentials may not read the marker.
+ */
+export async function claimPrefix(state: StateDir, bucket: Bucket, cluster: string): Promise<void> {
+  const { claimOwnership, foreignOwnerProblem } = await import('@etcd-agent/offsite');
+  await saveOwnerId(state);
+  if ((await claimOwnership(bucket, cluster, await ownerId(state))) !== 'foreign') return;
+  const { message, likelyCause } = foreignOwnerProblem(bucket.destination, cluster);
+  throw new Failure({ exit: 'refused', what: message, cause: likelyCause });
+}

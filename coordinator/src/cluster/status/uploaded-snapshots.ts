@@ -1,0 +1,67 @@
+/** Summarizes snapshot uploads for `status`. This module has no side effects. */
+import type { UploadProblem } from '@etcd-agent/protocol';
+import { ageText } from '../../base/durations.js';
+import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
+import { snapshotGraceMs } from './scheduled-snapshots.js';
+
+/** One agent's uploads. Ages are measured on that agent's clock, so clock skew does not affect them. */
+export interface AgentUploads {
+  readonly node: string;
+  /** Whether the agent has credentials for the destination in the topology. */
+  readonly isConfigured: boolean;
+  readonly newest: { readonly name: string; readonly ageMs: number } | null;
+  readonly failure: (UploadProblem & { readonly forMs: number }) | null;
+}
+
+export interface UploadFacts {
+  /** The time since the topology or the cluster record last changed. */
+  readonly unchangedMs: number;
+  /** False if an agent did not respond. That agent may have uploaded a newer snapshot. */
+  readonly isComplete: boolean;
+  readonly agents: readonly AgentUploads[];
+}
+
+export interface UploadedSnapshots {
+  /** For example, `s3://bucket/prefix`. */
+  readonly destination: string;
+  readonly newest: { readonly node: string; readonly name: string; readonly ageMs: number } | null;
+  /** True if uploads have not succeeded within the grace period. This makes the cluster degraded. */
+  readonly overdue: boolean;
+  /** The agents whose latest attempt failed, even within the grace period. */
+  readonly failures: readonly ({ readonly node: string; readonly forMs: number } & UploadProblem)[];
+  /** The agents that lack the credentials. */
+  readonly unconfigured: readonly string[];
+}
+
+/**
+ * Uploads are overdue if one agent has been failing for the whole grace period, or if the bucket has no snapshot from
+ * that period although the configuration has not changed. Returns null if the topology has no destination.
+ */
+export function uploadedSnapshots(settings: SnapshotSettings, facts: UploadFacts | undefined): UploadedSnapshots | null {
+  if (settings?.s3 === undefined || facts === undefined) return null;
+  const { bucket, prefix } = settings.s3;
+  const graceMs = snapshotGraceMs(settings);
+  const uploads = facts.agents.flatMap(({ node, newest }) => (newest === null ? [] : [{ node, ...newest }]));
+  const newest = uploads.sort((a, b) => a.ageMs - b.ageMs)[0] ?? null;
+  const failures = facts.agents.flatMap(({ node, failure }) => (failure === null ? [] : [{ node, ...failure }]));
+  const isStale = facts.isComplete && facts.unchangedMs > graceMs && (newest === null || newest.ageMs > graceMs);
+  return {
+    destination: `s3://${bucket}${prefix === '' ? '' : `/${prefix}`}`,
+    newest,
+    overdue: isStale || failures.some(({ forMs }) => forMs > graceMs),
+    failures,
+    unconfigured: facts.agents.filter(({ isConfigured }) => !isConfigured).map(({ node }) => node),
+  };
+}
+
+export function uploadLines(uploads: UploadedSnapshots | null): string[] {
+  if (uploads === null) return [];
+  const { destination, newest, overdue, failures, unconfigured } = uploads;
+  const age = newest === null ? 'none yet' : `the newest is ${ageText(newest.ageMs)} old (s3:${newest.name})`;
+  return [
+    `uploads: to ${destination}; ${age}${overdue ? '; OVERDUE' : ''}`,
+    ...failures.map(({ node, forMs, message }) => `  ${node}: failing for ${ageText(forMs)}: ${message}`),
+    ...new Set(failures.map(({ likelyCause }) => `  ${likelyCause}`)),
+    ...(unconfigured.length === 0 ? [] : [`  ${unconfigured.join(', ')}: the S3 credentials have not been received`]),
+  ];
+}
