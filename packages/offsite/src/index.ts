@@ -2,6 +2,7 @@
 export { generateIdentity, recipientOf } from './age/identity.js';
 export { decrypt, encrypt } from './age/streams.js';
 export * from './formats/index.js';
+export { claimOwnership, foreignOwnerProblem, readOwnership } from './owner.js';
 export { type BucketAccess, probeBucket } from './probe.js';
 export { Bucket, type BucketOptions } from './s3/bucket.js';
 export type { StoredObject } from './s3/listing.js';

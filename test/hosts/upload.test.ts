@@ -1,0 +1,90 @@
+/** The packaged agent uploads a snapshot from inside its systemd sandbox. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { Bucket, downloadSnapshot, generateIdentity } from '@etcd-agent/offsite';
+import { expect, test } from 'vitest';
+import { startS3Front } from '../support/s3-front.js';
+import { credentialsText, s3Missing, s3NotRun, startS3Server } from '../support/s3-server.js';
+import { until } from './lab/commands.js';
+import { fromPackage } from './lab/host.js';
+import type { Lab } from './lab/lab.js';
+import { enrol, listening } from './lab/operator.js';
+import { labNamespace, runDir, subnet } from './lab/places.js';
+import { thoroughStory } from './lab/story.js';
+
+if (s3Missing) test.skip(s3NotRun('uploads from a systemd host'), () => {});
+else await thoroughStory(() => {}, uploadFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
+
+function uploadFromSandbox(lab: Lab): void {
+  test('the upload worker runs in the sandbox at a low priority', async ({ onTestFinished }) => {
+    const host = lab.host('etcd0');
+    const [s3, key] = await Promise.all([startS3Server(), generateIdentity()]);
+    onTestFinished(() => s3.stop());
+    const front = await startS3Front(s3.endpoint);
+    onTestFinished(() => front.stop());
+    const relay = await relayIntoLab(Number(new URL(front.endpoint).port));
+    onTestFinished(relay.stop);
+    const destination = await s3.createBucket();
+    const credentialsFile = join(runDir, 's3-credentials');
+    writeFileSync(credentialsFile, credentialsText(s3.credentials.full));
+    const topology = {
+      name: 'sandbox',
+      nodes: [{ name: host.name, address: host.address }],
+      pki: { key: { algo: 'ecdsa', size: 256 } },
+      snapshots: {
+        every: '1h',
+        minFreeBytes: 0,
+        s3: { ...destination, endpoint: relay.endpoint, credentialsFile, recipients: [key.recipient] },
+      },
+    };
+    writeFileSync(join(runDir, 'cluster.yaml'), JSON.stringify(topology));
+    expect(await lab.coordinator(['init', '-f', join(runDir, 'cluster.yaml')])).toMatchObject({ code: 0 });
+    await host.must('systemctl', 'enable', '--now', 'etcd-agent');
+    await listening(host);
+    await enrol(lab, host);
+    expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
+
+    front.fault = 'hang';
+    await until('a worker with nice value 10', 120_000, async () => {
+      const script = 'for p in /proc/[0-9]*; do grep -qsa "upload-worke[r]" $p/cmdline && cut -d" " -f19 $p/stat; done; true';
+      const nice = await host.must('sh', '-c', script);
+      return nice === '10' ? { value: nice } : { notYet: nice };
+    });
+    front.fault = 'none';
+    await host.must('systemctl', 'restart', 'etcd-agent');
+    const name = await until('the retried upload', 120_000, async () => {
+      const { stdout } = await lab.coordinator(['status', '-o', 'json']);
+      const newest = JSON.parse(stdout).uploads.newest as { name: string } | null;
+      return newest === null ? { notYet: stdout } : { value: newest.name };
+    });
+    const copy = join(runDir, 'downloaded.db');
+    const bucket = new Bucket(destination, s3.credentials.full);
+    const { sizeBytes } = await downloadSnapshot(bucket, topology.name, name, [key.identity], copy);
+    expect(readFileSync(copy)).toHaveLength(sizeBytes);
+    expect(await host.must('journalctl', '-u', 'etcd-agent')).not.toContain(s3.credentials.full.secretAccessKey);
+  }, 400_000);
+}
+
+/** The lab has no route to this machine's loopback interface, so a Unix socket carries the connections across. */
+async function relayIntoLab(port: number): Promise<{ endpoint: string; stop(): void }> {
+  const path = join(runDir, 's3.sock');
+  const outside = createServer((client) => pipeline(client, connect(port, '127.0.0.1'), client, () => {}));
+  await once(outside.listen(path), 'listening');
+  const script = `const [, path, address] = process.argv;
+    net.createServer((client) => stream.pipeline(client, net.connect(path), client, () => {}))
+      .listen(9000, address, () => console.log('listening'));
+    process.stdin.resume().on('end', () => process.exit());`;
+  const inside = spawn('ip', ['netns', 'exec', labNamespace, process.execPath, '-e', script, path, subnet.coordinator]);
+  await once(inside.stdout, 'data');
+  return {
+    endpoint: `http://${subnet.coordinator}:9000`,
+    stop() {
+      inside.kill();
+      outside.close();
+    },
+  };
+}
