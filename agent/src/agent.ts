@@ -128,7 +128,9 @@ export async function startAgent(host: AgentHost & { readonly managed: ManagedFi
       onSpec: (applied) => {
         trustPeersOf(applied);
         reconciler.healer.wake();
-        uploader.configure().catch((error: unknown) => log.error({ err: error }, 'cannot update the S3 credentials'));
+        uploader
+          .configure()
+          .catch((error: unknown) => log.error({ err: error }, 'cannot update the S3 credentials'));
       },
       onRenewed: (renewed) => {
         identity = renewed;

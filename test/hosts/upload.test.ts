@@ -50,7 +50,8 @@ function uploadFromSandbox(lab: Lab): void {
 
     front.fault = 'hang';
     await until('a worker with nice value 10', 120_000, async () => {
-      const script = 'for p in /proc/[0-9]*; do grep -qsa "upload-worke[r]" $p/cmdline && cut -d" " -f19 $p/stat; done; true';
+      const script =
+        'for p in /proc/[0-9]*; do grep -qsa "upload-worke[r]" $p/cmdline && cut -d" " -f19 $p/stat; done; true';
       const nice = await host.must('sh', '-c', script);
       return nice === '10' ? { value: nice } : { notYet: nice };
     });
@@ -65,7 +66,9 @@ function uploadFromSandbox(lab: Lab): void {
     const bucket = new Bucket(destination, s3.credentials.full);
     const { sizeBytes } = await downloadSnapshot(bucket, topology.name, name, [key.identity], copy);
     expect(readFileSync(copy)).toHaveLength(sizeBytes);
-    expect(await host.must('journalctl', '-u', 'etcd-agent')).not.toContain(s3.credentials.full.secretAccessKey);
+    expect(await host.must('journalctl', '-u', 'etcd-agent')).not.toContain(
+      s3.credentials.full.secretAccessKey,
+    );
   }, 400_000);
 }
 
@@ -78,7 +81,16 @@ async function relayIntoLab(port: number): Promise<{ endpoint: string; stop(): v
     net.createServer((client) => stream.pipeline(client, net.connect(path), client, () => {}))
       .listen(9000, address, () => console.log('listening'));
     process.stdin.resume().on('end', () => process.exit());`;
-  const inside = spawn('ip', ['netns', 'exec', labNamespace, process.execPath, '-e', script, path, subnet.coordinator]);
+  const inside = spawn('ip', [
+    'netns',
+    'exec',
+    labNamespace,
+    process.execPath,
+    '-e',
+    script,
+    path,
+    subnet.coordinator,
+  ]);
   await once(inside.stdout, 'data');
   return {
     endpoint: `http://${subnet.coordinator}:9000`,

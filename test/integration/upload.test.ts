@@ -3,11 +3,31 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
-import { Bucket, type Credentials, type Destination, generateIdentity, listSnapshots } from '@etcd-agent/offsite';
+import {
+  Bucket,
+  type Credentials,
+  type Destination,
+  generateIdentity,
+  listSnapshots,
+} from '@etcd-agent/offsite';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { clusterOf, describeOutcome, expectEnd, type TestCluster, testCluster, waitFor } from '../support/index.js';
+import {
+  clusterOf,
+  describeOutcome,
+  expectEnd,
+  type TestCluster,
+  testCluster,
+  waitFor,
+} from '../support/index.js';
 import { type S3Front, startProxy, startS3Front } from '../support/s3-front.js';
-import { ageProgram, credentialsText, type S3Server, s3Missing, s3NotRun, startS3Server } from '../support/s3-server.js';
+import {
+  ageProgram,
+  credentialsText,
+  type S3Server,
+  s3Missing,
+  s3NotRun,
+  startS3Server,
+} from '../support/s3-server.js';
 import type { TestNode } from '../support/test-node.js';
 import { thoroughTest } from '../support/thorough.js';
 
@@ -24,12 +44,21 @@ let printed = '';
 const waitMs = 120_000;
 const file = (name: string) => join(cluster.dir, name);
 const credentialsOn = ({ stateDir }: TestNode) => join(stateDir, 'keys', 's3.json');
-const useCredentials = (credentials: Credentials) => writeFileSync(file('credentials'), credentialsText(credentials));
+const useCredentials = (credentials: Credentials) =>
+  writeFileSync(file('credentials'), credentialsText(credentials));
 
 function topologyOf(of: TestCluster, settings: object = {}, every = '1h'): string {
   const { bucket: name, prefix } = destination;
   const files = { caFile: file('ca.pem'), credentialsFile: file('credentials') };
-  const section = { endpoint: front.endpoint, bucket: name, prefix, ...files, recipients: [key.recipient], keep: 2, ...settings };
+  const section = {
+    endpoint: front.endpoint,
+    bucket: name,
+    prefix,
+    ...files,
+    recipients: [key.recipient],
+    keep: 2,
+    ...settings,
+  };
   return `${of.topologyText()}snapshots: ${JSON.stringify({ every, minFreeBytes: 0, s3: section })}\n`;
 }
 
@@ -39,8 +68,10 @@ async function run(args: readonly string[], code = 0) {
   expect(outcome.code, describeOutcome(outcome)).toBe(code);
   return { ...outcome, document: JSON.parse(outcome.stdout || '{}') };
 }
-const apply = (code = 0, ...more: string[]) => run(['apply', '-f', cluster.topologyFile, '--yes', ...more], code);
-const upload = async (on = node): Promise<string> => (await run(['snapshot', 'upload', '--from', on.name])).document.name;
+const apply = (code = 0, ...more: string[]) =>
+  run(['apply', '-f', cluster.topologyFile, '--yes', ...more], code);
+const upload = async (on = node): Promise<string> =>
+  (await run(['snapshot', 'upload', '--from', on.name])).document.name;
 const complete = async () =>
   (await listSnapshots(bucket, cluster.name)).filter((each) => each.complete).map(({ name }) => name);
 
@@ -80,7 +111,12 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
   });
 
   test('a scheduled snapshot is uploaded, and the age program decrypts it', async () => {
-    const { name } = await waitFor('an upload', async () => (await run(['status'])).document.uploads.newest ?? undefined, waitMs, 1_000);
+    const { name } = await waitFor(
+      'an upload',
+      async () => (await run(['status'])).document.uploads.newest ?? undefined,
+      waitMs,
+      1_000,
+    );
     expect(await complete()).toEqual([name]);
     writeFileSync(file('identity'), key.identity);
     const input = await bucket.get(`backups/test/snapshots/${name}.db.age`, 2 ** 24);
@@ -94,7 +130,12 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     const [first] = await complete();
     const base = 'backups/test/snapshots/';
     const description = JSON.parse((await bucket.get(`${base}${first}.json`, 2 ** 16)).toString());
-    const other = { ...description, takenAt: '2020-01-01T00:00:00.000Z', revision: 0, incarnationId: 'before a restore' };
+    const other = {
+      ...description,
+      takenAt: '2020-01-01T00:00:00.000Z',
+      revision: 0,
+      incarnationId: 'before a restore',
+    };
     const old = `20200101T000000Z-rev0-${node.name}`;
     await bucket.put(`${base}${old}.json`, Buffer.from(JSON.stringify(other)));
     for (const name of [`${old}.db.age`, 'notes.txt']) await bucket.put(base + name, Buffer.from('kept'));
@@ -122,7 +163,12 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect(await complete()).toEqual(before);
     front.fault = 'none';
     await node.startAgent();
-    await waitFor('the retry and the pruning', async () => !(await complete()).includes(before[1]!), waitMs, 300);
+    await waitFor(
+      'the retry and the pruning',
+      async () => !(await complete()).includes(before[1]!),
+      waitMs,
+      300,
+    );
     expect((await complete()).slice(1)).toEqual([before[0], before[2]]);
   });
 
@@ -130,17 +176,31 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     const before = await complete();
     front.fault = 'full';
     await run(['snapshot', 'upload'], 1);
-    expect((await run(['status'])).document.uploads).toMatchObject({ overdue: false, failures: [{ kind: 'bucketFull' }] });
+    expect((await run(['status'])).document.uploads).toMatchObject({
+      overdue: false,
+      failures: [{ kind: 'bucketFull' }],
+    });
     expect((await run(['events'])).stdout).toMatch(/"kind": ?"bucketFull"/);
     await node.endAgent();
     const path = join(node.stateDir, 'uploads.json');
     const progress = JSON.parse(readFileSync(path, 'utf8'));
-    writeFileSync(path, JSON.stringify({ ...progress, failure: { ...progress.failure, since: new Date(Date.now() - 3 * 3_600_000) } }));
+    writeFileSync(
+      path,
+      JSON.stringify({
+        ...progress,
+        failure: { ...progress.failure, since: new Date(Date.now() - 3 * 3_600_000) },
+      }),
+    );
     await node.startAgent();
     expect((await run(['status'], 3)).document.uploads).toMatchObject({ overdue: true });
     expect(await complete()).toEqual(before);
     front.fault = 'none';
-    await waitFor('status to recover', async () => (await cluster.coordinator(['status'])).code === 0, waitMs, 1_000);
+    await waitFor(
+      'status to recover',
+      async () => (await cluster.coordinator(['status'])).code === 0,
+      waitMs,
+      1_000,
+    );
   });
 
   test('apply rotates the credentials with an unchanged topology, and keeps them if the new ones fail', async () => {
@@ -165,61 +225,82 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun('snapshot uploads') : 'snapshot 
     expect(twin.record()).toBeUndefined();
   });
 
-  thoroughTest('an unusable bucket does not block an unrelated change, and apply --converge rotates credentials', async () => {
-    front.fault = 'skew';
-    await apply(6, '--dry-run');
-    cluster.writeTopology(topologyOf(cluster, {}, '2h'));
-    expect((await apply()).stderr).toContain('warning');
-    expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
-    front.fault = 'none';
-    await apply(0, '--converge');
-    expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
-    expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
-  });
+  thoroughTest(
+    'an unusable bucket does not block an unrelated change, and apply --converge rotates credentials',
+    async () => {
+      front.fault = 'skew';
+      await apply(6, '--dry-run');
+      cluster.writeTopology(topologyOf(cluster, {}, '2h'));
+      expect((await apply()).stderr).toContain('warning');
+      expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.writeOnly.secretAccessKey);
+      front.fault = 'none';
+      await apply(0, '--converge');
+      expect(readFileSync(credentialsOn(node), 'utf8')).toContain(s3.credentials.full.secretAccessKey);
+      expect((await apply(0, '--converge')).document).toMatchObject({ changed: false });
+    },
+  );
 
-  thoroughTest('a cluster that uses a proxy gives added and reinstalled nodes the credentials, and heals while the bucket hangs', async (context) => {
-    const proxy = await startProxy({ auth: 'user:proxy-password' });
-    context.onTestFinished(() => proxy.stop());
-    const three = await clusterOf(context, { name: 'three' });
-    const credentialsFile = join(three.dir, 'credentials');
-    writeFileSync(credentialsFile, credentialsText({ ...s3.credentials.full, proxyAuth: 'user:proxy-password' }));
-    const topology = topologyOf(three, { proxy: proxy.url, credentialsFile });
-    three.writeTopology(topology);
-    await three.prepare(2);
-    await three.must(['bootstrap', '--yes']);
-    const added = three.nodes[2]!;
-    three.writeTopology(topology);
-    await three.must(['apply', '-f', three.topologyFile, '--yes']);
-    await three.giveTokens([added.name]);
-    await added.startAgent();
-    await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
-    expect(existsSync(credentialsOn(added))).toBe(true);
+  thoroughTest(
+    'a cluster that uses a proxy gives added and reinstalled nodes the credentials, and heals while the bucket hangs',
+    async (context) => {
+      const proxy = await startProxy({ auth: 'user:proxy-password' });
+      context.onTestFinished(() => proxy.stop());
+      const three = await clusterOf(context, { name: 'three' });
+      const credentialsFile = join(three.dir, 'credentials');
+      writeFileSync(
+        credentialsFile,
+        credentialsText({ ...s3.credentials.full, proxyAuth: 'user:proxy-password' }),
+      );
+      const topology = topologyOf(three, { proxy: proxy.url, credentialsFile });
+      three.writeTopology(topology);
+      await three.prepare(2);
+      await three.must(['bootstrap', '--yes']);
+      const added = three.nodes[2]!;
+      three.writeTopology(topology);
+      await three.must(['apply', '-f', three.topologyFile, '--yes']);
+      await three.giveTokens([added.name]);
+      await added.startAgent();
+      await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
+      expect(existsSync(credentialsOn(added))).toBe(true);
 
-    await added.endAgent();
-    await added.killEtcd();
-    for (const path of [added.stateDir, added.dataDir, added.runDir]) rmSync(path, { recursive: true });
-    await added.keepJoinToken((await three.must(['token', added.name, '--replace'])).stdout);
-    await added.startAgent();
-    await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
-    await waitFor('an upload', async () => (await three.coordinator(['snapshot', 'upload', '--from', added.name])).code === 0, waitMs, 1_000);
-    expect(proxy.requests).not.toEqual([]);
+      await added.endAgent();
+      await added.killEtcd();
+      for (const path of [added.stateDir, added.dataDir, added.runDir]) rmSync(path, { recursive: true });
+      await added.keepJoinToken((await three.must(['token', added.name, '--replace'])).stdout);
+      await added.startAgent();
+      await three.must(['bootstrap', '--yes'], { timeoutMs: waitMs });
+      await waitFor(
+        'an upload',
+        async () => (await three.coordinator(['snapshot', 'upload', '--from', added.name])).code === 0,
+        waitMs,
+        1_000,
+      );
+      expect(proxy.requests).not.toEqual([]);
 
-    front.fault = 'hang';
-    const command = three.startCoordinator(['snapshot', 'upload', '--from', added.name]);
-    const worker = await waitFor('the worker', () => workerOf(added), waitMs);
-    await added.killEtcd();
-    await waitFor('etcd to serve again', async () => (await three.etcdctl(['get', 'key'], [added])).code === 0, waitMs);
-    expect(commandLine(worker)).not.toBe('');
-    await added.endAgent();
-    await waitFor('the orphaned worker to exit', () => commandLine(worker) === '');
-    await command.ended;
-    front.fault = 'none';
-  });
+      front.fault = 'hang';
+      const command = three.startCoordinator(['snapshot', 'upload', '--from', added.name]);
+      const worker = await waitFor('the worker', () => workerOf(added), waitMs);
+      await added.killEtcd();
+      await waitFor(
+        'etcd to serve again',
+        async () => (await three.etcdctl(['get', 'key'], [added])).code === 0,
+        waitMs,
+      );
+      expect(commandLine(worker)).not.toBe('');
+      await added.endAgent();
+      await waitFor('the orphaned worker to exit', () => commandLine(worker) === '');
+      await command.ended;
+      front.fault = 'none';
+    },
+  );
 
   test("the secret appears only in the agent's key directory, and is deleted with the destination", async () => {
     const secrets = Object.values(s3.credentials).map(({ secretAccessKey }) => secretAccessKey);
     await run(['support-bundle', file('bundle.tar.gz')]);
-    printed += execFileSync('tar', ['-xzOf', file('bundle.tar.gz')], { encoding: 'utf8', maxBuffer: 2 ** 28 });
+    printed += execFileSync('tar', ['-xzOf', file('bundle.tar.gz')], {
+      encoding: 'utf8',
+      maxBuffer: 2 ** 28,
+    });
     for (const secret of secrets) expect(printed).not.toContain(secret);
     const filesWithSecret = () =>
       readdirSync(cluster.dir, { recursive: true, encoding: 'utf8' })

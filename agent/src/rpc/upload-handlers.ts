@@ -20,7 +20,11 @@ export const uploadHandlers: Handlers<UploadMethods, CallContext> = {
   async 's3.upload'(_params, { host, schedule, uploader }) {
     await refuseDuringOperation(host);
     if ((await uploader.status()).config === null)
-      throw new Fault('refused', 'this agent has not received the S3 credentials', 'coordinator apply -f FILE');
+      throw new Fault(
+        'refused',
+        'this agent has not received the S3 credentials',
+        'coordinator apply -f FILE',
+      );
     await schedule.takeNow();
     return uploader.uploadNow();
   },

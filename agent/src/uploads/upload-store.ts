@@ -3,11 +3,7 @@
  * damaged file counts as missing, because `apply` resends the former and the next snapshot replaces the latter.
  */
 import { join } from 'node:path';
-import {
-  type UploadConfig,
-  uploadConfigSchema,
-  uploadStatusSchema,
-} from '@etcd-agent/protocol';
+import { type UploadConfig, uploadConfigSchema, uploadStatusSchema } from '@etcd-agent/protocol';
 import * as z from 'zod';
 import type { AgentHost } from '../host/agent-host.js';
 import { optionalText } from '../host/optional-text.js';
@@ -39,7 +35,9 @@ export class UploadStore {
   }
 
   saveConfig(config: UploadConfig | undefined): Promise<void> {
-    return config === undefined ? this.host.files.remove(this.configPath) : this.write(this.configPath, config);
+    return config === undefined
+      ? this.host.files.remove(this.configPath)
+      : this.write(this.configPath, config);
   }
 
   async progress(): Promise<Progress> {

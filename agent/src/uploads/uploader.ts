@@ -64,7 +64,11 @@ export class Uploader {
   async enqueue(snapshot: StoredSnapshot, { cluster, etcd }: MemberSpec): Promise<void> {
     const { name, at: takenAt, sha256, bytes: sizeBytes } = snapshot;
     const { revision, keys } = snapshot.verified!.content;
-    const origin = { etcdVersion: etcd.version, incarnationId: cluster.bootstrapId, clusterId: cluster.clusterId };
+    const origin = {
+      etcdVersion: etcd.version,
+      incarnationId: cluster.bootstrapId,
+      clusterId: cluster.clusterId,
+    };
     const latest = { name, takenAt, sha256, sizeBytes, revision, keys, ...origin };
     await this.update((progress) => ({ ...progress, latest }));
     this.wake.abort();
@@ -111,7 +115,8 @@ export class Uploader {
         this.failures += 1;
         log.error({ err: error }, 'uploader iteration failed');
       }
-      const waitMs = this.failures === 0 ? retryMsMax : Math.min(retryMsMin * 2 ** (this.failures - 1), retryMsMax);
+      const waitMs =
+        this.failures === 0 ? retryMsMax : Math.min(retryMsMin * 2 ** (this.failures - 1), retryMsMax);
       await clock.sleep(waitMs, this.wake.signal).catch(() => {});
     }
   }
@@ -129,7 +134,11 @@ export class Uploader {
       const file = await this.parts.locate(latest.sha256);
       const result =
         file === undefined
-          ? failed('snapshotMissing', `${latest.name} no longer exists`, 'It was deleted, or snapshots.dir has changed. The next snapshot is uploaded instead.')
+          ? failed(
+              'snapshotMissing',
+              `${latest.name} no longer exists`,
+              'It was deleted, or snapshots.dir has changed. The next snapshot is uploaded instead.',
+            )
           : await this.parts.runJob({ ...sender, kind: 'upload', file, snapshot: latest }, signal);
       if (signal.aborted) return undefined;
       await this.record(config, latest, result);
@@ -149,14 +158,18 @@ export class Uploader {
     this.failures = result.kind === 'uploaded' ? 0 : this.failures + 1;
     if (result.kind === 'failed') return this.report('upload', `cannot upload ${name}`, result.problem);
     const { name: object, revision, bytes } = result.snapshot;
-    await this.parts.events.record('done', rule, `uploaded s3:${object}: ${bytes} bytes`, { object, revision });
+    await this.parts.events.record('done', rule, `uploaded s3:${object}: ${bytes} bytes`, {
+      object,
+      revision,
+    });
   }
 
   /** A failure is not retried, because the next upload prunes again. */
   private async prune(sender: Sender, after: string, signal: AbortSignal): Promise<void> {
     const result = await this.parts.runJob({ ...sender, kind: 'prune', after }, signal);
     if (signal.aborted) return;
-    if (result.kind === 'failed') return this.report('prune', 'old snapshots remain in the bucket', result.problem);
+    if (result.kind === 'failed')
+      return this.report('prune', 'old snapshots remain in the bucket', result.problem);
     this.reported.prune = '';
     if (result.names.length > 0)
       await this.parts.events.record('done', rule, `pruned from the bucket: ${result.names.join(', ')}`);
@@ -169,7 +182,9 @@ export class Uploader {
     this.reported[job] = `${what} ${kind}`;
     // Credentials that may not delete are a supported setup.
     if (job === 'prune' && kind === 'accessDenied')
-      return this.parts.events.record('waiting', rule, `${what}: the credentials do not allow pruning`, { kind });
+      return this.parts.events.record('waiting', rule, `${what}: the credentials do not allow pruning`, {
+        kind,
+      });
     await this.parts.events.record('failed', rule, `${what}: ${message}. ${likelyCause}`, { kind });
   }
 
@@ -181,7 +196,9 @@ export class Uploader {
 /** Discards results that belong to another location, so that the latest snapshot is also uploaded to the new one. */
 function progressAt({ settings }: UploadConfig, progress: Progress): Progress {
   const destination = [settings.endpoint, settings.bucket, settings.prefix].join(' ');
-  return progress.destination === destination ? progress : { ...progress, destination, newest: null, failure: null };
+  return progress.destination === destination
+    ? progress
+    : { ...progress, destination, newest: null, failure: null };
 }
 
 function digestOf(config: UploadConfig | undefined): string {

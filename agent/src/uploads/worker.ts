@@ -40,21 +40,35 @@ async function execute(job: Job): Promise<JobResult> {
   const { endpoint, bucket: name, prefix, region, addressing, proxy } = config.settings;
   const destination = { endpoint, bucket: name, prefix, region, addressing, proxy, ca: config.ca };
   const bucket = new Bucket(destination, config.credentials, job.kind === 'check' ? checkLimits : {});
-  const ownership = await (job.kind === 'upload' ? claimOwnership : readOwnership)(bucket, cluster, config.owner);
+  const ownership = await (job.kind === 'upload' ? claimOwnership : readOwnership)(
+    bucket,
+    cluster,
+    config.owner,
+  );
   if (ownership === 'foreign') {
     const { kind, message, likelyCause } = foreignOwnerProblem(destination, cluster);
     return failed(kind, message, likelyCause);
   }
   switch (job.kind) {
     case 'check':
-      return { kind: 'writable', ...(await probeBucket(bucket, cluster, node, snapshotsPrefix(destination, cluster))) };
+      return {
+        kind: 'writable',
+        ...(await probeBucket(bucket, cluster, node, snapshotsPrefix(destination, cluster))),
+      };
     case 'prune':
       return { kind: 'pruned', names: await pruneBucket(bucket, cluster, job.after, config.settings.keep) };
     case 'upload': {
       const { name: _, ...snapshot } = job.snapshot;
       const { name: uploaded } = await uploadSnapshot(bucket, {
         file: job.file,
-        description: { ...snapshot, revision: Number(snapshot.revision), cluster, node, testRestore: 'passed', recipients: config.recipients },
+        description: {
+          ...snapshot,
+          revision: Number(snapshot.revision),
+          cluster,
+          node,
+          testRestore: 'passed',
+          recipients: config.recipients,
+        },
       });
       const { takenAt, revision, sizeBytes: bytes } = snapshot;
       const uploadedAt = new Date().toISOString();

@@ -2,10 +2,11 @@
  * The owner marker, `PREFIX/CLUSTER/owner.json`, records which coordinator state uses a prefix. It keeps two clusters
  * with the same name from mixing their backups. It guards against mistakes; it is not access control.
  */
-import type { Bucket } from './s3/bucket.js';
+
 import type { Destination } from './formats/destination.js';
 import { clusterPrefix } from './formats/layout.js';
 import { isOffsiteError } from './formats/offsite-error.js';
+import type { Bucket } from './s3/bucket.js';
 
 /** `unknown` means that the credentials may not read the marker, so it must not be overwritten either. */
 export type Ownership = 'ours' | 'unclaimed' | 'foreign' | 'unknown';
@@ -32,7 +33,10 @@ export async function readOwnership(bucket: Bucket, cluster: string, owner: stri
 export async function claimOwnership(bucket: Bucket, cluster: string, owner: string): Promise<Ownership> {
   const ownership = await readOwnership(bucket, cluster, owner);
   if (ownership !== 'unclaimed') return ownership;
-  await bucket.put(ownerKey(bucket.destination, cluster), Buffer.from(`${JSON.stringify({ cluster, owner })}\n`));
+  await bucket.put(
+    ownerKey(bucket.destination, cluster),
+    Buffer.from(`${JSON.stringify({ cluster, owner })}\n`),
+  );
   return 'ours';
 }
 

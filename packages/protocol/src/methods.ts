@@ -38,7 +38,12 @@ import { hostCheckSchema, rehearsalResultSchema, rehearsedSettingsSchema } from 
 import { revocationsSchema } from './schemas/revocations.js';
 import { rewrittenFileSchema } from './schemas/rewritten-files.js';
 import { hostInspectionSchema } from './schemas/running-etcd.js';
-import { destinationCheckSchema, uploadConfigSchema, uploadResultSchema, uploadStatusSchema } from './schemas/s3.js';
+import {
+  destinationCheckSchema,
+  uploadConfigSchema,
+  uploadResultSchema,
+  uploadStatusSchema,
+} from './schemas/s3.js';
 import {
   snapshotBytesMax,
   snapshotScheduleSchema,
@@ -299,9 +304,17 @@ export const agentMethods = defineMethods({
     result: z.strictObject({ removed: z.boolean() }),
   },
   /** Tests a destination from this host by writing a small object. Stores nothing on the host. */
-  's3.check': { roles: ['coordinator'], params: z.strictObject({ config: uploadConfigSchema }), result: destinationCheckSchema },
+  's3.check': {
+    roles: ['coordinator'],
+    params: z.strictObject({ config: uploadConfigSchema }),
+    result: destinationCheckSchema,
+  },
   /** Stores the destination and its credentials. Ignored unless the spec has `s3`. No method returns the credentials. */
-  's3.configure': { roles: ['coordinator'], params: z.strictObject({ config: uploadConfigSchema }), result: z.strictObject({}) },
+  's3.configure': {
+    roles: ['coordinator'],
+    params: z.strictObject({ config: uploadConfigSchema }),
+    result: z.strictObject({}),
+  },
   's3.status': { roles: ['coordinator'], params: z.strictObject({}), result: uploadStatusSchema },
   /** Takes, verifies and uploads a snapshot now. It counts as a scheduled snapshot. Takes minutes for a large database. */
   's3.upload': { roles: ['coordinator'], params: z.strictObject({}), result: uploadResultSchema },

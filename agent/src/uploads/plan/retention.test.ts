@@ -15,12 +15,18 @@ test('keeps the highest revisions, whatever times the names claim', () => {
 });
 
 test("orders equal revisions by the server's clock", () => {
-  const listed = [snapshot('a', 5, { modifiedMs: 3 }), snapshot('b', 5, { modifiedMs: 1 }), snapshot('c', 5, { modifiedMs: 2 })];
+  const listed = [
+    snapshot('a', 5, { modifiedMs: 3 }),
+    snapshot('b', 5, { modifiedMs: 1 }),
+    snapshot('c', 5, { modifiedMs: 2 }),
+  ];
   expect(remoteSnapshotsToPrune(listed, 'a', 1)).toEqual(['b', 'c']);
 });
 
 test('a late upload of an old snapshot deletes neither itself nor a newer one', () => {
-  expect(remoteSnapshotsToPrune([snapshot('late', 1, { modifiedMs: 9 }), snapshot('new', 2)], 'late', 1)).toEqual([]);
+  expect(
+    remoteSnapshotsToPrune([snapshot('late', 1, { modifiedMs: 9 }), snapshot('new', 2)], 'late', 1),
+  ).toEqual([]);
 });
 
 test('snapshots from before a restore and incomplete ones are neither deleted nor counted', () => {

@@ -23,7 +23,11 @@ export const abandonedMs = 3 * 24 * 3_600_000;
  *
  * All agents use the same order, so concurrent runs cannot delete each other's newest snapshots.
  */
-export function remoteSnapshotsToPrune(snapshots: readonly RemoteSnapshot[], uploaded: string, keep: number): string[] {
+export function remoteSnapshotsToPrune(
+  snapshots: readonly RemoteSnapshot[],
+  uploaded: string,
+  keep: number,
+): string[] {
   const history = snapshots.find(({ name }) => name === uploaded)?.history;
   if (history === undefined) return [];
   return snapshots

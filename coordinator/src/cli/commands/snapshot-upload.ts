@@ -12,11 +12,18 @@ import { findSource } from '../../operations/snapshots/find-source.js';
 /** The agent enforces its own limits, which depend on the size of the snapshot. */
 const uploadMsMax = 24 * 3_600_000;
 
-export async function snapshotUpload({ stateDir, progress }: CommandContext, from: string | undefined): Promise<View> {
+export async function snapshotUpload(
+  { stateDir, progress }: CommandContext,
+  from: string | undefined,
+): Promise<View> {
   const cluster = await openCluster(stateDir);
   await requireBootstrappedRecord(cluster);
   if (cluster.topology.snapshots?.s3 === undefined)
-    throw new Failure({ exit: 'refused', what: 'the topology has no S3 destination', ...refusals.uploadsNotConfigured() });
+    throw new Failure({
+      exit: 'refused',
+      what: 'the topology has no S3 destination',
+      ...refusals.uploadsNotConfigured(),
+    });
   const node = from ?? (await findSource(cluster, undefined)).name;
   const nodeAddress = nodeAddressOf(cluster, node, 'snapshot upload --from');
   const snapshot = await progress.phase(`Take, verify and upload a snapshot on ${node}`, async () => {

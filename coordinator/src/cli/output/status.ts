@@ -130,7 +130,9 @@ export function statusPage(status: ClusterStatus): string {
         ? []
         : [`to be removed once every new node has joined: ${record.leaving.join(', ')}`],
     ),
-    ...section(record === undefined ? [] : [...scheduledLines(status.snapshots), ...uploadLines(status.uploads)]),
+    ...section(
+      record === undefined ? [] : [...scheduledLines(status.snapshots), ...uploadLines(status.uploads)],
+    ),
     '',
     certificateLine(certificates),
     ...certificateWarnings(certificates),
@@ -205,7 +207,8 @@ function isBackupOverdue({ snapshots, uploads }: ClusterStatus): boolean {
 function uploadAdvice({ snapshots, uploads }: ClusterStatus): readonly string[] {
   if (uploads === null) return [];
   const { overdue, failures, unconfigured } = uploads;
-  const needsCredentials = unconfigured.length > 0 || failures.some(({ kind }) => kind === 'wrongCredentials');
+  const needsCredentials =
+    unconfigured.length > 0 || failures.some(({ kind }) => kind === 'wrongCredentials');
   if (needsCredentials) return [refusals.sendUploadConfig({ file: 'FILE' }).next];
   return failures.length > 0 || (overdue && !snapshots.overdue) ? [refusals.uploadNow().next] : [];
 }

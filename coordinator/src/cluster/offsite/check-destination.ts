@@ -32,11 +32,18 @@ export async function checkDestination(
     backsUpState ? checkFromCoordinator(cluster, config) : undefined,
   ]);
   if (silent[0] !== undefined) throw silent[0].failure;
-  return judgeDestination(answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, check: value })), own);
+  return judgeDestination(
+    answered.map(({ nodeAddress, value }) => ({ node: nodeAddress.name, check: value })),
+    own,
+  );
 }
 
 /** Claims the prefix right away instead of at the first upload. The agents try again if this fails. */
-export async function claimDestination(state: StateDir, cluster: string, settings: S3Settings): Promise<void> {
+export async function claimDestination(
+  state: StateDir,
+  cluster: string,
+  settings: S3Settings,
+): Promise<void> {
   try {
     await claimPrefix(state, await coordinatorBucket(settings), cluster);
   } catch (error) {
@@ -44,16 +51,25 @@ export async function claimDestination(state: StateDir, cluster: string, setting
   }
 }
 
-async function checkFromCoordinator(cluster: string, { settings, owner }: UploadConfig): Promise<DestinationCheck> {
+async function checkFromCoordinator(
+  cluster: string,
+  { settings, owner }: UploadConfig,
+): Promise<DestinationCheck> {
   const { foreignOwnerProblem, probeBucket, readOwnership } = await import('@etcd-agent/offsite');
   const bucket = await coordinatorBucket(settings);
   try {
     if ((await readOwnership(bucket, cluster, owner)) === 'foreign')
       return { kind: 'failed', problem: foreignOwnerProblem(bucket.destination, cluster) };
-    return { kind: 'writable', ...(await probeBucket(bucket, cluster, 'coordinator', statePrefix(bucket.destination, cluster))) };
+    return {
+      kind: 'writable',
+      ...(await probeBucket(bucket, cluster, 'coordinator', statePrefix(bucket.destination, cluster))),
+    };
   } catch (error) {
     if (!isOffsiteError(error)) throw error;
-    return { kind: 'failed', problem: { kind: error.kind, message: error.message, likelyCause: error.likelyCause } };
+    return {
+      kind: 'failed',
+      problem: { kind: error.kind, message: error.message, likelyCause: error.likelyCause },
+    };
   }
 }
 

@@ -16,11 +16,14 @@ const ownerSchema = z.strictObject({ owner: sha256Schema });
 export async function ownerId(state: StateDir): Promise<string> {
   const stored = await state.json(ownerSchema, ownerFile);
   if (stored !== undefined) return stored.owner;
-  return createHash('sha256').update(`s3 owner\n${await state.text('ca', 'agent-ca.pem')}`).digest('hex');
+  return createHash('sha256')
+    .update(`s3 owner\n${await state.text('ca', 'agent-ca.pem')}`)
+    .digest('hex');
 }
 
 export async function saveOwnerId(state: StateDir): Promise<void> {
-  if ((await state.text(ownerFile)) === undefined) await state.writeJson({ owner: await ownerId(state) }, ownerFile);
+  if ((await state.text(ownerFile)) === undefined)
+    await state.writeJson({ owner: await ownerId(state) }, ownerFile);
 }
 
 /**

@@ -17,7 +17,11 @@ interface Source {
 }
 
 /** Throws Failure if a file is unusable or there is no key to encrypt to. `file` names the topology in the advice. */
-export async function readUploadConfig(state: StateDir, settings: S3Settings, file = state.file('cluster.yaml')): Promise<UploadConfig> {
+export async function readUploadConfig(
+  state: StateDir,
+  settings: S3Settings,
+  file = state.file('cluster.yaml'),
+): Promise<UploadConfig> {
   const credentials = await readCredentials(settings.credentialsFile);
   const { ca } = await readDestination(settings);
   const key = await readBackupKey(state);
@@ -41,7 +45,10 @@ export function outdatedAgents(config: UploadConfig, links: readonly NodeLink[])
  * Sends the current configuration to the agents, which must already have their specs. Does nothing without
  * `snapshots.s3`, because an agent deletes its credentials when its spec loses the destination.
  */
-export async function configureUploads({ state, topology }: Source, links: readonly NodeLink[]): Promise<void> {
+export async function configureUploads(
+  { state, topology }: Source,
+  links: readonly NodeLink[],
+): Promise<void> {
   const settings = topology.snapshots?.s3;
   if (settings === undefined || links.length === 0) return;
   const config = await readUploadConfig(state, settings);

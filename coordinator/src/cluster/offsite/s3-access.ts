@@ -1,6 +1,11 @@
 /** Reads the files that `snapshots.s3` names. They stay on the coordinator's host and are never copied into the state. */
 import { readFile, stat } from 'node:fs/promises';
-import { type Credentials, type Destination, isOffsiteError, parseCredentials } from '@etcd-agent/offsite/formats';
+import {
+  type Credentials,
+  type Destination,
+  isOffsiteError,
+  parseCredentials,
+} from '@etcd-agent/offsite/formats';
 import { decodeCertificateFile, PkiError } from '@etcd-agent/pki';
 import type { S3Settings } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
@@ -13,7 +18,15 @@ const fileBytesMax = 512 * 1024;
 export async function readDestination(settings: S3Settings): Promise<Destination> {
   const { endpoint, bucket, prefix, region, addressing, proxy, caFile } = settings;
   const ca = caFile === undefined ? undefined : await readCa(caFile);
-  return { endpoint, bucket, prefix, region, ...(addressing && { addressing }), ...(proxy && { proxy }), ...(ca && { ca }) };
+  return {
+    endpoint,
+    bucket,
+    prefix,
+    region,
+    ...(addressing && { addressing }),
+    ...(proxy && { proxy }),
+    ...(ca && { ca }),
+  };
 }
 
 /** Throws Failure if the file is unreadable or invalid. The message never quotes the file's contents. */
@@ -40,13 +53,21 @@ async function readCa(path: string): Promise<string> {
     return decodeCertificateFile(bytes, path).join('');
   } catch (error) {
     if (!(error instanceof PkiError)) throw error;
-    throw new Failure({ exit: 'usage', what: `cannot use the S3 CA file: ${error.message}`, ...refusals.s3FileUnusable() });
+    throw new Failure({
+      exit: 'usage',
+      what: `cannot use the S3 CA file: ${error.message}`,
+      ...refusals.s3FileUnusable(),
+    });
   }
 }
 
 async function readSmallFile(path: string, kind: string): Promise<Buffer> {
   const unusable = (why: string) =>
-    new Failure({ exit: 'usage', what: `cannot read the ${kind} ${path}: ${why}`, ...refusals.s3FileUnusable() });
+    new Failure({
+      exit: 'usage',
+      what: `cannot read the ${kind} ${path}: ${why}`,
+      ...refusals.s3FileUnusable(),
+    });
   const rethrow = ({ code }: NodeJS.ErrnoException): never => {
     throw unusable(code === 'ENOENT' ? 'no such file' : (code ?? 'unknown error'));
   };

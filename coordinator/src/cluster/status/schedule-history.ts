@@ -46,7 +46,9 @@ export async function scheduleHistory(
 
 /** Returns the time since the topology or the cluster record last changed. */
 export async function unchangedMs({ state }: Cluster): Promise<number> {
-  const changes = await Promise.all(['cluster.yaml', 'bootstrap.json'].map((name) => modifiedAt(state.file(name))));
+  const changes = await Promise.all(
+    ['cluster.yaml', 'bootstrap.json'].map((name) => modifiedAt(state.file(name))),
+  );
   return Date.now() - Math.max(...changes.map(Number));
 }
 

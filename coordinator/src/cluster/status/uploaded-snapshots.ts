@@ -37,14 +37,20 @@ export interface UploadedSnapshots {
  * Uploads are overdue if one agent has been failing for the whole grace period, or if the bucket has no snapshot from
  * that period although the configuration has not changed. Returns null if the topology has no destination.
  */
-export function uploadedSnapshots(settings: SnapshotSettings, facts: UploadFacts | undefined): UploadedSnapshots | null {
+export function uploadedSnapshots(
+  settings: SnapshotSettings,
+  facts: UploadFacts | undefined,
+): UploadedSnapshots | null {
   if (settings?.s3 === undefined || facts === undefined) return null;
   const { bucket, prefix } = settings.s3;
   const graceMs = snapshotGraceMs(settings);
   const uploads = facts.agents.flatMap(({ node, newest }) => (newest === null ? [] : [{ node, ...newest }]));
   const newest = uploads.sort((a, b) => a.ageMs - b.ageMs)[0] ?? null;
-  const failures = facts.agents.flatMap(({ node, failure }) => (failure === null ? [] : [{ node, ...failure }]));
-  const isStale = facts.isComplete && facts.unchangedMs > graceMs && (newest === null || newest.ageMs > graceMs);
+  const failures = facts.agents.flatMap(({ node, failure }) =>
+    failure === null ? [] : [{ node, ...failure }],
+  );
+  const isStale =
+    facts.isComplete && facts.unchangedMs > graceMs && (newest === null || newest.ageMs > graceMs);
   return {
     destination: `s3://${bucket}${prefix === '' ? '' : `/${prefix}`}`,
     newest,
@@ -62,6 +68,8 @@ export function uploadLines(uploads: UploadedSnapshots | null): string[] {
     `uploads: to ${destination}; ${age}${overdue ? '; OVERDUE' : ''}`,
     ...failures.map(({ node, forMs, message }) => `  ${node}: failing for ${ageText(forMs)}: ${message}`),
     ...new Set(failures.map(({ likelyCause }) => `  ${likelyCause}`)),
-    ...(unconfigured.length === 0 ? [] : [`  ${unconfigured.join(', ')}: the S3 credentials have not been received`]),
+    ...(unconfigured.length === 0
+      ? []
+      : [`  ${unconfigured.join(', ')}: the S3 credentials have not been received`]),
   ];
 }

@@ -157,10 +157,12 @@ function withUploads(context: CommandContext, change: ApplyChange): ApplyChange 
     rehearse(plan, observed) {
       const { uploads, reached } = observed;
       if (plan.kind !== 'live' || uploads === undefined) return change.rehearse!(plan, observed);
-      return rehearseUploads(context, ownerOf(observed), plan, uploads, reached.links).then(async (result) => {
-        tested = result.tested;
-        return [...result.warnings, ...((await change.rehearse!(plan, observed)) ?? [])];
-      });
+      return rehearseUploads(context, ownerOf(observed), plan, uploads, reached.links).then(
+        async (result) => {
+          tested = result.tested;
+          return [...result.warnings, ...((await change.rehearse!(plan, observed)) ?? [])];
+        },
+      );
     },
     async execute(plan, observed, operation) {
       const published = await change.execute(plan, observed, operation);

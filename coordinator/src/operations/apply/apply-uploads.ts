@@ -14,7 +14,7 @@ import { saveOwnerId } from '../../cluster/offsite/claim-prefix.js';
 import { outdatedAgents, readUploadConfig } from '../../cluster/offsite/configure-uploads.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
-import type { LivePlan } from './plan/apply-facts.js';
+import type { ApplyPlan, LivePlan } from './plan/apply-facts.js';
 
 export interface UploadsObserved {
   /** The agents whose configuration differs. */
@@ -34,7 +34,10 @@ export async function observeUploads(
   if (settings === undefined) return undefined;
   try {
     const config = await readUploadConfig(state, settings, file);
-    const staying = links.filter(({ nodeAddress, hello }) => hello.generation > 0 && target.nodes.some(({ name }) => name === nodeAddress.name));
+    const staying = links.filter(
+      ({ nodeAddress, hello }) =>
+        hello.generation > 0 && target.nodes.some(({ name }) => name === nodeAddress.name),
+    );
     const outdated = (await outdatedAgents(config, staying)).map(({ nodeAddress }) => nodeAddress.name);
     return { outdated, config: () => config };
   } catch (error) {
@@ -52,7 +55,7 @@ export async function observeUploads(
 export async function rehearseUploads(
   { progress }: CommandContext,
   { state, name }: { readonly state: StateDir; readonly name: string },
-  plan: LivePlan,
+  plan: ApplyPlan & LivePlan,
   uploads: UploadsObserved,
   links: readonly NodeLink[],
 ): Promise<{ readonly tested?: UploadConfig; readonly warnings: readonly string[] }> {
@@ -81,8 +84,9 @@ export async function sendUploads(
   published: Published,
 ): Promise<Published> {
   await saveOwnerId(state);
-  const { answered, silent } = await askAgents({ links: named(links, published.updated), failures: [] }, (link) =>
-    link.call('s3.configure', { config }),
+  const { answered, silent } = await askAgents(
+    { links: named(links, published.updated), failures: [] },
+    (link) => link.call('s3.configure', { config }),
   );
   await claimDestination(state, name, config.settings);
   terminal.show(`to check the backups now: ${refusals.uploadNow().next}`);

@@ -42,7 +42,8 @@ export class BootstrapChecks {
     if (settings === undefined) return [];
     const hasClients = record?.completedAt !== undefined && !reset;
     const untested = links.all.filter(
-      ({ nodeAddress, hello }) => !this.uploaders.has(nodeAddress.name) && (!hasClients || hello.generation === 0),
+      ({ nodeAddress, hello }) =>
+        !this.uploaders.has(nodeAddress.name) && (!hasClients || hello.generation === 0),
     );
     for (const { nodeAddress } of untested) this.uploaders.add(nodeAddress.name);
     // Older agents would reject their spec, so this is never just a warning.

@@ -167,7 +167,8 @@ export class BootstrapExecution {
     );
     const settings = topology.snapshots?.s3;
     if (settings === undefined) return;
-    if (record.completedAt !== undefined) return configureMissingUploads(this.parts.cluster, this.parts.links.named(nodes));
+    if (record.completedAt !== undefined)
+      return configureMissingUploads(this.parts.cluster, this.parts.links.named(nodes));
     await configureUploads(this.parts.cluster, this.parts.links.named(nodes));
     await claimDestination(state, topology.name, settings);
   }

@@ -7,7 +7,11 @@ import { topologyTemplate } from './template.js';
 
 const valid = { endpoint: 'https://s3.example.org', bucket: 'backups', credentialsFile: '/etc/s3' };
 const parse = (snapshots: unknown) =>
-  parseTopology(`name: prod\nnodes: [{ name: a, address: 10.0.0.1 }]\nsnapshots: ${JSON.stringify(snapshots)}\n`, 'cluster.yaml', () => '').topology;
+  parseTopology(
+    `name: prod\nnodes: [{ name: a, address: 10.0.0.1 }]\nsnapshots: ${JSON.stringify(snapshots)}\n`,
+    'cluster.yaml',
+    () => '',
+  ).topology;
 
 function problemsOf(snapshots: unknown): string {
   try {
@@ -49,6 +53,9 @@ test('apply accepts a new destination without restarting etcd', () => {
 });
 
 test('the example in the template is valid once it is uncommented', () => {
-  const text = topologyTemplate.replace(/^ {2}# (s3:\n(?: {2}# {3}.*\n)+)/m, (_, lines: string) => `  ${lines.replaceAll('  #   ', '    ')}`);
+  const text = topologyTemplate.replace(
+    /^ {2}# (s3:\n(?: {2}# {3}.*\n)+)/m,
+    (_, lines: string) => `  ${lines.replaceAll('  #   ', '    ')}`,
+  );
   expect(parseTopology(text, 'cluster.yaml', () => '').topology.snapshots?.s3).toMatchObject({ keep: 30 });
 });

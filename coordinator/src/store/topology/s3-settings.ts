@@ -13,30 +13,44 @@ const recipient = z.string().superRefine((text, context) => {
 
 /** Replaces the message for an unknown key if the key looks like an attempt to write credentials into the topology. */
 const error: z.core.$ZodErrorMap = (issue) =>
-  issue.code === 'unrecognized_keys' && issue.keys.some((key) => /secret|access|token|password|^credentials$/i.test(key))
+  issue.code === 'unrecognized_keys' &&
+  issue.keys.some((key) => /secret|access|token|password|^credentials$/i.test(key))
     ? 'is not a known key; credentials belong in the file that credentialsFile names'
     : undefined;
 
-export const s3Schema = z.strictObject({
-  endpoint: destination.endpoint.max(300).describe('URL of the S3 service, such as https://s3.eu-central-1.amazonaws.com.'),
-  bucket: destination.bucket.describe('Name of an existing bucket.'),
-  prefix: destination.prefix.default('').describe('Key prefix. Objects are stored under PREFIX/CLUSTER/.'),
-  region: destination.region.default('us-east-1').describe('Region used to sign requests.'),
-  addressing: shape.addressing.describe(
-    'Whether the bucket name is part of the URL path or the host name. Defaults to virtual for amazonaws.com and path otherwise.',
-  ),
-  caFile: pathSchema
-    .optional()
-    .describe('Absolute path on the coordinator host to the CA certificates of the endpoint, in PEM format.'),
-  proxy: destination.proxy.unwrap().max(300).optional().describe('URL of an HTTP proxy. Its password belongs in the credentials file.'),
-  credentialsFile: pathSchema.describe(
-    'Absolute path on the coordinator host to the S3 credentials that are sent to the agents.',
-  ),
-  stateCredentialsFile: pathSchema
-    .optional()
-    .describe("Credentials for backups of the coordinator's state. Defaults to credentialsFile."),
-  recipients: z.array(recipient).max(16)
-    .default([])
-    .describe('age public keys that can decrypt the snapshots, in addition to the recovery file.'),
-  keep: shape.keep.default(30).describe('Number of snapshots to keep in the bucket.'),
-}, { error });
+export const s3Schema = z.strictObject(
+  {
+    endpoint: destination.endpoint
+      .max(300)
+      .describe('URL of the S3 service, such as https://s3.eu-central-1.amazonaws.com.'),
+    bucket: destination.bucket.describe('Name of an existing bucket.'),
+    prefix: destination.prefix.default('').describe('Key prefix. Objects are stored under PREFIX/CLUSTER/.'),
+    region: destination.region.default('us-east-1').describe('Region used to sign requests.'),
+    addressing: shape.addressing.describe(
+      'Whether the bucket name is part of the URL path or the host name. Defaults to virtual for amazonaws.com and path otherwise.',
+    ),
+    caFile: pathSchema
+      .optional()
+      .describe(
+        'Absolute path on the coordinator host to the CA certificates of the endpoint, in PEM format.',
+      ),
+    proxy: destination.proxy
+      .unwrap()
+      .max(300)
+      .optional()
+      .describe('URL of an HTTP proxy. Its password belongs in the credentials file.'),
+    credentialsFile: pathSchema.describe(
+      'Absolute path on the coordinator host to the S3 credentials that are sent to the agents.',
+    ),
+    stateCredentialsFile: pathSchema
+      .optional()
+      .describe("Credentials for backups of the coordinator's state. Defaults to credentialsFile."),
+    recipients: z
+      .array(recipient)
+      .max(16)
+      .default([])
+      .describe('age public keys that can decrypt the snapshots, in addition to the recovery file.'),
+    keep: shape.keep.default(30).describe('Number of snapshots to keep in the bucket.'),
+  },
+  { error },
+);

@@ -9,9 +9,17 @@ interface NodeCheck {
 }
 
 /** `coordinator` is undefined if the state is not backed up. Throws Failure if any host cannot write to the bucket. */
-export function judgeDestination(agents: readonly NodeCheck[], coordinator: DestinationCheck | undefined): string[] {
-  const all = [...agents, ...(coordinator === undefined ? [] : [{ node: 'the coordinator', check: coordinator }])];
-  const problems = all.flatMap(({ node, check }) => (check.kind === 'failed' ? [{ node, ...check.problem }] : []));
+export function judgeDestination(
+  agents: readonly NodeCheck[],
+  coordinator: DestinationCheck | undefined,
+): string[] {
+  const all = [
+    ...agents,
+    ...(coordinator === undefined ? [] : [{ node: 'the coordinator', check: coordinator }]),
+  ];
+  const problems = all.flatMap(({ node, check }) =>
+    check.kind === 'failed' ? [{ node, ...check.problem }] : [],
+  );
   if (problems.length > 0)
     throw new Failure({
       exit: 'refused',
@@ -20,15 +28,20 @@ export function judgeDestination(agents: readonly NodeCheck[], coordinator: Dest
       cause: [...new Set(problems.map(({ likelyCause }) => likelyCause))].join(' '),
       ...refusals.destinationUnusable(),
     });
-  const mayPrune = (check: DestinationCheck) => check.kind === 'writable' && check.list && check.read && check.delete;
+  const mayPrune = (check: DestinationCheck) =>
+    check.kind === 'writable' && check.list && check.read && check.delete;
   const mayRead = (check: DestinationCheck) => check.kind === 'writable' && check.list && check.read;
   return [
     ...(agents.every(({ check }) => mayPrune(check))
       ? []
-      : ["warning: the agents' S3 credentials cannot list, read and delete objects, so snapshots.s3.keep has no effect; expire old snapshots with a lifecycle rule on the bucket"]),
+      : [
+          "warning: the agents' S3 credentials cannot list, read and delete objects, so snapshots.s3.keep has no effect; expire old snapshots with a lifecycle rule on the bucket",
+        ]),
     ...(all.some(({ check }) => mayRead(check))
       ? []
-      : ['warning: the S3 credentials cannot read the bucket, so another cluster with the same name and prefix would not be detected']),
+      : [
+          'warning: the S3 credentials cannot read the bucket, so another cluster with the same name and prefix would not be detected',
+        ]),
     ...(coordinator === undefined
       ? ["warning: the coordinator's state is not backed up to the bucket, because backup init has not run"]
       : []),
