@@ -5,13 +5,20 @@
  */
 import { EtcdError, ownKeyPrefix } from '@etcd-agent/etcd';
 import type { MemberSpec, SnapshotPolicy, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
-import { snapshotsToPrune } from '@etcd-agent/protocol';
+import { Fault, snapshotsToPrune } from '@etcd-agent/protocol';
 import type { Assessment } from '../heal/assessment.js';
 import { type ClusterLock, underLock } from '../heal/cluster-lock.js';
 import type { Healer } from '../heal/healer.js';
 import { isAnyDefragmenting } from '../heal/plan/maintenance-scope.js';
 import type { AgentHost } from '../host/agent-host.js';
-import { type Candidate, planSnapshot, type SnapshotDecision } from './plan/plan-snapshot.js';
+import { Mutex } from '../host/mutex.js';
+import type { Uploader } from '../uploads/uploader.js';
+import {
+  type Candidate,
+  planRequestedSnapshot,
+  planSnapshot,
+  type SnapshotDecision,
+} from './plan/plan-snapshot.js';
 import type { Snapshots } from './snapshots.js';
 
 const rule = 'snapshot';
@@ -23,6 +30,7 @@ const snapshotLock: ClusterLock = { key: `${ownKeyPrefix}lock/snapshot`, ttlSeco
 export class SnapshotSchedule {
   private closing = new AbortController();
   private running: Promise<void> = Promise.resolve();
+  private readonly rounds = new Mutex();
   private readonly startedMs: number;
   private failures = 0;
   private failedMs = 0;
@@ -35,6 +43,7 @@ export class SnapshotSchedule {
     private readonly host: AgentHost,
     private readonly healer: Healer,
     private readonly snapshots: Snapshots,
+    private readonly uploader: Pick<Uploader, 'enqueue'>,
   ) {
     this.startedMs = host.clock.monotonicMs();
   }
@@ -59,6 +68,22 @@ export class SnapshotSchedule {
     return policy === undefined ? null : { policy, now: this.activity.slice(0, 1_000), last: this.last };
   }
 
+  /** Takes a snapshot ahead of the schedule. Throws a Fault if that is unsafe or fails. */
+  takeNow(): Promise<void> {
+    return this.rounds.run(() =>
+      this.healer.maintenance.duringSnapshot(async () => {
+        const seen = await this.healer.assess();
+        const policy = seen?.spec.snapshots;
+        if (seen === undefined || policy === undefined)
+          throw new Fault('refused', 'this agent has no snapshot schedule');
+        const { kind, why } = await this.decide(policy, seen, planRequestedSnapshot);
+        if (kind === 'wait') throw new Fault('refused', why, 'coordinator status');
+        await this.take(seen.spec, policy, why);
+        if (this.last?.ok === false) throw new Fault('failed', this.last.text, 'coordinator snapshot list');
+      }),
+    );
+  }
+
   private async loop(): Promise<void> {
     const { clock, log } = this.host;
     while (!this.closing.signal.aborted) {
@@ -71,7 +96,8 @@ export class SnapshotSchedule {
             Math.max(spec.snapshots.everyMs / observationsPerPeriod, observeMsMin),
             observeMsMax,
           );
-          await this.round(spec, spec.snapshots);
+          const policy = spec.snapshots;
+          await this.rounds.run(() => this.round(spec, policy));
         }
       } catch (error) {
         log.error({ err: error }, 'snapshot scheduler iteration failed');
@@ -112,6 +138,7 @@ export class SnapshotSchedule {
   private async decide(
     policy: SnapshotPolicy,
     { spec, observation, observed }: Assessment,
+    plan = planSnapshot,
   ): Promise<SnapshotDecision> {
     const { own, cluster, journal, me } = observed;
     if (isAnyDefragmenting(observed))
@@ -131,7 +158,7 @@ export class SnapshotSchedule {
             },
           ],
     );
-    return planSnapshot({
+    return plan({
       policy,
       me: {
         node: me.node,
@@ -160,6 +187,7 @@ export class SnapshotSchedule {
     await this.healer.events.record('decided', rule, `take a snapshot: ${why}`);
     try {
       const taken = await this.snapshots.takeScheduled(spec);
+      await this.uploader.enqueue(taken, spec);
       const { revision, keys, tookMs } = taken.verified!.content;
       const text = `${taken.name}: revision ${revision}, ${keys} keys, ${taken.bytes} bytes; a test restore took ${tookMs} ms`;
       await this.healer.events.record('done', rule, text, { sha256: taken.sha256, revision });

@@ -112,6 +112,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
     dropped: dropped
       .map(({ name }) => name)
       .filter((name) => !removals.leaving.includes(name) && !live.absent.includes(name)),
+    uploaders: facts.uploads?.outdated,
     voters: { before: live.state.members.length, after: staying.length + added.length },
   };
 }
@@ -119,7 +120,7 @@ export function planApply(request: ApplyRequest, facts: ApplyFacts): ApplyPlan {
 /** Returns a human-readable description of each step in the plan. */
 export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] {
   if (plan.kind !== 'live') return plan.kind === 'store' ? ['store the topology'] : [];
-  const { removeFirst, certify, restarts, removeLast, rebuilt, leaving } = plan;
+  const { removeFirst, certify, restarts, removeLast, rebuilt, leaving, uploaders = [] } = plan;
   const remove = (node: string) => `remove ${node} from the cluster (irreversible)`;
   return [
     ...removeFirst.map(remove),
@@ -135,6 +136,7 @@ export function applySteps(plan: ApplyPlan, { canary }: ApplyRequest): string[] 
     ...rebuilt.map(({ name, peerURL }) => `set the peer URL of rebuilt node ${name} to ${peerURL}`),
     ...leaving.map((node) => `keep ${node} until the new nodes have joined`),
     'store the topology and update the agents',
+    ...(uploaders.length === 0 ? [] : [`send the S3 credentials to ${uploaders.join(', ')}`]),
     ...plan.dropped.map((node) => `revoke the certificates of ${node} (irreversible)`),
   ];
 }
