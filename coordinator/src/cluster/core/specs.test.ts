@@ -32,6 +32,18 @@ function inputsOf(written: unknown, token = 'c1-0123456789abcdef'): SpecInputs {
 }
 
 describe('the specs of any valid topology', () => {
+  it('include the maintenance policy only if it is configured, and it is not an etcd setting', () => {
+    fc.assert(
+      fc.property(validTopology, (written) => {
+        const [off, on] = [inputsOf(written), inputsOf({ ...written, maintenance: {} })];
+        expect(memberSpecs(off, 1)[0]).not.toHaveProperty('maintenance');
+        expect(specDigests(on).specsSha256).not.toBe(specDigests(off).specsSha256);
+        expect(specDigests(on).settingsSha256).toBe(specDigests(off).settingsSha256);
+      }),
+      { numRuns: 5 },
+    );
+  });
+
   it('are accepted by every agent, one for each node, with the same members for all', () => {
     fc.assert(
       fc.property(validTopology, fc.integer({ min: 1, max: 1000 }), (written, generation) => {

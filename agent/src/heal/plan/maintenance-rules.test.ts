@@ -1,0 +1,187 @@
+import type { Alarm } from '@etcd-agent/etcd';
+import { type MaintenancePolicy, maintenancePolicySchema } from '@etcd-agent/protocol';
+import { describe, expect, test } from 'vitest';
+import { guardQuorumWithout } from './guards.js';
+import type { MaintenanceFacts, MemberSpace } from './maintenance-facts.js';
+import type { ObservedState } from './observed-state.js';
+import { planHeal } from './plan-heal.js';
+import { cluster, id, member, observed, peer, silent, wiped } from './testdata/observed-states.js';
+
+const mib = 1024 ** 2;
+const fragmented = { fileBytes: 400 * mib, usedBytes: 100 * mib };
+const full = { fileBytes: 1_000 * mib, usedBytes: 990 * mib };
+const small = { fileBytes: 50 * mib, usedBytes: 50 * mib };
+const noSpace: Alarm = { memberId: id(0), type: 'NOSPACE' };
+const closed: MaintenancePolicy['window'] = { days: ['sun'], from: '01:00', to: '02:00', timeZone: 'UTC' };
+const pause = { until: '2030-01-01T00:00:00Z', by: 'operator', reason: 'test' };
+
+interface Situation extends Partial<ObservedState> {
+  readonly nodes?: readonly number[];
+  readonly sizes?: Partial<MemberSpace>;
+  readonly others?: Partial<MemberSpace>;
+  readonly settings?: Partial<MaintenancePolicy>;
+  readonly facts?: Partial<MaintenanceFacts>;
+  readonly alarms?: readonly Alarm[];
+}
+
+/** The local node is etcd2, the first of `nodes` is the leader, and the quota is 1000 MiB. */
+function state({
+  nodes = [0, 1, 2],
+  sizes = fragmented,
+  others = sizes,
+  settings,
+  facts,
+  alarms = [],
+  ...change
+}: Situation) {
+  return observed({
+    cluster: cluster(nodes, nodes, { alarms }),
+    peers: nodes.filter((node) => node !== 2).map((node) => peer(node)),
+    maintenance: {
+      policy: maintenancePolicySchema.parse(settings ?? {}),
+      quotaBytes: 1_000 * mib,
+      nearBytes: 800 * mib,
+      members: nodes.map((node) => ({
+        ...{ id: id(node), node: `etcd${node}`, version: '3.5.30', revision: '5000', appliedIndex: '9000' },
+        ...fragmented,
+        ...(node === 2 ? sizes : others),
+      })),
+      ...{ running: undefined, heldBy: undefined, isTakingSnapshot: false, prefixes: undefined },
+      ...{ lastCompaction: undefined, lastDefrag: undefined, lastDisarmAgoMs: undefined },
+      ...facts,
+    },
+    ...change,
+  });
+}
+
+/** Returns the planned step, or else the first reason why maintenance is waiting. */
+function outcome(situation: Situation): string | undefined {
+  const { decision, waiting } = planHeal(state(situation));
+  const wait = waiting.find(({ rule }) => rule !== 'noSpace' && rule !== 'hostSilent');
+  return decision?.step.kind ?? (wait && `${wait.rule}/${wait.cause ?? ''}`);
+}
+
+const defragged = { agoMs: 10_000, revision: '5000', failed: false, afterBytes: 100 * mib, setbacks: 0 };
+const withPeer = (change: Parameters<typeof peer>[1]) => ({ peers: [peer(0), peer(1, change)] });
+
+test.each<[string, Situation, string | undefined]>([
+  ['a fragmented follower', {}, 'defragment'],
+  ['no maintenance section', { maintenance: undefined }, undefined],
+  ['too few reclaimable bytes', { sizes: { fileBytes: 100 * mib, usedBytes: 10 * mib } }, undefined],
+  ['too small a reclaimable share', { sizes: { fileBytes: 500 * mib, usedBytes: 300 * mib } }, undefined],
+  ['etcd 3.3 far from the quota', { sizes: { usedBytes: undefined } }, undefined],
+  ['etcd 3.3 near the quota', { sizes: { ...full, usedBytes: undefined } }, 'defragment'],
+  ['a defragmentation within the hour', { facts: { lastDefrag: defragged } }, undefined],
+  [
+    'a failed attempt',
+    { facts: { lastDefrag: { ...defragged, failed: true, setbacks: 1 } } },
+    'defragment/backoff',
+  ],
+  ['a closed window', { settings: { window: closed } }, 'defragment/window'],
+  [
+    'a closed window near the quota',
+    { settings: { window: closed }, sizes: { fileBytes: 900 * mib } },
+    'defragment',
+  ],
+  ['two members near the quota', { nodes: [0, 2], sizes: { fileBytes: 900 * mib } }, 'defragment/noWindow'],
+  [
+    'one member inside a window',
+    { nodes: [2], settings: { window: { ...closed, days: ['wed'], to: '13:00' } } },
+    'defragment',
+  ],
+  ['two members on NOSPACE', { nodes: [0, 2], sizes: full, alarms: [noSpace] }, 'defragment'],
+  ['etcd 3.5.5', { sizes: { version: '3.5.5' } }, 'defragment/defragBug'],
+  ['a full disk', { me: { ...observed().me, freeBytes: 150 * mib } }, 'defragment/copySpace'],
+  ['a pause', { pause }, 'defragment/notPaused'],
+  ['a paused peer', withPeer({ paused: true }), 'defragment/notPaused'],
+  ['an unreachable agent', { peers: [peer(0), silent(1)] }, 'defragment/agents'],
+  ['an agent that missed the spec', withPeer({ generation: 0 }), 'defragment/agents'],
+  ['a peer that needs a repair', withPeer({ intent: 'rejoin' }), 'defragment/members'],
+  ['an unhealthy member', { cluster: cluster([0, 1, 2], [0, 2]) }, 'defragment/members'],
+  ['a lagging member', { others: { appliedIndex: '100' } }, 'defragment/members'],
+  [
+    'a learner',
+    {
+      cluster: cluster([0, 1, 2, 3], [0, 1, 2, 3], {
+        members: [member(0), member(1), member(2), member(3, { role: 'learner' })],
+      }),
+    },
+    'defragment/members',
+  ],
+  ["an operator's command", { facts: { heldBy: 'coordinator restart' } }, 'defragment/otherWork'],
+  ['a snapshot on a peer', withPeer({ maintenance: 'held' }), 'defragment/turn'],
+  ['a peer that is defragmenting', withPeer({ maintenance: 'defragmenting' }), 'defragment/turn'],
+  ['a queued follower with a lower name', withPeer({ maintenance: 'queued' }), 'defragment/turn'],
+  ['a queued leader', { peers: [peer(0, { maintenance: 'queued' }), peer(1)] }, 'defragment'],
+  ['a leader with fragmented followers', { nodes: [2, 3, 4] }, 'defragment/turn'],
+  ['a leader whose followers are done', { nodes: [2, 3, 4], others: small }, 'handOver'],
+  [
+    'a leader whose followers never queue',
+    { nodes: [2, 3, 4], durations: { defragDue: 20_000 } },
+    'handOver',
+  ],
+])('defragmentation with %s', (_, situation, expected) => {
+  expect(outcome(situation)).toBe(expected);
+});
+
+describe('near the quota', () => {
+  const settings = { emergencyRetention: 1_000 };
+  const compacted = {
+    agoMs: 20_000,
+    revision: '3000',
+    failed: false,
+    wasAlarmed: false,
+    lowestBytes: 980 * mib,
+  };
+
+  test('the history is compacted to the emergency retention, even with a member down', () => {
+    const situation = { settings, sizes: full, cluster: cluster([0, 1, 2], [0, 2]) };
+    expect(planHeal(state(situation)).decision?.step).toEqual({ kind: 'compact', revision: '4000' });
+  });
+
+  test.each<[string, Situation]>([
+    ['without an emergency retention', { settings: {} }],
+    ['if the history is within the retention', { settings: { emergencyRetention: 5_000 } }],
+    ['again before the data has grown', { facts: { lastCompaction: compacted } }],
+    ['during a pause', { pause }],
+    ["during an operator's command", { facts: { heldBy: 'coordinator quota set' } }],
+    ['during a CORRUPT alarm', { alarms: [{ memberId: id(0), type: 'CORRUPT' }] }],
+    ['for an alarm that outlived its cause', { sizes: small, alarms: [noSpace] }],
+  ])('the history is not compacted %s', (_, situation) => {
+    expect(outcome({ settings, sizes: full, ...situation })).not.toBe('compact');
+  });
+
+  test('if live data fills the quota, the agent reports it instead of repeating its steps', () => {
+    const facts = {
+      lastCompaction: { ...compacted, revision: '4000', wasAlarmed: true },
+      lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks: 1 },
+    };
+    expect(outcome({ nodes: [2, 3, 4], settings, sizes: full, alarms: [noSpace], facts })).toBe(
+      'measurePrefixes',
+    );
+  });
+
+  test.each<[string, Situation, string | undefined]>([
+    ['every member has space', {}, 'disarm'],
+    ['a member is still full', { others: full }, undefined],
+    ['it has just returned', { facts: { lastDisarmAgoMs: 5_000 } }, 'disarmNoSpace/backoff'],
+    ['healing is paused', { pause }, 'disarmNoSpace/notPaused'],
+    ['CORRUPT is also active', { alarms: [noSpace, { memberId: id(0), type: 'CORRUPT' }] }, undefined],
+  ])('a NOSPACE alarm when %s', (_, situation, expected) => {
+    expect(outcome({ nodes: [2, 3, 4], sizes: small, alarms: [noSpace], ...situation })).toBe(expected);
+  });
+});
+
+test('a repair goes before maintenance', () => {
+  expect(planHeal(wiped({ maintenance: state({}).maintenance })).decision?.step.kind).toBe('beginRepair');
+});
+
+test('a member that is blocked by defragmentation is not restarted', () => {
+  const blocked = { own: { kind: 'silent', why: 'timeout' }, durations: { silent: 600_000 } } as const;
+  expect(outcome(blocked)).toBe('restartEtcd');
+  expect(outcome({ ...blocked, facts: { running: 'defragment' } })).toBe('defragment/');
+});
+
+test('no voter is stopped if quorum depends on a member that is about to be defragmented', () => {
+  expect(guardQuorumWithout(cluster([0, 1, 2], [0, 1, 2], { defragmenting: [id(1)] }), id(2)).ok).toBe(false);
+});

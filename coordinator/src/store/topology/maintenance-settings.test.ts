@@ -1,0 +1,66 @@
+import { expect, test } from 'vitest';
+import { Failure } from '../../base/failure.js';
+import { threeNodes } from '../../testing/topologies.js';
+import { differences } from './differences.js';
+import { changesMembers } from './may-apply.js';
+import { parseTopology } from './read.js';
+import { topologyTemplate } from './template.js';
+
+const read = (text: string) => parseTopology(text, 'c.yaml', () => '').topology;
+const withSection = (section: string) => read(`${threeNodes}\nmaintenance: ${section}\n`);
+
+function problems(section: string): string {
+  try {
+    withSection(section);
+    return '';
+  } catch (error) {
+    if (error instanceof Failure) return (error.parts.where ?? []).join('\n');
+    throw error;
+  }
+}
+
+test('maintenance is disabled without the section, and compaction without its own key', () => {
+  expect(read(threeNodes).maintenance).toBeUndefined();
+  expect(withSection('{}').maintenance).toEqual({
+    minReclaimableBytes: 100 * 1024 ** 2,
+    minReclaimablePercent: 50,
+  });
+});
+
+test('the template enables maintenance, and its example window is valid', () => {
+  expect(read(topologyTemplate.replace('# window:', 'window:')).maintenance).toMatchObject({
+    emergencyRetention: 1_000,
+    window: { days: ['sat', 'sun'], from: '22:00', to: '04:00', timeZone: 'Europe/Berlin' },
+  });
+});
+
+test('adding or changing the section is a policy change', () => {
+  const [off, on, other] = [
+    read(threeNodes),
+    withSection('{}'),
+    withSection('{ window: { from: 22:00, to: 04:00 } }'),
+  ];
+  for (const changes of [differences(off, on), differences(on, other), differences(other, off)]) {
+    expect(changes).not.toEqual([]);
+    expect(changesMembers(changes)).toBe(false);
+  }
+});
+
+test.each([
+  ['true', 'maintenance'],
+  ['{ emergencyRetention: 1h }', 'emergencyRetention'],
+  ['{ emergencyRetention: 0 }', 'emergencyRetention'],
+  ['{ emergencyRetension: 1000 }', 'emergencyRetension'],
+  ['{ minReclaimablePercent: 0.5 }', 'minReclaimablePercent'],
+  ['{ minReclaimableBytes: 100 }', 'minReclaimableBytes'],
+  ['{ window: { from: "22:00" } }', 'window.to'],
+  ['{ window: { from: "22:00", to: "24:00" } }', 'window.to'],
+  ['{ window: { from: "22:00", to: "22:00" } }', 'window.to'],
+  ['{ window: { from: 2, to: "04:00" } }', 'window.from'],
+  ['{ window: { from: "22:00", to: "04:00", days: [] } }', 'window.days'],
+  ['{ window: { from: "22:00", to: "04:00", days: [Sunday] } }', 'window.days'],
+  ['{ window: { from: "22:00", to: "04:00", timeZone: Europe/Berlim } }', 'window.timeZone'],
+  ['{ window: { from: "22:00", to: "04:00", timeZone: "+02:00" } }', 'window.timeZone'],
+])('maintenance: %s is rejected, naming %s', (section, key) => {
+  expect(problems(section)).toContain(key);
+});
