@@ -4,7 +4,7 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { agentLevels } from '../../cluster/core/agent-level.js';
 import { requireAgents } from '../../cluster/core/plan/require-agents.js';
-import { checkDestination } from '../../cluster/offsite/check-destination.js';
+import { checkDestination } from '../rehearsal/check-destination.js';
 import { readUploadConfig } from '../../cluster/offsite/configure-uploads.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { judge } from '../../cluster/preflight/judge.js';

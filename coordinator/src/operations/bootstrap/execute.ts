@@ -10,7 +10,7 @@ import { distributeLogin, ensureLogin } from '../../cluster/core/etcd-login.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
-import { claimDestination } from '../../cluster/offsite/check-destination.js';
+import { claimDestination } from '../rehearsal/check-destination.js';
 import { configureMissingUploads, configureUploads } from '../../cluster/offsite/configure-uploads.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';

@@ -5,13 +5,13 @@ import type { DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/pro
 import { Failure } from '../../base/failure.js';
 import { readBackupKey } from '../../store/state/backup-key.js';
 import type { StateDir } from '../../store/state/state-dir.js';
-import { agentLevels } from '../core/agent-level.js';
-import { askAgents } from '../core/ask-agents.js';
-import { requireAgents } from '../core/plan/require-agents.js';
-import type { NodeLink } from '../link/dial-node.js';
-import { claimPrefix } from './claim-prefix.js';
+import { agentLevels } from '../../cluster/core/agent-level.js';
+import { askAgents } from '../../cluster/core/ask-agents.js';
+import { requireAgents } from '../../cluster/core/plan/require-agents.js';
+import type { NodeLink } from '../../cluster/link/dial-node.js';
+import { claimPrefix } from '../../cluster/offsite/claim-prefix.js';
 import { judgeDestination } from './plan/judge-destination.js';
-import { readCredentials, readDestination } from './s3-access.js';
+import { readCredentials, readDestination } from '../../cluster/offsite/s3-access.js';
 
 /** Longer than the agent's own limit for a check. */
 const checkMsMax = 120_000;
