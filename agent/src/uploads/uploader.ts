@@ -15,7 +15,7 @@ import {
 } from '@etcd-agent/protocol';
 import type { EventLog } from '../host/events.js';
 import { Mutex } from '../host/mutex.js';
-import { failed, type QueuedSnapshot, type Sender } from './job.js';
+import type { QueuedSnapshot, Sender } from './job.js';
 import type { RunJob } from './run-job.js';
 import { type Progress, type UploadHost, UploadStore } from './upload-store.js';
 
@@ -132,14 +132,8 @@ export class Uploader {
       if (newest?.takenAt === latest.takenAt) return { kind: 'uploaded', snapshot: newest };
       const sender = { config, cluster: spec.cluster.name, node: spec.node };
       const file = await this.parts.locate(latest.sha256);
-      const result =
-        file === undefined
-          ? failed(
-              'snapshotMissing',
-              `${latest.name} no longer exists`,
-              'It was deleted, or snapshots.dir has changed. The next snapshot is uploaded instead.',
-            )
-          : await this.parts.runJob({ ...sender, kind: 'upload', file, snapshot: latest }, signal);
+      if (file === undefined) return this.skip(latest);
+      const result = await this.parts.runJob({ ...sender, kind: 'upload', file, snapshot: latest }, signal);
       if (signal.aborted) return undefined;
       await this.record(config, latest, result);
       if (result.kind === 'uploaded') await this.prune(sender, result.snapshot.name, signal);
@@ -162,6 +156,19 @@ export class Uploader {
       object,
       revision,
     });
+  }
+
+  /** Drops a snapshot that was deleted. Its failure must not last, because this agent may never take another one. */
+  private async skip({ name }: QueuedSnapshot): Promise<undefined> {
+    await this.update((progress) =>
+      progress.latest?.name === name ? { ...progress, latest: null, failure: null } : progress,
+    );
+    this.failures = 0;
+    await this.parts.events.record(
+      'failed',
+      rule,
+      `cannot upload ${name}: it is no longer in the snapshot directory`,
+    );
   }
 
   /** A failure is not retried, because the next upload prunes again. */

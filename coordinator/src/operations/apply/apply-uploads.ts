@@ -9,11 +9,11 @@ import { Failure } from '../../base/failure.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import type { Published } from '../../cluster/core/publish-specs.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
-import { checkDestination, claimDestination } from '../rehearsal/check-destination.js';
 import { saveOwnerId } from '../../cluster/offsite/claim-prefix.js';
 import { outdatedAgents, readUploadConfig } from '../../cluster/offsite/configure-uploads.js';
 import type { StateDir } from '../../store/state/state-dir.js';
 import type { Topology } from '../../store/topology/read.js';
+import { checkDestination, claimDestination } from '../rehearsal/check-destination.js';
 import type { ApplyPlan, LivePlan } from './plan/apply-facts.js';
 
 export interface UploadsObserved {

@@ -4,11 +4,11 @@ import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import { agentLevels } from '../../cluster/core/agent-level.js';
 import { requireAgents } from '../../cluster/core/plan/require-agents.js';
-import { checkDestination } from '../rehearsal/check-destination.js';
 import { readUploadConfig } from '../../cluster/offsite/configure-uploads.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { judge } from '../../cluster/preflight/judge.js';
 import { runPreflight } from '../../cluster/preflight/run.js';
+import { checkDestination } from '../rehearsal/check-destination.js';
 import { refuseHarmfulSettings, rehearse } from '../rehearsal/rehearse.js';
 import type { Observed } from './observe-and-plan.js';
 import type { BootstrapStep } from './plan/plan.js';
@@ -35,9 +35,15 @@ export class BootstrapChecks {
 
   /**
    * Tests `snapshots.s3` from the connected agents that have no member yet, and returns any warnings. Each node is tested
-   * only once. An unusable bucket stops a new cluster, but not the repair or growth of a running one.
+   * only once. An unusable bucket stops a new cluster, but not a rebuild or a change to a running cluster.
    */
-  async destination({ cluster: { state, topology }, links, record, reset }: Observed): Promise<string[]> {
+  async destination({
+    cluster: { state, topology },
+    links,
+    record,
+    reset,
+    situation,
+  }: Observed): Promise<string[]> {
     const settings = topology.snapshots?.s3;
     if (settings === undefined) return [];
     const hasClients = record?.completedAt !== undefined && !reset;
@@ -55,7 +61,7 @@ export class BootstrapChecks {
         checkDestination(state, topology.name, config, untested),
       );
     } catch (error) {
-      if (!(error instanceof Failure) || !hasClients) throw error;
+      if (!(error instanceof Failure) || (!hasClients && situation.lost === undefined)) throw error;
       const { what, where = [] } = error.parts;
       return [`warning: new nodes may be unable to upload snapshots: ${[what, ...where].join('; ')}`];
     }

@@ -10,7 +10,6 @@ import { distributeLogin, ensureLogin } from '../../cluster/core/etcd-login.js';
 import { wantedNodes } from '../../cluster/core/finished-record.js';
 import type { ClusterView } from '../../cluster/core/probe-members.js';
 import { combineNodeFailures } from '../../cluster/link/connect.js';
-import { claimDestination } from '../rehearsal/check-destination.js';
 import { configureMissingUploads, configureUploads } from '../../cluster/offsite/configure-uploads.js';
 import type { Finding } from '../../cluster/preflight/findings.js';
 import { readAdoptedPki } from '../../store/ca/adopted.js';
@@ -22,6 +21,7 @@ import { revokePreviousHosts } from '../certificates/node-ledger.js';
 import { newNodeWarnings } from '../certificates/plan/kept-certificates.js';
 import { syncRevocations } from '../certificates/revocation.js';
 import { decideInstalls, installEtcdOnNodes, refusalOf } from '../etcd-install/install-on-nodes.js';
+import { claimDestination } from '../rehearsal/check-destination.js';
 import type { BootstrapChecks } from './checks.js';
 import type { Observed } from './observe-and-plan.js';
 import type { BootstrapStep } from './plan/plan.js';
@@ -167,7 +167,7 @@ export class BootstrapExecution {
     );
     const settings = topology.snapshots?.s3;
     if (settings === undefined) return;
-    if (record.completedAt !== undefined)
+    if (record.completedAt !== undefined || this.parts.situation.lost !== undefined)
       return configureMissingUploads(this.parts.cluster, this.parts.links.named(nodes));
     await configureUploads(this.parts.cluster, this.parts.links.named(nodes));
     await claimDestination(state, topology.name, settings);

@@ -3,15 +3,15 @@ import type { Bucket } from '@etcd-agent/offsite';
 import { isOffsiteError, statePrefix } from '@etcd-agent/offsite/formats';
 import type { DestinationCheck, S3Settings, UploadConfig } from '@etcd-agent/protocol';
 import { Failure } from '../../base/failure.js';
-import { readBackupKey } from '../../store/state/backup-key.js';
-import type { StateDir } from '../../store/state/state-dir.js';
 import { agentLevels } from '../../cluster/core/agent-level.js';
 import { askAgents } from '../../cluster/core/ask-agents.js';
 import { requireAgents } from '../../cluster/core/plan/require-agents.js';
 import type { NodeLink } from '../../cluster/link/dial-node.js';
 import { claimPrefix } from '../../cluster/offsite/claim-prefix.js';
-import { judgeDestination } from './plan/judge-destination.js';
 import { readCredentials, readDestination } from '../../cluster/offsite/s3-access.js';
+import { readBackupKey } from '../../store/state/backup-key.js';
+import type { StateDir } from '../../store/state/state-dir.js';
+import { judgeDestination } from './plan/judge-destination.js';
 
 /** Longer than the agent's own limit for a check. */
 const checkMsMax = 120_000;

@@ -1,0 +1,130 @@
+/** The uploader with real files, a scripted worker and a clock whose sleeps the test ends. */
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { linuxFiles } from '@etcd-agent/platform';
+import type { MemberSpec, StoredSnapshot, UploadConfig } from '@etcd-agent/protocol';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { failed, type Job } from './job.js';
+import type { RunJob } from './run-job.js';
+import type { UploadHost } from './upload-store.js';
+import { Uploader } from './uploader.js';
+
+const takenAt = '2026-01-01T00:00:00.000Z';
+const config: UploadConfig = {
+  settings: {
+    endpoint: 'http://127.0.0.1:1',
+    bucket: 'backups',
+    prefix: '',
+    region: 'us-east-1',
+    credentialsFile: '/credentials',
+    recipients: [],
+    keep: 2,
+  },
+  credentials: { accessKeyId: 'id', secretAccessKey: 'secret' },
+  recipients: ['age1'],
+  owner: '0'.repeat(64),
+};
+const snapshot = {
+  name: 'a.snapshot.db',
+  at: takenAt,
+  sha256: '1',
+  bytes: 1,
+  verified: { content: { revision: '7', keys: 1 } },
+} as StoredSnapshot;
+
+async function setUp() {
+  const stateDir = mkdtempSync(join(tmpdir(), 'uploader-'));
+  const keysDir = join(stateDir, 'keys');
+  mkdirSync(keysDir);
+  const world = {
+    spec: {
+      node: 'a',
+      cluster: { name: 'prod', bootstrapId: 'first', clusterId: 'c1' },
+      etcd: { version: '3.5.30' },
+      s3: config.settings,
+    } as MemberSpec,
+    fails: true,
+    file: '/snapshot' as string | undefined,
+    jobs: [] as Job[],
+    events: [] as string[],
+    sleeps: [] as { ms: number; end(): void }[],
+    credentials: join(keysDir, 's3.json'),
+  };
+  const sleep = (ms: number, signal: AbortSignal) =>
+    new Promise<void>((end) => {
+      if (signal.aborted) return end();
+      signal.addEventListener('abort', () => end());
+      world.sleeps.push({ ms, end });
+    });
+  const host = {
+    files: linuxFiles,
+    paths: { stateDir, keysDir },
+    store: { spec: async () => world.spec },
+    clock: { now: () => new Date(), sleep },
+    log: console,
+  } as unknown as UploadHost;
+  const runJob = async (job: Job) => {
+    world.jobs.push(job);
+    if (job.kind === 'prune') return { kind: 'pruned', names: [] };
+    if (world.fails) return failed('unreachable', 'no route', 'Check the network.');
+    return {
+      kind: 'uploaded',
+      snapshot: { name: 'a', takenAt, uploadedAt: takenAt, revision: '7', bytes: 1 },
+    };
+  };
+  const events = { record: async (kind: string) => void world.events.push(kind) };
+  const uploader = new Uploader(host, { events, runJob: runJob as RunJob, locate: async () => world.file });
+  onTestFinished(async () => {
+    await uploader.close();
+    rmSync(stateDir, { recursive: true });
+  });
+  await uploader.configure(config);
+  await uploader.enqueue(snapshot, world.spec);
+  const asleep = (count: number) =>
+    vi.waitUntil(() => world.sleeps[count - 1], { timeout: 20_000, interval: 2 });
+  return { world, uploader, asleep };
+}
+
+test('retries with a bounded backoff, reports the failure once, and prunes only after the upload', async () => {
+  const { world, uploader, asleep } = await setUp();
+  uploader.start();
+  for (let count = 1; count < 10; count += 1) (await asleep(count)).end();
+  const last = await asleep(10);
+  expect(world.sleeps.map(({ ms }) => ms / 1_000)).toEqual([5, 10, 20, 40, 80, 160, 320, 640, 900, 900]);
+  expect(world.jobs.filter(({ kind }) => kind === 'prune')).toEqual([]);
+  world.fails = false;
+  last.end();
+  (await asleep(11)).end();
+  await asleep(12);
+  expect(world.jobs.slice(10).map(({ kind }) => kind)).toEqual(['upload', 'prune']);
+  expect(world.events).toEqual(['failed', 'done']);
+  expect(await uploader.status()).toMatchObject({ newest: { name: 'a' }, failure: null });
+});
+
+test('a snapshot from before a restore is uploaded with the IDs of the cluster that it was taken from', async () => {
+  const { world, uploader } = await setUp();
+  world.spec = { ...world.spec, cluster: { ...world.spec.cluster, bootstrapId: 'second', clusterId: 'c2' } };
+  await uploader.uploadNow();
+  expect(world.jobs).toMatchObject([{ snapshot: { incarnationId: 'first', clusterId: 'c1' } }]);
+});
+
+test('a queued snapshot that was deleted is reported once and leaves no lasting failure', async () => {
+  const { world, uploader, asleep } = await setUp();
+  await uploader.uploadNow();
+  world.file = undefined;
+  uploader.start();
+  (await asleep(1)).end();
+  await asleep(2);
+  expect(world.events).toEqual(['failed', 'failed']);
+  expect((await uploader.status()).failure).toBeNull();
+});
+
+test('deletes credentials that a crash left behind after the spec lost its destination', async () => {
+  const { world, uploader, asleep } = await setUp();
+  world.spec = { ...world.spec, s3: undefined };
+  uploader.start();
+  await asleep(1);
+  expect(existsSync(world.credentials)).toBe(false);
+  expect(world.jobs).toEqual([]);
+});
