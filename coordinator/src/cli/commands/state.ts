@@ -5,7 +5,8 @@ import type { CommandContext } from '../../base/context.js';
 import type { View } from '../../base/view.js';
 import { OutdatedCa } from '../../cluster/link/missed-rotation.js';
 import { type Refreshed, type RefreshRequest, refreshState } from '../../operations/state/refresh-state.js';
-import { unpackExport, writeExport } from '../../operations/state/transfer-state.js';
+import { createState, unpackExport, writeExport } from '../../operations/state/transfer-state.js';
+import type { RecoveryFlags } from './backup.js';
 import { readPassphrase } from './passphrase.js';
 
 export async function exportState(
@@ -27,13 +28,25 @@ export async function exportState(
 export async function importState(
   context: CommandContext,
   file: string,
-  passphraseFile: string | undefined,
+  flags: RecoveryFlags & { readonly passphraseFile?: string },
 ): Promise<View> {
-  await unpackExport(context, file, () => readPassphrase(passphraseFile, { confirm: false }));
+  if (file.startsWith('s3:') && flags.passphraseFile === undefined) {
+    const { backup } = await (await import('./backup.js')).fetchStateBackup(context, file, flags);
+    await createState(context.stateDir, backup.files, backup.name);
+    context.terminal.show(`imported ${backup.name}, the state as of ${backup.at}`);
+  } else await unpackExport(context, file, () => passphraseOf(flags));
   const result = await refreshState(context, {});
   const source = result.newer ? ', refreshed from the agents (the export was out of date)' : '';
   const headline = `State imported to ${context.stateDir}; configuration generation ${result.generation}${source}.`;
   return viewOf('StateImport', context, headline, { ...result, notes: [] });
+}
+
+/** A state backup that was downloaded by other means is opened with the passphrase in the recovery file. */
+async function passphraseOf(flags: RecoveryFlags & { readonly passphraseFile?: string }): Promise<string> {
+  if (flags.recoveryFile === undefined || flags.passphraseFile !== undefined)
+    return readPassphrase(flags.passphraseFile, { confirm: false });
+  const { readRecoveryFile } = await import('../../operations/backup/recovery-file.js');
+  return (await readRecoveryFile(flags.recoveryFile)).passphrase;
 }
 
 export async function refresh(context: CommandContext, request: RefreshRequest): Promise<View> {
@@ -63,6 +76,7 @@ function viewOf(kind: string, { stateDir }: CommandContext, headline: string, re
       ...(silent.length === 0
         ? [`next: ${coordinator()} status`]
         : [incomplete.cause, `next: ${incomplete.next}`]),
+      ...(silent.length > 0 && answered === 0 ? [`or: ${refusals.allHostsLost().next}`] : []),
     ],
   };
 }

@@ -15,8 +15,8 @@ const groups = {
     'env',
   ],
   'Inspect:': ['status', 'health', 'explain', 'events', 'audit', 'support-bundle', 'adopt'],
-  'Repair:': ['heal', 'member', 'node', 'recover'],
-  'Back up and restore:': ['snapshot', 'restore', 'migrate', 'state'],
+  'Repair:': ['heal', 'member', 'node', 'recover', 'rebuild'],
+  'Back up and restore:': ['snapshot', 'backup', 'restore', 'migrate', 'state'],
   'Maintain:': ['certs', 'auth', 'restart', 'upgrade', 'data', 'compact', 'defrag', 'quota', 'alarm'],
   'Experiment:': ['playground'],
 } as const;
@@ -89,7 +89,20 @@ export const examples: Readonly<Record<string, readonly [string, string]>> = {
   recover: ['recover --dry-run', 'recover --give-up etcd1 etcd2'],
   'state export': ['state export coordinator.state', 'state export coordinator.state --passphrase-file pass'],
   'state refresh': ['state refresh --dry-run', 'state refresh'],
-  'state import': ['state import coordinator.state', '--state ./copy state import coordinator.state'],
+  'state import': [
+    'state import coordinator.state',
+    'state import s3:latest --recovery-file prod.recovery --credentials-file s3.ini',
+  ],
+  'backup init': [
+    'backup init --recovery-file prod.recovery -f cluster.yaml',
+    'backup init --rotate --recovery-file prod-2.recovery',
+  ],
+  'backup state': ['backup state', 'backup state -o json'],
+  'backup verify': [
+    'backup verify --recovery-file prod.recovery',
+    'backup verify --recovery-file prod.recovery --credentials-file s3.ini',
+  ],
+  rebuild: ['rebuild --dry-run', 'rebuild --yes --confirm prod'],
   'audit list': ['audit list', 'audit list --action restore --since 24h'],
   'audit show': ['audit show 3f2a', 'audit show 3f2a -o json'],
   'playground up': ['playground up', 'playground up --nodes 5 --detach'],

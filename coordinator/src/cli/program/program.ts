@@ -3,6 +3,8 @@
  * defined in the other files in this directory. Command implementations are imported lazily to keep help and shell
  * completion fast.
  */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { Command, Help, InvalidArgumentError, Option } from 'commander';
 import { setCommandArgs, setStateFlag } from '../../base/advice/coordinator.js';
 import { runAgainToResume } from '../../base/advice/retry.js';
@@ -67,6 +69,7 @@ export function commandGroup(name: string, description: string): Command {
 }
 
 const cancellation = new Cancellation();
+let lastContext: CommandContext | undefined;
 
 export async function context(): Promise<CommandContext> {
   const [{ stateDirPath }, { chooseProgress }, { processTerminal }] = await Promise.all([
@@ -74,21 +77,23 @@ export async function context(): Promise<CommandContext> {
     import('../output/progress.js'),
     import('../output/terminal.js'),
   ]);
-  return {
+  lastContext = {
     stateDir: stateDirPath(program.opts<{ state?: string }>().state),
     progress: chooseProgress(),
     terminal: processTerminal(),
     cancellation,
   };
+  return lastContext;
 }
 
 /**
- * Runs a command and prints its result. On Ctrl-C, the process exits immediately with code 130 unless the command
+ * Runs a command, prints its result and backs up the state if it has changed. On Ctrl-C, the process exits immediately with code 130 unless the command
  * handles the signal. Exiting is safe because every command can be rerun.
  */
 export async function runCommand(
   run: () => Promise<View>,
   interrupts: 'exit' | 'own' = 'exit',
+  { backsUp = true } = {},
 ): Promise<void> {
   if (interrupts === 'exit') {
     for (const name of ['SIGINT', 'SIGTERM'] as const) {
@@ -114,6 +119,16 @@ export async function runCommand(
     process.stderr.write(shown.text);
     process.exitCode = shown.exitCode;
   }
+  if (backsUp) await backUpIfLocked();
+}
+
+/** Loads the backup code only if the command locked a state directory that has a backup key. */
+async function backUpIfLocked(): Promise<void> {
+  if (lastContext === undefined) return;
+  const { hasLocked } = await import('../../store/state/state-dir.js');
+  const { stateDir } = lastContext;
+  if (hasLocked(stateDir) && existsSync(join(stateDir, 'backup-key.json')))
+    await (await import('../commands/after-change.js')).backUpChangedState(lastContext);
 }
 
 /** Runs a command that changes the cluster, then renews any certificates that are due. */

@@ -1,4 +1,5 @@
 /** Registers the commands that export, import and refresh the state directory. */
+import { credentialsFileOption, recoveryFileOption } from './offsite-options.js';
 import { command, commandGroup, context, runCommand } from './program.js';
 
 export function stateCommands(): void {
@@ -13,11 +14,17 @@ export function stateCommands(): void {
         (await import('../commands/state.js')).exportState(await context(), file, options.passphraseFile),
       ),
     );
-  command(state, 'import <file>', 'import a state export into a new state directory')
+  command(
+    state,
+    'import <file>',
+    'import a state export, or the backup s3:latest or s3:NAME, into a new state directory',
+  )
     .option('--passphrase-file <file>', 'read the passphrase from the first line of this file')
+    .addOption(recoveryFileOption())
+    .addOption(credentialsFileOption())
     .action((file: string, options: { passphraseFile?: string }) =>
       runCommand(async () =>
-        (await import('../commands/state.js')).importState(await context(), file, options.passphraseFile),
+        (await import('../commands/state.js')).importState(await context(), file, options),
       ),
     );
   command(state, 'refresh', 'update a stale state directory from the agents without changing the cluster')

@@ -1,6 +1,8 @@
 /** Assembles the full CLI. Used by main.ts and to generate the man page and shell completions. */
+
 import { adoptCommands } from './adopt-commands.js';
 import { auditCommands } from './audit-commands.js';
+import { backupCommands } from './backup-commands.js';
 import { accessCommands, certificateCommands } from './certificate-commands.js';
 import { clusterCommands } from './cluster-commands.js';
 import { dataCommands } from './data-commands.js';
@@ -30,6 +32,7 @@ dataCommands();
 maintenanceCommands();
 recoveryCommands();
 stateCommands();
+backupCommands();
 auditCommands();
 adoptCommands();
 playgroundCommands();

@@ -1,0 +1,228 @@
+/** State backups in a real S3 server, and the manual's procedure for the loss of every host and the coordinator. */
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Bucket, stateKey, statePrefix } from '@etcd-agent/offsite';
+import { createAuthority } from '@etcd-agent/pki';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import {
+  describeOutcome,
+  expectEnd,
+  expectWhole,
+  type Outcome,
+  runProgram,
+  type TestCluster,
+  testCluster,
+  waitFor,
+  workspace,
+} from '../support/index.js';
+import { startS3Front } from '../support/s3-front.js';
+import { credentialsText, s3Missing, startS3Server } from '../support/s3-server.js';
+import { thorough } from '../support/thorough.js';
+
+const procedure = /^## Everything is lost$(.*?)^#/ms.exec(
+  readFileSync(join(import.meta.dirname, '../../docs/recovery.md'), 'utf8'),
+)![1]!;
+const confirmed = ['--yes', '--confirm', 'test'];
+const ecdsa = '{ algo: ecdsa, size: 256 }';
+
+const variants = [
+  { name: 'new addresses', address: '127.0.0.2', auth: false },
+  ...(thorough ? [{ name: 'the same addresses, with authentication', address: undefined, auth: true }] : []),
+];
+
+describe.skipIf(s3Missing)('with an S3 server', () => {
+  let s3: Awaited<ReturnType<typeof startS3Server>>;
+  beforeAll(async () => {
+    s3 = await startS3Server();
+  });
+  afterAll(() => s3?.stop());
+
+  describe.each(variants)('$name', ({ address, auth }) => {
+    let front: Awaited<ReturnType<typeof startS3Front>>;
+    let bucket: Bucket;
+    let old: TestCluster;
+    /** What the operator keeps elsewhere, and the application's files. */
+    let safe: string;
+    let recoveryFile: string;
+    let keys: string[];
+
+    const json = async (cluster: TestCluster, ...args: string[]) =>
+      JSON.parse((await cluster.coordinator([...args, '-o', 'json'])).stdout) as Record<string, unknown>;
+    const stateBackups = async () =>
+      (await bucket.list(statePrefix(bucket.destination, 'test'))).map(({ key }) => key).sort();
+    const issue = (cluster: TestCluster, name: string) =>
+      cluster.coordinator(['certs', 'client', name, '--out', join(safe, name), ...(auth ? ['--cn'] : [])]);
+
+    beforeAll(async () => {
+      front = await startS3Front(s3.endpoint, { tls: true });
+      const destination = await s3.createBucket();
+      bucket = new Bucket(destination, s3.credentials.full);
+      safe = workspace('safe');
+      recoveryFile = join(safe, 'prod.recovery');
+      writeFileSync(join(safe, 's3.ini'), credentialsText(s3.credentials.full), { mode: 0o600 });
+      keys = ['--recovery-file', recoveryFile, '--credentials-file', join(safe, 's3.ini')];
+
+      old = await testCluster();
+      const file = (name: string, text: string) => {
+        writeFileSync(join(old.dir, name), text, { mode: 0o600 });
+        return join(old.dir, name);
+      };
+      const ca = await createAuthority({
+        subject: { CN: 'Company', names: [] },
+        key: { algo: 'ecdsa', size: 256 },
+        expiry: '175200h',
+        now: new Date(),
+      });
+      const etcdCa = { cert: file('ca.pem', ca.certificate), key: file('ca-key.pem', ca.key) };
+      const settings = {
+        endpoint: front.endpoint,
+        bucket: destination.bucket,
+        prefix: destination.prefix,
+        caFile: file('s3-ca.pem', front.ca!),
+        credentialsFile: file('agents.ini', credentialsText(s3.credentials.noDelete)),
+        stateCredentialsFile: file('state.ini', credentialsText(s3.credentials.full)),
+      };
+      old.writeTopology(
+        `${old.topologyText(`{ key: ${ecdsa}, etcdCa: ${JSON.stringify(etcdCa)} }`)}snapshots: { every: 24h, minFreeBytes: 1MiB, s3: ${JSON.stringify(settings)} }\n`,
+      );
+      await old.prepare();
+      return () => front.stop();
+    });
+
+    test('backup init writes one private recovery file outside the state, and never replaces it', async () => {
+      const init = (file: string) => old.coordinator(['backup', 'init', '--recovery-file', file]);
+      expectEnd(await init(join(old.stateDir, 'ca', 'recovery')), 2);
+      expectEnd(await init(join(safe, 's3.ini')), 6);
+      expectEnd(await init(recoveryFile), 0);
+      const text = readFileSync(recoveryFile, 'utf8');
+      expect(statSync(recoveryFile).mode & 0o777).toBe(0o600);
+      expect(readFileSync(join(old.stateDir, 'backup-key.json'), 'utf8')).not.toContain('AGE-SECRET-KEY');
+      expectEnd(await init(join(safe, 'second')), 6);
+      expect(existsSync(join(safe, 'second'))).toBe(false);
+      expect(readFileSync(recoveryFile, 'utf8')).toBe(text);
+      expect(await stateBackups()).toHaveLength(1);
+    });
+
+    test('a change is backed up; a failed upload does not fail it, and the timer command retries', async () => {
+      expectEnd(await old.bootstrap(), 0);
+      expect(await stateBackups()).toHaveLength(2);
+      front.fault = 'full';
+      expectEnd(await issue(old, 'app'), 0, 'backup state');
+      front.fault = 'none';
+      expect(await json(old, 'status')).toMatchObject({
+        stateBackup: { state: 'pending', error: expect.any(String) },
+      });
+      expect(await stateBackups()).toHaveLength(2);
+      for (const _ of ['uploads', 'finds nothing new']) await old.must(['certs', 'renew', '--due']);
+      expect(await stateBackups()).toHaveLength(3);
+    });
+
+    test.runIf(thorough)('a hanging bucket delays a command only briefly', async () => {
+      front.fault = 'hang';
+      expectEnd(await issue(old, 'late'), 0, 'backup state');
+      expectEnd(await issue(old, 'later'), 0, 'backup state');
+      front.fault = 'none';
+      await old.must(['backup', 'state']);
+      expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
+    });
+
+    test('an old backup under a new name is refused, and the advice names the newest intact one', async () => {
+      const real = await stateBackups();
+      const planted = stateKey(bucket.destination, 'test', '2099-01-01T00:00:00.000Z');
+      await bucket.put(planted, await bucket.get(real[0]!, 1e7));
+      const stateDir = join(safe, 'refused');
+      const outcome = await old.coordinator(['state', 'import', 's3:latest', ...keys], { stateDir });
+      expectEnd(outcome, 7, `state import s3:${real.at(-1)!.split('/').at(-1)}`);
+      expect(existsSync(stateDir)).toBe(false);
+      await bucket.delete(planted);
+    });
+
+    test('the manual brings the cluster back, and the application keeps its certificate', async () => {
+      expectEnd(await old.coordinator(['rebuild', ...confirmed]), 6);
+      expectEnd(await old.etcdctl(['put', 'key', 'before the loss']), 0);
+      if (auth) {
+        for (const user of ['root', 'app']) {
+          expectEnd(await old.etcdctl(['user', 'add', `${user}:secret`]), 0);
+          expectEnd(await old.etcdctl(['user', 'grant-role', user, 'root']), 0);
+        }
+        await old.must(['auth', 'enable', '--yes']);
+      }
+      await old.must(['snapshot', 'upload']);
+      await old.must(['backup', 'verify', ...keys]);
+      const before = await stateBackups();
+      await old.killEverything();
+      for (const name of readdirSync(old.dir)) rmSync(join(old.dir, name), { recursive: true });
+
+      const fresh = address === undefined ? old : await testCluster({ address });
+      for (const node of fresh.nodes) {
+        mkdirSync(node.dir, { recursive: true });
+        node.configure({});
+      }
+      const paths: Record<string, string> = {
+        'prod.recovery': recoveryFile,
+        's3.ini': join(safe, 's3.ini'),
+        'cluster.yaml': fresh.topologyFile,
+      };
+      const remaining = [...procedure.matchAll(/^ {4}coordinator (.*?)(?: +#.*)?$/gm)].map(
+        ([, line]) => line!,
+      );
+      const next = async (code: number, ...more: string[]): Promise<Outcome> => {
+        const words = remaining.shift()!.replace(/ > .*/, '').split(' ');
+        const outcome = await fresh.coordinator([...words.map((word) => paths[word] ?? word), ...more]);
+        expect(outcome.code, `${words.join(' ')} ${describeOutcome(outcome)}`).toBe(code);
+        return outcome;
+      };
+
+      expectEnd(await next(5), 5, ' rebuild');
+      expect(JSON.parse((await next(0, ...confirmed, '-o', 'json')).stdout).missingFiles).toHaveLength(3);
+      writeFileSync(join(safe, 's3-ca.pem'), front.ca!);
+      const nodeLines = /^( {2}- .*\n)+/m;
+      fresh.writeTopology(
+        (await next(0)).stdout
+          .replace(nodeLines, nodeLines.exec(fresh.topologyText())![0])
+          .replace(/"[^"]*\/(agents|state)\.ini"/g, paths['s3.ini']!)
+          .replace(join(old.dir, 's3-ca.pem'), join(safe, 's3-ca.pem')),
+      );
+      await next(0);
+      // These hosts have no ssh, so they get join tokens instead.
+      expect(remaining.shift()).toMatch(/^install /);
+      await fresh.giveTokens();
+      await fresh.startAgents();
+      expectEnd(await next(0, '--yes'), 0, 'restore s3:latest');
+      expect(fresh.nodes.flatMap((node) => node.etcdPids())).toEqual([]);
+      expect(await stateBackups()).toEqual(before);
+      const { clusterId } = await expectWhole(fresh, await next(0, ...confirmed));
+      expect(remaining).toEqual([]);
+
+      const app = readdirSync(join(safe, 'app')).map((name) => join(safe, 'app', name));
+      const read = await runProgram(fresh.binaries.etcdctl, [
+        ...['--endpoints', fresh.nodes[0]!.clientURL, '--command-timeout', '30s', '--dial-timeout', '30s'],
+        ...['--cacert', app.find((name) => name.endsWith('ca.pem'))!],
+        ...['--cert', join(safe, 'app', 'app.pem'), '--key', join(safe, 'app', 'app-key.pem')],
+        ...['get', 'key', '--print-value-only'],
+      ]);
+      expect(read.stdout.trim(), describeOutcome(read)).toBe('before the loss');
+
+      expect(await stateBackups()).toHaveLength(before.length + 1);
+      const { listSnapshots, readDescription } = await import('@etcd-agent/offsite');
+      await waitFor(
+        'a scheduled snapshot of the restored cluster',
+        async () => {
+          const newest = (await listSnapshots(bucket, 'test')).find(({ complete }) => complete)!;
+          return (await readDescription(bucket, 'test', newest.name)).clusterId === clusterId;
+        },
+        120_000,
+      );
+      old = fresh;
+    });
+
+    test.runIf(thorough)('after a rotation, new backups need the new recovery file', async () => {
+      const second = join(safe, 'second');
+      await old.must(['backup', 'init', '--rotate', '--recovery-file', second]);
+      await old.must(['apply', '-f', old.topologyFile]);
+      await old.must(['snapshot', 'upload']);
+      await old.must(['backup', 'verify', '--recovery-file', second]);
+      expectEnd(await old.coordinator(['backup', 'verify', ...keys]), 7, 'state import s3:2');
+    });
+  });
+});
