@@ -27,15 +27,22 @@ export function setCommandArgs(words: readonly string[]): void {
  * command cannot select a different snapshot.
  */
 export function pinArgument(typed: string, resolved: string): void {
+  typedWords = wordsWith(typed, resolved);
+}
+
+/** Like `sameCommand`, but with another snapshot argument. */
+export function sameCommandWith(typed: string, other: string): string {
+  return commandOf(wordsWith(typed, other), []);
+}
+
+function wordsWith(typed: string, resolved: string): string[] {
   const isOption = typedWords.some((word) => /^--from(=|$)/.test(word));
   const at = typedWords.findIndex((word, index) => {
     const previous = typedWords[index - 1] ?? '';
     if (isOption) return word === `--from=${typed}` || (word === typed && previous === '--from');
     return word === typed && !/^--(state|confirm|on|\w+-file)$/.test(previous);
   });
-  typedWords = typedWords.map((word, index) =>
-    index === at ? word.slice(0, -typed.length) + resolved : word,
-  );
+  return typedWords.map((word, index) => (index === at ? word.slice(0, -typed.length) + resolved : word));
 }
 
 /**
@@ -50,12 +57,16 @@ const omittedOptions = /^(--state=.*|--confirm=.*|--dry-run|--yes|-y)$/s;
  * meant to keep. See `omittedOptions` for the exceptions.
  */
 export function sameCommand(...more: readonly string[]): string {
-  const end = typedWords.includes('--') ? typedWords.indexOf('--') : typedWords.length;
-  const options = typedWords
+  return commandOf(typedWords, more);
+}
+
+function commandOf(words: readonly string[], more: readonly string[]): string {
+  const end = words.includes('--') ? words.indexOf('--') : words.length;
+  const options = words
     .slice(0, end)
     .filter((word, at, all) => !['--state', '--confirm'].some((name) => [word, all[at - 1]].includes(name)))
     .filter((word) => !omittedOptions.test(word));
-  const rest = typedWords.slice(end);
+  const rest = words.slice(end);
   return [coordinator(), ...options.map(shellWord), ...more, ...rest.map(shellWord)].join(' ');
 }
 

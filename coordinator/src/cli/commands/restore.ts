@@ -14,7 +14,8 @@ import { RestoreChange, restorableRecord } from '../../operations/restore/restor
 import { resumeChange } from '../../operations/restore/resume-change.js';
 import { isUndoing, restoreCommand } from '../../operations/restore/run-operation.js';
 import { declined, runChange } from '../../operations/runner/run-change.js';
-import { type SnapshotRequest, withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
+import type { SnapshotRequest } from '../../operations/snapshots/plan/snapshot-argument.js';
+import { withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
 import type { ClusterRecord } from '../../store/state/records.js';
 import { StateDir } from '../../store/state/state-dir.js';
 import { nothingToResumeView, restoredView, restorePlanText } from '../output/restore.js';

@@ -4,8 +4,11 @@ import type { CommandContext } from '../../base/context.js';
 import type { Progress } from '../../base/progress.js';
 import type { View } from '../../base/view.js';
 import { type Cluster, openCluster } from '../../cluster/core/open-cluster.js';
-import { parseSnapshotArgument } from '../../operations/snapshots/plan/snapshot-argument.js';
-import { type SnapshotRequest, withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
+import {
+  parseSnapshotArgument,
+  type SnapshotRequest,
+} from '../../operations/snapshots/plan/snapshot-argument.js';
+import { withSnapshotArgument } from '../../operations/snapshots/resolve-snapshot.js';
 import { isFromCluster } from '../../operations/snapshots/snapshot-file.js';
 import { verifySnapshotFile, verifySnapshotOnNode } from '../../operations/snapshots/verify-snapshot.js';
 import { verifiedLines } from '../output/snapshots.js';

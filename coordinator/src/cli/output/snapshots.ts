@@ -1,7 +1,9 @@
 /** Formats snapshot lists and details. */
 import type { SnapshotContent, SnapshotScheduleView, StoredSnapshot } from '@etcd-agent/protocol';
 import { sizeText } from '@etcd-agent/protocol';
+import type { ListedSnapshot } from '../../operations/snapshots/bucket-overview.js';
 import { type Source, sourceRoleLabels } from '../../operations/snapshots/plan/pick-source.js';
+import { bucketScheme } from '../../operations/snapshots/plan/snapshot-argument.js';
 import type { SavedSnapshotEntry } from '../../store/state/saved-snapshots.js';
 import { table } from './table.js';
 
@@ -40,9 +42,13 @@ export function verifiedLines(name: string, { on, bytes, sha256, content }: Veri
 
 /** A snapshot saved on this machine. `there` is true if the file still exists at its original path. */
 export type LocalSnapshot = SavedSnapshotEntry & { readonly there: boolean };
-export type RemoteSnapshot = StoredSnapshot & { readonly where: string };
+type AgentSnapshot = StoredSnapshot & { readonly where: string };
 
-export function snapshotTable(here: readonly LocalSnapshot[], nodes: readonly RemoteSnapshot[]): string {
+export function snapshotTable(
+  here: readonly LocalSnapshot[],
+  nodes: readonly AgentSnapshot[],
+  bucket: readonly ListedSnapshot[],
+): string {
   const head = ['WHERE', 'NAME', 'TAKEN', 'REVISION', 'KEYS', 'SIZE', 'VERIFIED'];
   return table(head, [
     ...here.map((each) => [
@@ -63,7 +69,27 @@ export function snapshotTable(here: readonly LocalSnapshot[], nodes: readonly Re
       sizeText(each.bytes),
       each.verified === null ? 'no' : each.verified.at.slice(0, 19).concat('Z'),
     ]),
+    ...[...bucket]
+      .reverse()
+      .map((each) => [
+        'bucket',
+        `${bucketScheme}${each.name}`,
+        each.takenAt.slice(0, 19).concat('Z'),
+        String(each.revision),
+        String(each.description?.keys ?? '-'),
+        sizeText(each.description?.sizeBytes ?? each.encryptedBytes),
+        uploadState(each),
+      ]),
   ]);
+}
+
+function uploadState({ complete, description, ofThisCluster, encryptedBytes }: ListedSnapshot): string {
+  if (!complete) return 'no (incomplete)';
+  if (description === undefined) return '-';
+  if (description === null) return 'no (unreadable description)';
+  if (description.encryptedBytes !== encryptedBytes) return 'no (wrong size)';
+  if (ofThisCluster === false) return 'no (another cluster)';
+  return description.testRestore === 'passed' ? 'before upload' : 'no';
 }
 
 export function pruneTable(

@@ -1,5 +1,6 @@
 /** Registers the `snapshot` commands. */
 import { InvalidArgumentError } from 'commander';
+import type { SnapshotListFlags } from '../commands/snapshot-list.js';
 import { credentialsFileOption, recoveryFileOption } from './offsite-options.js';
 import { command, commandGroup, context, duration, runAndRenew, runCommand, wholeNumber } from './program.js';
 
@@ -37,9 +38,14 @@ export function snapshotCommands(): void {
         (await import('../commands/snapshot-upload.js')).snapshotUpload(await context(), options.from),
       ),
     );
-  command(snapshot, 'list', 'list snapshots saved locally and on agents').action(() =>
-    runCommand(async () => (await import('../commands/snapshot-list.js')).snapshotList(await context())),
-  );
+  command(snapshot, 'list', 'list snapshots saved locally, on agents and in the bucket')
+    .option('--all', 'list every snapshot in the bucket instead of the newest 20')
+    .addOption(credentialsFileOption())
+    .action((options: SnapshotListFlags) =>
+      runCommand(async () =>
+        (await import('../commands/snapshot-list.js')).snapshotList(await context(), options),
+      ),
+    );
   command(
     snapshot,
     'verify <snapshot>',

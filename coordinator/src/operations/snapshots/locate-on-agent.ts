@@ -1,5 +1,6 @@
 /** Finds the snapshot on the agents that `latest`, NAME or NODE:NAME refers to. */
 import { sizeText } from '@etcd-agent/protocol';
+import { sameCommandWith } from '../../base/advice/coordinator.js';
 import { refusals } from '../../base/advice/refusals.js';
 import type { Terminal } from '../../base/context.js';
 import { ageText } from '../../base/durations.js';
@@ -7,7 +8,7 @@ import { Failure } from '../../base/failure.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { nodeFailure } from '../../cluster/link/dial-error.js';
 import { snapshotChunks } from '../../cluster/link/fetch-file.js';
-import { type AgentSnapshots, requireScheduled } from './agent-snapshots.js';
+import { type AgentSnapshot, type AgentSnapshots, requireScheduled } from './agent-snapshots.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
 import type { OnAgent } from './plan/snapshot-argument.js';
 
@@ -19,7 +20,7 @@ export function locateOnAgent(
 ): LocatedSnapshot {
   const snapshot =
     name === 'latest'
-      ? requireScheduled(cluster, found)[0]
+      ? latestOnAgents(cluster, found)
       : found.snapshots.find(
           (each) => each.name === name && (node === undefined || each.link.nodeAddress.name === node),
         );
@@ -35,6 +36,8 @@ export function locateOnAgent(
   const stored = `${link.nodeAddress.name}:${snapshot.name}`;
   if (name === 'latest') {
     terminal.show(`latest is ${stored}, taken ${ageText(ageMs)} ago`);
+    if (cluster.topology.snapshots?.s3 !== undefined)
+      terminal.show('latest covers only the agents; the newest snapshot in the bucket is s3:latest');
     for (const why of unreachable) terminal.show(`warning: a newer snapshot may exist: ${why}`);
   }
   return {
@@ -51,4 +54,15 @@ export function locateOnAgent(
     mismatch: () =>
       new Failure({ exit: 'failed', what: `checksum mismatch in ${stored}`, ...refusals.snapshotDamaged() }),
   };
+}
+
+/** `latest` never falls back to the bucket, which needs a key and does not prove who wrote a snapshot. */
+function latestOnAgents(cluster: Cluster, found: AgentSnapshots): AgentSnapshot | undefined {
+  try {
+    return requireScheduled(cluster, found)[0];
+  } catch (error) {
+    if (!(error instanceof Failure) || cluster.topology.snapshots?.s3 === undefined) throw error;
+    const { next } = refusals.latestInBucket({ command: sameCommandWith('latest', 's3:latest') });
+    throw new Failure({ ...error.parts, next: `${next}\n${error.parts.next}` }, { cause: error });
+  }
 }

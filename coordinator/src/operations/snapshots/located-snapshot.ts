@@ -47,7 +47,7 @@ export async function withPlaintext<T>(
       cancellation.abortable((signal) =>
         copy(snapshot, file.append, note, signal).catch((error: unknown) => {
           if (!signal.aborted) throw error;
-          throw new Failure({ exit: 'interrupted', what: 'interrupted; nothing was changed' });
+          throw new Failure({ exit: 'interrupted', what: 'interrupted; the partial copy was removed' });
         }),
       ),
     );

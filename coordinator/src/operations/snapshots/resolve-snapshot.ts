@@ -5,18 +5,13 @@ import { pinArgument } from '../../base/advice/coordinator.js';
 import type { CommandContext } from '../../base/context.js';
 import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { withAgentSnapshots } from './agent-snapshots.js';
+import { locateEncryptedFile } from './locate-encrypted-file.js';
+import { locateInBucket } from './locate-in-bucket.js';
 import { locateOnAgent } from './locate-on-agent.js';
 import { type LocatedSnapshot, withPlaintext } from './located-snapshot.js';
-import { parseSnapshotArgument } from './plan/snapshot-argument.js';
+import { parseSnapshotArgument, type SnapshotRequest } from './plan/snapshot-argument.js';
 
-export interface SnapshotRequest {
-  /** A file, `latest`, NAME, NODE:NAME, s3:NAME or s3:latest. */
-  readonly argument: string;
-  readonly recoveryFile?: string | undefined;
-  readonly credentialsFile?: string | undefined;
-}
-
-export interface SnapshotArgument {
+interface SnapshotArgument {
   /** An argument that always selects this snapshot, unlike `latest` or a relative path. */
   readonly name: string;
   /** The checksum, if it is known without reading the snapshot. */
@@ -48,6 +43,10 @@ export async function withSnapshotArgument<T>(
     return withAgentSnapshots(cluster, (found) =>
       useLocated(locateOnAgent(context.terminal, cluster, found, parsed)),
     );
+  if (parsed.kind === 'bucket')
+    return useLocated(await locateInBucket(context, cluster, request, parsed.name));
   const path = resolve(argument);
+  const encrypted = await locateEncryptedFile(path, request.recoveryFile);
+  if (encrypted !== undefined) return useLocated(encrypted);
   return use({ name: path, sha256: undefined, withFile: (read) => read(path) });
 }

@@ -1,5 +1,6 @@
 /** Advice for failed snapshots and invalid snapshot files. */
 import { coordinator } from '../coordinator.js';
+import { runAgain } from '../retry.js';
 import type { AdviceContext } from '../row.js';
 import { shellWord } from '../shell-word.js';
 
@@ -8,6 +9,24 @@ export const snapshotRefusals = {
   snapshotDamaged: () => ({
     next: `use another copy or a different snapshot: ${coordinator()} snapshot list`,
   }),
+  previousSnapshot: ({ command }: { command: string }) => ({
+    next: `${command}   # uses the previous snapshot`,
+  }),
+  snapshotByName: ({ command }: { command: string }) => ({
+    next: `${command}   # uses this snapshot anyway`,
+  }),
+  latestInBucket: ({ command }: { command: string }) => ({ next: `${command}   # uses the bucket instead` }),
+  recoveryFileNeeded: () => ({
+    cause: 'the state directory does not contain the private key',
+    next: `${runAgain} with --recovery-file FILE, where FILE is the recovery file or an age identity file`,
+  }),
+  otherRecoveryFile: () => ({
+    next: `${runAgain} with another --recovery-file; age-keygen -y FILE prints the public key of a file`,
+  }),
+  readCredentialsNeeded: () => ({
+    next: `${runAgain} with --credentials-file FILE, for credentials that allow s3:ListBucket and s3:GetObject`,
+  }),
+  bucketUnreadable: () => ({ next: `once the bucket is available, ${runAgain}` }),
   otherSnapshotUnderWay: () => ({
     cause: 'a restore must finish with the snapshot that it started with, and latest may now be a newer one',
     next: `${coordinator()} restore --resume   # finishes with the original snapshot\nto roll back instead: ${coordinator()} restore undo`,

@@ -1,6 +1,13 @@
 /** Parses the snapshot argument of `snapshot verify`, `restore` and `data restore --from`. */
 import { snapshotNameSchema } from '@etcd-agent/protocol';
 
+export interface SnapshotRequest {
+  /** A file, `latest`, NAME, NODE:NAME, s3:NAME or s3:latest. */
+  readonly argument: string;
+  readonly recoveryFile?: string | undefined;
+  readonly credentialsFile?: string | undefined;
+}
+
 export interface OnAgent {
   readonly kind: 'agent';
   readonly node: string | undefined;
@@ -8,7 +15,7 @@ export interface OnAgent {
   readonly name: string;
 }
 
-export type ParsedArgument =
+type ParsedArgument =
   | { readonly kind: 'file' }
   | { readonly kind: 'bucket'; readonly name: string }
   | OnAgent;

@@ -1,0 +1,39 @@
+import { expect, test } from 'vitest';
+import { isFromOtherCluster, isPostdated, selectRemote } from './remote-snapshot.js';
+
+const time = (day: number) => `2026-01-0${day}T00:00:00.000Z`;
+const snapshot = (day: number, complete = true) => ({
+  ...{ name: `day${day}`, takenAt: time(day), modifiedAt: time(day) },
+  ...{ revision: day, node: 'etcd0', encryptedBytes: 1, complete },
+});
+const listed = [snapshot(4, false), snapshot(3), snapshot(2, false), snapshot(1)];
+
+test('latest and the suggested previous snapshot skip incomplete uploads', () => {
+  expect(selectRemote(listed, 'latest')).toEqual({
+    snapshot: listed[1],
+    previous: listed[3],
+    skipped: [listed[0]],
+  });
+  expect(selectRemote([snapshot(4, false)], 'latest')).toBeUndefined();
+});
+
+test('a name never selects another snapshot', () => {
+  expect(selectRemote(listed, 'day4')).toEqual({ snapshot: listed[0], previous: listed[1], skipped: [] });
+  expect(selectRemote(listed, 'day')).toBeUndefined();
+});
+
+test.each([
+  ['prod', 'current', false],
+  ['prod', 'before a restore', false],
+  ['prod', undefined, false],
+  ['prod', 'unknown', true],
+  ['test', 'current', true],
+])('cluster %s with incarnation %s is another cluster: %s', (cluster, incarnationId, other) => {
+  const ours = { name: 'prod', incarnationIds: ['current', 'before a restore'] };
+  expect(isFromOtherCluster({ cluster, incarnationId }, ours)).toBe(other);
+});
+
+test('a snapshot is postdated only if its name is later than its upload', () => {
+  expect(isPostdated({ ...snapshot(2), modifiedAt: time(1) })).toBe(true);
+  expect(isPostdated({ ...snapshot(2), modifiedAt: time(3) })).toBe(false);
+});

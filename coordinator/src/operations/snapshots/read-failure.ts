@@ -1,0 +1,37 @@
+/** Explains why a snapshot cannot be read from the bucket or decrypted. */
+import { isOffsiteError } from '@etcd-agent/offsite/formats';
+import { refusals } from '../../base/advice/refusals.js';
+import { Failure } from '../../base/failure.js';
+import { offsiteFailure } from '../../cluster/offsite/s3-access.js';
+
+interface ReadContext {
+  /** The advice if this snapshot is damaged. */
+  readonly otherSnapshot?: { readonly next: string };
+  /** The public keys that the snapshot is encrypted to. */
+  readonly recipients?: readonly string[];
+}
+
+/** Converts an error of the S3 client or the decryption to a Failure. Other errors are returned unchanged. */
+export function readFailure(error: unknown, what: string, context: ReadContext = {}): unknown {
+  if (!isOffsiteError(error)) return error;
+  const { parts } = offsiteFailure(error, what) as Failure;
+  const failure = (more: Partial<Failure['parts']>) => new Failure({ ...parts, ...more }, { cause: error });
+  switch (error.kind) {
+    case 'damagedObject':
+    case 'notFound':
+      return failure({ exit: 'failed', ...(context.otherSnapshot ?? refusals.snapshotDamaged()) });
+    case 'wrongKey':
+      return failure({
+        exit: 'failed',
+        where: (context.recipients ?? []).map((recipient) => `encrypted to the public key ${recipient}`),
+        ...refusals.otherRecoveryFile(),
+      });
+    case 'invalidFile':
+      return failure({ exit: 'usage', ...refusals.otherRecoveryFile() });
+    case 'wrongCredentials':
+    case 'accessDenied':
+      return failure(refusals.readCredentialsNeeded());
+    default:
+      return failure(refusals.bucketUnreadable());
+  }
+}
