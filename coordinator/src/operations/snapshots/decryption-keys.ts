@@ -24,7 +24,7 @@ export async function readDecryptionKeys(
     throw new Failure({
       exit: 'usage',
       what: `${snapshot} is encrypted, but no key was specified`,
-      ...refusals.recoveryFileNeeded(),
+      ...refusals.decryptionKeyNeeded(),
     });
   const text = await readText(createReadStream(file, { end: fileBytesMax })).catch(
     (error: NodeJS.ErrnoException) => {

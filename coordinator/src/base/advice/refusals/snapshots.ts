@@ -16,7 +16,7 @@ export const snapshotRefusals = {
     next: `${command}   # uses this snapshot anyway`,
   }),
   latestInBucket: ({ command }: { command: string }) => ({ next: `${command}   # uses the bucket instead` }),
-  recoveryFileNeeded: () => ({
+  decryptionKeyNeeded: () => ({
     cause: 'the state directory does not contain the private key',
     next: `${runAgain} with --recovery-file FILE, where FILE is the recovery file or an age identity file`,
   }),
