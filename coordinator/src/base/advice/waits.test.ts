@@ -1,0 +1,11 @@
+import { execFileSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+import { adviceOnWait } from './advice.js';
+
+it.each([undefined, 'noRetention'])('a reported prefix reaches data list unchanged (cause %s)', (cause) => {
+  const prefix = `/it's $(echo a) "b" \\x1b;*/`;
+  const evidence = { prefix1: prefix, usage1: '1 MiB in 2 keys' };
+  const { next } = adviceOnWait({ rule: 'quotaFull', cause, evidence }, { node: 'etcd0' })!;
+  const [, argument] = next.find((line) => line.includes(' data list '))!.split(' data list ');
+  expect(execFileSync('sh', ['-c', `printf '[%s]' ${argument}`], { encoding: 'utf8' })).toBe(`[${prefix}]`);
+});
