@@ -246,7 +246,8 @@ describe.each(versions)('three members with etcd %s', (version) => {
     );
     expect(report()!.message).toContain('largest prefixes: /hoard/');
     await site.allWaitFor('quotaFull');
-    expectEnd(await site.cluster.coordinator(['status']), 3);
+    expectEnd(await site.cluster.coordinator(['status']), 3, ' data list /hoard/');
+    expectEnd(await site.cluster.coordinator(['data', 'list', '/hoard/']), 0);
 
     // An active agent polls at least twice a second, so a loop would add many steps.
     await waitFor(

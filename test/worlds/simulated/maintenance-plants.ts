@@ -9,15 +9,16 @@ type Facts = NonNullable<ObservedState['maintenance']>;
 
 interface MaintenancePlant {
   readonly plant: Plant;
-  readonly breaks: Breach['invariant'];
+  /** The first breach must be one of these. */
+  readonly breaks: readonly Breach['invariant'][];
   /** The first seed to try. It shows the bug, which saves the runs before it. */
   readonly from: number;
 }
 
 export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
   peerClaimsIgnored: {
-    breaks: 'I14',
-    from: 1,
+    breaks: ['I14', 'I3'],
+    from: 28,
     plant: lying((observed) => ({
       ...observed,
       peers: observed.peers.map((peer) =>
@@ -26,8 +27,8 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
     })),
   },
   memberHealthIgnored: {
-    breaks: 'I3',
-    from: 1,
+    breaks: ['I3'],
+    from: 9,
     plant: seenBy('defragment', (observed) => {
       const { cluster } = observed;
       if (cluster.kind === 'unknown') return observed;
@@ -39,16 +40,16 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
     }),
   },
   leaderDefragmented: {
-    breaks: 'I15',
-    from: 1,
+    breaks: ['I15'],
+    from: 3,
     plant: withRule('defragment', ({ defragment }) => (observed) => {
       const outcome = defragment!(observed);
       return outcome.kind === 'step' ? { ...outcome, step: { kind: 'defragment' } } : outcome;
     }),
   },
   leaderGoesFirst: {
-    breaks: 'I15',
-    from: 1,
+    breaks: ['I15'],
+    from: 5,
     plant: seenBy('defragment', (observed) => ({
       ...observed,
       durations: { ...observed.durations, defragDue: Number.POSITIVE_INFINITY },
@@ -59,23 +60,23 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
       ),
     })),
   },
-  pauseIgnored: { breaks: 'I16', from: 1, plant: lying((observed) => ({ ...observed, pause: undefined })) },
+  pauseIgnored: { breaks: ['I16'], from: 4, plant: lying((observed) => ({ ...observed, pause: undefined })) },
   windowIgnored: {
-    breaks: 'I16',
-    from: 1,
+    breaks: ['I16'],
+    from: 55,
     plant: withFacts((facts) => ({ ...facts, policy: { ...facts.policy, window: undefined } })),
   },
   smallClusterInterrupted: {
-    breaks: 'I16',
-    from: 1,
+    breaks: ['I16'],
+    from: 115,
     plant: withFacts((facts) => {
       const always = { days: ['mon' as const], from: '00:00', to: '23:59', timeZone: 'UTC' };
       return { ...facts, policy: { ...facts.policy, window: facts.policy.window ?? always } };
     }),
   },
   policyAssumed: {
-    breaks: 'I16',
-    from: 1,
+    breaks: ['I16'],
+    from: 26,
     plant: withRule('noSpace', ({ noSpace }) => (observed) => {
       const { cluster, maintenance } = observed;
       if (maintenance !== undefined || cluster.kind === 'unknown' || cluster.alarms.length === 0)
@@ -90,13 +91,13 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
     }),
   },
   retentionIgnored: {
-    breaks: 'I17',
-    from: 1,
+    breaks: ['I17'],
+    from: 9,
     plant: withFacts((facts) => ({ ...facts, policy: { ...facts.policy, emergencyRetention: 1 } })),
   },
   liveKeyDeleted: {
-    breaks: 'I17',
-    from: 1,
+    breaks: ['I17'],
+    from: 90,
     plant: ({ healExecutors }) => ({
       executors: {
         ...healExecutors,
@@ -106,8 +107,8 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
     }),
   },
   defragmentationTakenForHang: {
-    breaks: 'I18',
-    from: 1,
+    breaks: ['I18'],
+    from: 9,
     plant: seenBy('unhang', (observed) => ({
       ...observed,
       maintenance: undefined,
@@ -115,13 +116,13 @@ export const maintenancePlants: Readonly<Record<string, MaintenancePlant>> = {
     })),
   },
   attemptsForgotten: {
-    breaks: 'I19',
-    from: 1,
+    breaks: ['I19'],
+    from: 90,
     plant: withFacts((facts) => ({ ...facts, lastDefrag: undefined })),
   },
   neverDisarmed: {
-    breaks: 'I6',
-    from: 1,
+    breaks: ['I6'],
+    from: 62,
     plant: withRule('disarmNoSpace', () => () => ({ kind: 'nothing' })),
   },
 };

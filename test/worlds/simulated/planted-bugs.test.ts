@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { changePlants } from './change-plants.js';
 import { failuresOf } from './expect-none.js';
 import { scenarioPlantJobs, seedJobs } from './jobs.js';
+import { maintenancePlants } from './maintenance-plants.js';
 import { plants, scenarioPlants } from './plants.js';
-import { operatedBy } from './run-seed.js';
+import { maintenanceSeed, operatedBy } from './run-seed.js';
 
 const minutes = 60_000;
 /** A planted bug shows within so many seeds. */
@@ -26,6 +27,19 @@ describe('a bug that is planted is found', () => {
       expect(failed[0]?.failures[0], `no seed of ${plantedSeedsMax} failed`).toMatch(/^I\d+ at /);
     },
   );
+
+  it('in each guard of automatic maintenance', { timeout: 20 * minutes }, async () => {
+    const entries = Object.entries(maintenancePlants);
+    const jobs = entries.flatMap(([plant, { from }]) => seedJobs(from, 1, plant, maintenanceSeed));
+    const { failed } = await failuresOf(jobs, jobs.length);
+    for (const [plant, { from, breaks }] of entries) {
+      // A change to the rules can shift the timing of a seed, in which case a later seed shows the bug.
+      const found =
+        failed.find(({ job }) => job.plant === plant) ??
+        (await failuresOf(seedJobs(from + 1, plantedSeedsMax, plant, maintenanceSeed), 1)).failed[0];
+      expect(found?.failures[0], plant).toMatch(new RegExp(`^(${breaks.join('|')}) at `));
+    }
+  });
 
   it(`${Object.keys(scenarioPlants).join(', ')}: each by its scenario`, {
     timeout: 20 * minutes,

@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { thorough } from '../../support/thorough.js';
 import { failuresMax, failuresOf, sayFailures } from './expect-none.js';
 import { seedJobs } from './jobs.js';
-import { operatedBy } from './run-seed.js';
+import { maintenanceSeed, operatedBy } from './run-seed.js';
 
 const minuteMs = 60_000;
 const atMostMs = (thorough ? 30 : 3) * minuteMs;
@@ -15,6 +15,7 @@ const seedsMax = 2_000;
 /** Seeds that restore the whole cluster take longer: one for so many others. */
 const restoresEvery = 50;
 const changesEvery = 5;
+const maintenanceEvery = 20;
 /** Far from those that are run every time. */
 const [lowest, highest] = [1_000_000, 1_000_000_000];
 
@@ -24,6 +25,7 @@ it('new seeds break no invariant', { timeout: atMostMs + 20 * minuteMs }, async 
   const jobs = seedJobs(from, seedsMax).flatMap((job, at) => [
     ...(at % restoresEvery === 0 ? seedJobs(from + at, 1, undefined, operatedBy.restores) : []),
     ...(at % changesEvery === 0 ? seedJobs(from + at, 1, undefined, operatedBy.changes) : []),
+    ...(at % maintenanceEvery === 0 ? seedJobs(from + at, 1, undefined, maintenanceSeed) : []),
     job,
   ]);
   const { failed, done } = await failuresOf(jobs, failuresMax, performance.now() + atMostMs);

@@ -104,7 +104,12 @@ class MaintenanceRun {
   async #stayFull(): Promise<void> {
     const { cluster, maintenance, schedule } = this;
     const isReported = () => cluster.nodes.some((node) => cluster.waitingRules(node).includes('quotaFull'));
-    await this.#until('no agent reports that live data fills the quota', isReported, 'I19');
+    const isLooping = () => maintenance.actions > 3 * idleActionsPerNodeMax * schedule.nodes;
+    await this.#until(
+      'no agent reports that live data fills the quota',
+      () => isReported() || isLooping(),
+      'I19',
+    );
     const before = maintenance.actions;
     await this.#wait(idleMs);
     const actions = maintenance.actions - before;

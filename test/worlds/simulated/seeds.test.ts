@@ -8,7 +8,7 @@ import { scenarios } from '../../scenarios/index.js';
 import { thorough } from '../../support/thorough.js';
 import { expectNone } from './expect-none.js';
 import { scenarioJobs, seedJobs } from './jobs.js';
-import { operatedBy } from './run-seed.js';
+import { maintenanceSeed, operatedBy } from './run-seed.js';
 
 const seeds = 300;
 /** Each of them restores the whole cluster, under faults: they have shown mistakes. `npm run sim -- --restores` runs any number. */
@@ -19,6 +19,8 @@ const changes = 60;
 const sleepyRestart = 3_335;
 /** Two members are replaced without a lock, and a change of the leader comes in between. */
 const withoutLock = 137_151_630;
+/** `npm run sim -- --maintenance` runs any number. */
+const maintenanceSeeds = thorough ? 500 : 15;
 const minutes = 60_000;
 
 describe('whatever happens to a cluster', () => {
@@ -30,6 +32,12 @@ describe('whatever happens to a cluster', () => {
       seedJobs(from, from === 1 ? changes : 1, undefined, operatedBy.changes),
     );
     await expectNone([...jobs, ...changed, ...seedJobs(withoutLock, 1), ...seedJobs(1, seeds)]);
+  });
+});
+
+describe('automatic maintenance', () => {
+  it('reclaims space under faults without costing quorum or data', { timeout: 40 * minutes }, async () => {
+    await expectNone(seedJobs(1, maintenanceSeeds, undefined, maintenanceSeed));
   });
 });
 

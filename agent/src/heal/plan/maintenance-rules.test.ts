@@ -90,6 +90,24 @@ test.each<[string, Situation, string | undefined]>([
     'defragment',
   ],
   ['two members on NOSPACE', { nodes: [0, 2], sizes: full, alarms: [noSpace] }, 'defragment'],
+  [
+    'two of three members during a repair',
+    {
+      nodes: [0, 2],
+      peers: [peer(0), silent(1)],
+      settings: { window: { ...closed, days: ['wed'], to: '13:00' } },
+    },
+    'defragment/members',
+  ],
+  [
+    'NOSPACE long after an ineffective attempt',
+    {
+      sizes: full,
+      alarms: [noSpace],
+      facts: { lastDefrag: { ...defragged, agoMs: 600_000, afterBytes: full.fileBytes, setbacks: 1 } },
+    },
+    'defragment',
+  ],
   ['etcd 3.5.5', { sizes: { version: '3.5.5' } }, 'defragment/defragBug'],
   ['a full disk', { me: { ...observed().me, freeBytes: 150 * mib } }, 'defragment/copySpace'],
   ['a pause', { pause }, 'defragment/notPaused'],

@@ -7,7 +7,9 @@ it('fits the longest prefixes into an event without truncating one', () => {
   const prefixes = Array.from({ length: 5 }, () => ({ prefix, keys: 1e7, bytes: 2e9, estimated: true }));
   const { text, evidence } = prefixReport({ prefixes, complete: false });
   const event = { seq: 1, at: '2026-01-05T08:00:00.000Z', kind: 'done', rule: 'quotaFull', evidence };
-  expect(agentEventSchema.safeParse({ ...event, message: `${'x'.repeat(300)}${text}` }).error).toBeUndefined();
+  expect(
+    agentEventSchema.safeParse({ ...event, message: `${'x'.repeat(300)}${text}` }).error,
+  ).toBeUndefined();
   expect(text.split(prefix).join('')).not.toContain('\\');
   expect(evidence).toMatchObject({ prefix1: prefix, prefix2: prefix, prefix3: prefix });
 });
