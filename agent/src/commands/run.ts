@@ -70,7 +70,11 @@ export async function runAgent(sources: ConfigSources): Promise<void> {
   log.info({ signal }, 'stopping; etcd keeps running');
   await Promise.all([notifier?.stop(), agent.close()]);
   await host.lock.release();
+  // A pending defragmentation or compaction request would keep the process alive. etcd finishes it without the agent.
+  setTimeout(() => process.exit(), exitMs).unref();
 }
+
+const exitMs = 1_000;
 
 /** Starts sending status notifications to systemd. Returns undefined if systemd does not expect any. */
 function notifyServiceManager(agent: Agent, log: Logger): SystemdNotifier | undefined {

@@ -70,8 +70,8 @@ export class MaintenanceState {
   }
 
   /**
-   * Returns the state that is not observed from etcd. Call this before querying etcd: otherwise, a step that finishes
-   * during the query would be judged by the sizes from before it.
+   * Call this before querying etcd, and pass the result to `facts`. Otherwise, a step that finishes during the query
+   * would be judged by the sizes from before it.
    */
   runningStep(): MaintenanceFacts['running'] {
     return this.step;

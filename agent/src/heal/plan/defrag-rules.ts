@@ -103,7 +103,10 @@ function localObstacle({ observed: { me }, own, facts }: MaintenanceScope, need:
   const last = facts.lastDefrag;
   if (last === undefined || last.setbacks === 0) return undefined;
   const step = progressBytes(facts);
+  // Only the first setback is excused by a compaction, because expiring leases can trigger one every minute.
+  const hasCompacted = last.setbacks === 1 && (facts.lastCompaction?.agoMs ?? last.agoMs) < last.agoMs;
   const isPromising =
+    hasCompacted ||
     own.fileBytes >= last.afterBytes + step || reclaimableBytes(own) >= 2 * step || need === 'routine';
   const waitMs = Math.min(backoffMs * 2 ** (last.setbacks - 1), intervalMs) - last.agoMs;
   if (waitMs <= 0 || (isPromising && !last.failed)) return undefined;
