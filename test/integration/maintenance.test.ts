@@ -21,7 +21,7 @@ const quotaBytes = 8 * 1024 ** 2;
 const valueBytes = 128 * 1024;
 const waitMs = 180_000;
 const thresholds = 'minReclaimableBytes: 1MiB, minReclaimablePercent: 30';
-const retention = 'emergencyRetention: 5';
+const retention = 'emergencyRetention: 2';
 
 class Site {
   admins: EtcdAdmin[] = [];
@@ -148,6 +148,29 @@ class Site {
     );
   }
 
+  /**
+   * With healing paused, writes values until they take more than 95 % of the quota and NOSPACE is active. `present` is
+   * the number of values that are already live. Returns the number of writes.
+   */
+  async fill(keyOf: (mark: number) => string, present: number): Promise<number> {
+    const admin = this.admins[0]!;
+    await this.cluster.must(['heal', 'pause', '--for', '1h', '--reason', 'test']);
+    await this.cluster.etcdctl(['compact', '--physical', (await admin.status()).revision]);
+    let written = 0;
+    await waitFor(
+      'a full database',
+      async () => {
+        expectEnd(await this.cluster.etcdctl(['defrag']), 0);
+        for (const alarm of await admin.alarms()) await admin.disarm(alarm);
+        while (await this.tryPut(keyOf(written), written)) written += 1;
+        return (written + present) * valueBytes >= 0.93 * quotaBytes && (await admin.alarms()).length > 0;
+      },
+      waitMs,
+    );
+    await this.cluster.must(['heal', 'resume']);
+    return written;
+  }
+
   async close(): Promise<void> {
     for (const admin of this.admins) admin.close();
     await this.cluster.close();
@@ -231,20 +254,9 @@ describe.each(versions)('three members with etcd %s', (version) => {
   });
 
   test('if live data fills the quota, the agents report the largest prefix, stop trying and delete nothing', async () => {
-    let written = 0;
-    const report = () => site.events('done', 'measurePrefixes:').at(-1);
-    const isFull = async () =>
-      (await site.statuses().catch(() => [])).some(({ dbSizeBytes }) => dbSizeBytes >= quotaBytes * 0.95);
-    await waitFor(
-      'a report of the largest prefixes',
-      async () => {
-        while (await site.tryPut(`/hoard/${written}`, written)) written += 1;
-        return report() !== undefined && isFull();
-      },
-      waitMs,
-      200,
-    );
-    expect(report()!.message).toContain('largest prefixes: /hoard/');
+    const written = await site.fill((mark) => `/hoard/${mark}`, 4);
+    const report = () => site.events('done', 'measurePrefixes:').at(-1)?.evidence?.prefix1 === '/hoard/';
+    await waitFor('a report of the largest prefix', report, waitMs, 200);
     await site.allWaitFor('quotaFull');
     expectEnd(await site.cluster.coordinator(['status']), 3, ' data list /hoard/');
     expectEnd(await site.cluster.coordinator(['data', 'list', '/hoard/']), 0);
@@ -290,8 +302,9 @@ describe.each(versions)('one member with etcd %s', (version) => {
       await site.allWaitFor('defragment/noWindow');
       expect(site.events('decided', 'defragment')).toEqual([]);
     }
-    for (let mark = 0; await site.tryPut('/busy/0', mark); mark++);
+    await site.fill(() => '/busy/0', 0);
     await site.allWaitFor('quotaFull/noRetention');
+    expect(site.events('done', 'defragment:')).toHaveLength(1);
     expect(site.events('decided', 'compact')).toEqual([]);
 
     await site.apply(`${thresholds}, ${retention}`);
@@ -318,7 +331,10 @@ describe.runIf(thorough)('interruptions', () => {
     const save = site.cluster.startCoordinator(['snapshot', 'save', join(site.cluster.dir, 'saved.db')]);
     await sleep(8_000);
     expect(existsSync(join(site.cluster.dir, 'saved.db'))).toBe(false);
-    await node.endAgent();
+    await node.endAgent('SIGTERM');
+    expect(marker(node)).toBe(true);
+    await node.startAgent();
+    await node.endAgent('SIGKILL');
     await node.startAgent();
     await sleep(15_000);
     expect(site.cluster.etcdPids()).toEqual(pids);

@@ -87,6 +87,7 @@ export const maintenanceHandlers: Handlers<MaintenanceMethods, CallContext> = {
 
   async 'maintenance.hold'({ id, forMs, what }, { reconciler: { healer } }) {
     healer.maintenance.hold(id, what, forMs);
+    if (forMs === 0) healer.wake();
     return { defragmenting: healer.maintenance.isDefragmenting };
   },
 

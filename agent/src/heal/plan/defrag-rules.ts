@@ -107,7 +107,9 @@ function localObstacle({ observed: { me }, own, facts }: MaintenanceScope, need:
   const hasCompacted = last.setbacks === 1 && (facts.lastCompaction?.agoMs ?? last.agoMs) < last.agoMs;
   const isPromising =
     hasCompacted ||
-    own.fileBytes >= last.afterBytes + step || reclaimableBytes(own) >= 2 * step || need === 'routine';
+    own.fileBytes >= last.afterBytes + step ||
+    reclaimableBytes(own) >= 2 * step ||
+    need === 'routine';
   const waitMs = Math.min(backoffMs * 2 ** (last.setbacks - 1), intervalMs) - last.agoMs;
   if (waitMs <= 0 || (isPromising && !last.failed)) return undefined;
   const result = last.failed ? 'failed' : 'freed too little space';

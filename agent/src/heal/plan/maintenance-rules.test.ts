@@ -179,6 +179,18 @@ describe('near the quota', () => {
     );
   });
 
+  test.each([
+    [1, 'defragment'],
+    [2, 'defragment/backoff'],
+  ])('a compaction after %i ineffective defragmentations leads to %s', (setbacks, expected) => {
+    const facts = {
+      lastCompaction: { ...compacted, agoMs: 1_000, revision: '4000', wasAlarmed: true },
+      lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks },
+      prefixes: { agoMs: 0, text: '', evidence: {} },
+    };
+    expect(outcome({ settings, sizes: full, alarms: [noSpace], facts })).toBe(expected);
+  });
+
   test.each<[string, Situation, string | undefined]>([
     ['every member has space', {}, 'disarm'],
     ['a member is still full', { others: full }, undefined],

@@ -92,6 +92,7 @@ export function quotaFull(observed: ObservedState): HealOutcome {
     : (observed.durations.nearQuota ?? 0) >= nearQuotaMs &&
       (own.usedBytes !== undefined || facts.lastDefrag !== undefined);
   if (!isSettled || facts.running === 'compact' || facts.running === 'defragment') return nothing;
+  if (compactionTarget(scope) !== undefined) return nothing;
   const retention = facts.policy.emergencyRetention;
   const why = `${usageText(scope)}, ${retention === undefined ? 'and the agents may not compact the history' : `counting the live keys and the last ${retention} revisions`}`;
   const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes };
