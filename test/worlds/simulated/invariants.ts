@@ -397,7 +397,8 @@ export class Invariants {
     const { memberId: id, disk } = etcd.running().find((each) => each.node === node) ?? {};
     if (id === undefined || disk === undefined) return;
     const { alarms, members } = disk.applied;
-    if ((alarms.length > 0 ? members : nodes).length >= 3) this.#mayLose(node, id, 'defragments');
+    const voters = members.filter(({ role }) => role === 'voter');
+    if ((alarms.length > 0 ? voters : nodes).length >= 3) this.#mayLose(node, id, 'defragments');
     this.#wellMs.delete(id);
   }
 

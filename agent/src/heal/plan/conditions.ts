@@ -24,6 +24,7 @@ export function conditions(observed: Seen): readonly string[] {
     ['ownLearner', observed.own.kind === 'answers' && observed.own.isLearner],
     ['hashDiffers', observed.hashes.kind === 'differ'],
     ['rowsWrong', observed.rows.kind === 'wrong'],
+    ['peerRepairing', observed.peers.some((peer) => peer.kind === 'up' && peer.view.intent === 'repairing')],
     ['notRunning', ['inactive', 'failed', 'conditionFailed'].includes(observed.service.kind)],
   ];
   const members = canReach && observed.cluster.kind === 'known' ? observed.cluster.members : [];

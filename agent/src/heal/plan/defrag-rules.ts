@@ -23,6 +23,11 @@ const intervalMs = 60 * 60_000;
  * therefore repeated after this time even if nothing appears to have changed.
  */
 const blindRetryMs = 10 * 60_000;
+/**
+ * During an alarm, how long defragmentation waits for a repair that has removed its member. The wait is limited because
+ * the repair may itself be waiting for a smaller database.
+ */
+const repairMs = 2 * 60_000;
 /** How long the leader waits for a follower to join the queue. An idle agent polls every 5 s. */
 const followersMs = 12_000;
 
@@ -156,8 +161,9 @@ function clusterObstacle({ observed, cluster, facts }: MaintenanceScope, need: N
   if (busy !== undefined) return ['turn', `${busy.node} is being defragmented`];
   // A cluster that is short of a member during a repair must not be treated as a smaller cluster.
   const missing = observed.peers.filter((peer) => !peers.includes(peer) && !me.unwanted.includes(peer.node));
+  const isRepairing = (observed.durations.peerRepairing ?? Number.POSITIVE_INFINITY) < repairMs;
   const [problem] = [
-    ...(need === 'noSpace' ? [] : missing.map(({ node }) => `${node} is not a member yet`)),
+    ...(need === 'noSpace' && !isRepairing ? [] : missing.map(({ node }) => `${node} is not a member yet`)),
     ...views.filter(({ intent }) => intent !== 'none').map(({ node }) => `${node} is being repaired`),
     ...othersInFlight(cluster, observed).map(({ node, id }) => `${node || id} is still joining`),
     ...cluster.members

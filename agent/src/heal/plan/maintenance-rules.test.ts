@@ -62,6 +62,12 @@ function outcome(situation: Situation): string | undefined {
 }
 
 const defragged = { agoMs: 10_000, revision: '5000', failed: false, afterBytes: 100 * mib, setbacks: 0 };
+const replacing = {
+  nodes: [0, 2],
+  peers: [peer(0), peer(1, { intent: 'repairing' })],
+  sizes: full,
+  alarms: [noSpace],
+};
 const withPeer = (change: Parameters<typeof peer>[1]) => ({ peers: [peer(0), peer(1, change)] });
 
 test.each<[string, Situation, string | undefined]>([
@@ -106,6 +112,16 @@ test.each<[string, Situation, string | undefined]>([
       alarms: [noSpace],
       facts: { lastDefrag: { ...defragged, agoMs: 600_000, afterBytes: full.fileBytes, setbacks: 1 } },
     },
+    'defragment',
+  ],
+  [
+    'NOSPACE while a member is being replaced',
+    { ...replacing, durations: { peerRepairing: 0 } },
+    'defragment/members',
+  ],
+  [
+    'NOSPACE while a replacement is stuck',
+    { ...replacing, durations: { peerRepairing: 120_000 } },
     'defragment',
   ],
   ['etcd 3.5.5', { sizes: { version: '3.5.5' } }, 'defragment/defragBug'],
