@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
-import { Bucket, downloadSnapshot, generateIdentity } from '@etcd-agent/offsite';
+import { Bucket, downloadSnapshot, generateIdentity, listSnapshots } from '@etcd-agent/offsite';
 import { expect, test } from 'vitest';
 import { startS3Front } from '../support/s3-front.js';
 import { credentialsText, s3Missing, s3NotRun, startS3Server } from '../support/s3-server.js';
@@ -14,6 +14,7 @@ import { fromPackage } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { enrol, listening } from './lab/operator.js';
 import { labNamespace, runDir, subnet } from './lab/places.js';
+import { property } from './lab/services.js';
 import { thoroughStory } from './lab/story.js';
 
 if (s3Missing) test.skip(s3NotRun('uploads from a systemd host'), () => {});
@@ -48,22 +49,32 @@ function uploadFromSandbox(lab: Lab): void {
     await enrol(lab, host);
     expect(await lab.coordinator(['bootstrap', '--yes'])).toMatchObject({ code: 0 });
 
+    await until('a first upload', 60_000, async () => {
+      const { code, stderr } = await lab.coordinator(['snapshot', 'upload']);
+      return code === 0 ? { value: true } : { notYet: stderr };
+    });
+    const bucket = new Bucket(destination, s3.credentials.full);
+    const earlier = (await listSnapshots(bucket, topology.name)).map(({ name }) => name);
+
     front.fault = 'hang';
+    const interrupted = lab.coordinator(['snapshot', 'upload']);
     await until('a worker with nice value 10', 120_000, async () => {
       const script =
         'for p in /proc/[0-9]*; do grep -qsa "upload-worke[r]" $p/cmdline && cut -d" " -f19 $p/stat; done; true';
       const nice = await host.must('sh', '-c', script);
       return nice === '10' ? { value: nice } : { notYet: nice };
     });
+    await host.must('systemctl', 'stop', 'etcd-agent');
+    expect(await property(host, 'etcd-agent', 'Result')).toBe('success');
+    await interrupted;
     front.fault = 'none';
-    await host.must('systemctl', 'restart', 'etcd-agent');
+    await host.must('systemctl', 'start', 'etcd-agent');
     const name = await until('the retried upload', 120_000, async () => {
       const { stdout } = await lab.coordinator(['status', '-o', 'json']);
       const newest = JSON.parse(stdout).uploads.newest as { name: string } | null;
-      return newest === null ? { notYet: stdout } : { value: newest.name };
+      return newest === null || earlier.includes(newest.name) ? { notYet: stdout } : { value: newest.name };
     });
     const copy = join(runDir, 'downloaded.db');
-    const bucket = new Bucket(destination, s3.credentials.full);
     const { sizeBytes } = await downloadSnapshot(bucket, topology.name, name, [key.identity], copy);
     expect(readFileSync(copy)).toHaveLength(sizeBytes);
     expect(await host.must('journalctl', '-u', 'etcd-agent')).not.toContain(

@@ -18,7 +18,8 @@ export async function snapshotUpload(
 ): Promise<View> {
   const cluster = await openCluster(stateDir);
   await requireBootstrappedRecord(cluster);
-  if (cluster.topology.snapshots?.s3 === undefined)
+  const settings = cluster.topology.snapshots?.s3;
+  if (settings === undefined)
     throw new Failure({
       exit: 'refused',
       what: 'the topology has no S3 destination',
@@ -33,7 +34,9 @@ export async function snapshotUpload(
       exit: 'failed',
       what: `${node} cannot upload the snapshot and will keep retrying: ${result.problem.message}`,
       cause: result.problem.likelyCause,
-      ...refusals.sendUploadConfig({ file: 'FILE' }),
+      ...(result.problem.kind === 'wrongCredentials'
+        ? refusals.correctCredentials({ file: settings.credentialsFile })
+        : refusals.uploadNow()),
     });
   });
   return {

@@ -207,9 +207,9 @@ function isBackupOverdue({ snapshots, uploads }: ClusterStatus): boolean {
 function uploadAdvice({ snapshots, uploads }: ClusterStatus): readonly string[] {
   if (uploads === null) return [];
   const { overdue, failures, unconfigured } = uploads;
-  const needsCredentials =
-    unconfigured.length > 0 || failures.some(({ kind }) => kind === 'wrongCredentials');
-  if (needsCredentials) return [refusals.sendUploadConfig({ file: 'FILE' }).next];
+  if (failures.some(({ kind }) => kind === 'wrongCredentials'))
+    return [refusals.correctCredentials({ file: 'the S3 credentials file' }).next];
+  if (unconfigured.length > 0) return [refusals.sendUploadConfig({ file: 'FILE' }).next];
   return failures.length > 0 || (overdue && !snapshots.overdue) ? [refusals.uploadNow().next] : [];
 }
 

@@ -89,8 +89,11 @@ export async function sendUploads(
     (link) => link.call('s3.configure', { config }),
   );
   await claimDestination(state, name, config.settings);
-  terminal.show(`to check the backups now: ${refusals.uploadNow().next}`);
   const updated = answered.map(({ nodeAddress }) => nodeAddress.name);
+  if (updated.length > 0)
+    terminal.show(
+      `sent the S3 credentials to ${updated.join(', ')}; to check them: ${refusals.uploadNow().next}`,
+    );
   return { ...published, updated, missed: [...published.missed, ...silent] };
 }
 

@@ -14,7 +14,7 @@ const recipient = z.string().superRefine((text, context) => {
 /** Replaces the message for an unknown key if the key looks like an attempt to write credentials into the topology. */
 const error: z.core.$ZodErrorMap = (issue) =>
   issue.code === 'unrecognized_keys' &&
-  issue.keys.some((key) => /secret|access|token|password|^credentials$/i.test(key))
+  issue.keys.every((key) => /secret|access|token|password|^credentials$/i.test(key))
     ? 'is not a known key; credentials belong in the file that credentialsFile names'
     : undefined;
 

@@ -16,7 +16,10 @@ export const uploadRefusals = {
     next: `add snapshots.s3 to the topology, then run ${coordinator()} apply -f FILE`,
   }),
   sendUploadConfig: ({ file }: { file: string }) => ({
-    next: `${coordinator()} apply -f ${shellWord(file)}   # tests the S3 credentials and sends them to the agents`,
+    next: `${coordinator()} apply -f ${shellWord(file)}   # sends the S3 credentials to the agents`,
+  }),
+  correctCredentials: ({ file }: { file: string }) => ({
+    next: `correct ${file}, then run ${coordinator()} apply -f FILE`,
   }),
   uploadNow: () => ({
     next: `${coordinator()} snapshot upload   # takes and uploads a snapshot now`,

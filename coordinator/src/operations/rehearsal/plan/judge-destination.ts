@@ -35,7 +35,7 @@ export function judgeDestination(
     ...(agents.every(({ check }) => mayPrune(check))
       ? []
       : [
-          "warning: the agents' S3 credentials cannot list, read and delete objects, so snapshots.s3.keep has no effect; expire old snapshots with a lifecycle rule on the bucket",
+          "warning: the agents' S3 credentials lack the list, read or delete permission, so snapshots.s3.keep has no effect; expire old snapshots with a lifecycle rule on the bucket",
         ]),
     ...(all.some(({ check }) => mayRead(check))
       ? []
