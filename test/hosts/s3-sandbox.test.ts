@@ -1,7 +1,7 @@
 /** The packaged agent uploads a snapshot from inside its systemd sandbox. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
@@ -10,15 +10,20 @@ import { expect, test } from 'vitest';
 import { startS3Front } from '../support/s3-front.js';
 import { credentialsText, s3Missing, s3NotRun, startS3Server } from '../support/s3-server.js';
 import { until } from './lab/commands.js';
-import { fromPackage } from './lab/host.js';
+import { fromPackage, type Host } from './lab/host.js';
 import type { Lab } from './lab/lab.js';
 import { enrol, listening } from './lab/operator.js';
-import { labNamespace, runDir, subnet } from './lab/places.js';
+import { checkout, labNamespace, runDir, subnet } from './lab/places.js';
 import { property } from './lab/services.js';
 import { thoroughStory } from './lab/story.js';
 
 if (s3Missing) test.skip(s3NotRun('uploads from a systemd host'), () => {});
-else await thoroughStory(() => {}, uploadFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
+else await thoroughStory(installEtcdctl, uploadFromSandbox, { names: ['etcd0'], equip: () => fromPackage });
+
+/** A test restore needs etcdctl, which Debian's etcd-server package does not include. */
+function installEtcdctl(host: Host): void {
+  copyFileSync(join(checkout, '.cache', 'etcd', '3.4.23', 'etcdctl'), host.path('/usr/bin/etcdctl'));
+}
 
 function uploadFromSandbox(lab: Lab): void {
   test('the upload worker runs in the sandbox at a low priority', async ({ onTestFinished }) => {
