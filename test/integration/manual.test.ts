@@ -39,6 +39,12 @@ const tried = new Set([
   'data restore PREFIX --revision N --dry-run',
   'data restore PREFIX --revision N',
   'data restore PREFIX --from FILE',
+  // Need an S3 server: test/integration/total-loss.test.ts.
+  'state import s3:latest --recovery-file recovery.txt --credentials-file s3.ini',
+  'rebuild',
+  'topology > cluster.yaml',
+  'install --package etcd-agent_*.deb',
+  'restore s3:latest --recovery-file recovery.txt',
   // Also needs ssh: test/hosts/readme.test.ts.
   'apply -f cluster.yaml --converge --package etcd-agent_*.deb',
 ]);

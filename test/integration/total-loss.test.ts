@@ -58,7 +58,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       const destination = await s3.createBucket();
       bucket = new Bucket(destination, s3.credentials.full);
       safe = workspace('safe');
-      recoveryFile = join(safe, 'prod.recovery');
+      recoveryFile = join(safe, 'recovery.txt');
       writeFileSync(join(safe, 's3.ini'), credentialsText(s3.credentials.full), { mode: 0o600 });
       keys = ['--recovery-file', recoveryFile, '--credentials-file', join(safe, 's3.ini')];
 
@@ -159,7 +159,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
         node.configure({});
       }
       const paths: Record<string, string> = {
-        'prod.recovery': recoveryFile,
+        'recovery.txt': recoveryFile,
         's3.ini': join(safe, 's3.ini'),
         'cluster.yaml': fresh.topologyFile,
       };

@@ -96,9 +96,12 @@ async function open(
   { passphrase }: Recovery,
   { key, name, at }: Listed,
 ): Promise<StateFiles | Failure> {
-  const text = (await bucket.get(key, backupBytesMax)).toString('utf8');
-  return unseal(text, passphrase, name, at).catch((error: unknown) => {
+  try {
+    return await unseal((await bucket.get(key, backupBytesMax)).toString('utf8'), passphrase, name, at);
+  } catch (error) {
     if (error instanceof Failure) return error;
+    if (isOffsiteError(error) && error.kind === 'damagedObject')
+      return new Failure({ exit: 'identity', what: error.message });
     throw error;
-  });
+  }
 }

@@ -28,7 +28,9 @@ export const backupRefusals = {
     cause: 'the object was damaged or altered, or belongs to another recovery file',
     next: [
       'if a newer recovery file exists, use that one',
-      ...(command === undefined ? [] : [`${command}   # an earlier backup, which lacks later changes`]),
+      command === undefined
+        ? 'otherwise, import an earlier object under state/ in the bucket as s3:NAME'
+        : `${command}   # an earlier backup, which may lack later changes`,
     ].join('\n'),
   }),
   allHostsLost: () => ({ next: `${coordinator()} rebuild   # only if every host is permanently lost` }),
