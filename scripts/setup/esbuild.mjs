@@ -1,5 +1,6 @@
 // A program made into one file by esbuild, and its help into another: for a checkout (bundle.mjs here) and for packages (packaging/contents.mjs).
 import { existsSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { Failure } from './failure.mjs';
 import { root } from './paths.mjs';
@@ -22,13 +23,16 @@ const banner = "'use strict';\nconst urlOfBundle = require('node:url').pathToFil
  * @throws {Failure} with esbuild's message
  */
 export async function bundleProgram(program, target) {
-  const main = await bundleEntry(program, 'main', target);
-  const libraries = librariesOf(Object.keys(main.metafile.inputs));
+  const main = await bundleEntry(program, 'main', target, { plugins: [withoutAge] });
+  const age = await bundleEntry(program, 'age', target, {
+    entryPoints: [createRequire(join(root, 'packages', 'offsite', 'package.json')).resolve('age-encryption')],
+  });
+  const libraries = librariesOf([main, age].flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   // All that is in it is in main.cjs, too.
   const help = existsSync(join(root, program, 'dist', 'help.js'))
     ? [await bundleEntry(program, 'help', target, { minify: true, plugins: [withoutCommands] })]
     : [];
-  const files = [...help, main].map(({ path, contents }) => ({ path, contents }));
+  const files = [...help, age, main].map(({ path, contents }) => ({ path, contents }));
   return { files: [...protoFiles(libraries), ...files], libraries };
 }
 
@@ -73,6 +77,14 @@ async function bundleEntry(program, entry, target, more = {}) {
   const [{ contents }] = result.outputFiles;
   return { path, contents, metafile: result.metafile };
 }
+
+/** Few commands encrypt, so the age library is a separate file that the others do not read at startup. */
+const withoutAge = {
+  name: 'without-age',
+  setup(build) {
+    build.onResolve({ filter: /^age-encryption$/ }, () => ({ path: './age.cjs', external: true }));
+  },
+};
 
 /** For help.js: it imports commands and never runs one. The one program that it does run is the whole one, in the bundle beside it. */
 const withoutCommands = {

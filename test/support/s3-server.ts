@@ -142,6 +142,19 @@ export function credentialsText({
   ].join('\n');
 }
 
+/** Defines the rclone remote `s3:` for this server, without a configuration file. */
+export function rcloneEnvironment({ endpoint, credentials }: S3Server): Record<string, string> {
+  return {
+    RCLONE_CONFIG: '/dev/null',
+    RCLONE_CONFIG_S3_TYPE: 's3',
+    RCLONE_CONFIG_S3_PROVIDER: 'SeaweedFS',
+    RCLONE_CONFIG_S3_ENDPOINT: endpoint,
+    RCLONE_CONFIG_S3_ACCESS_KEY_ID: credentials.full.accessKeyId,
+    RCLONE_CONFIG_S3_SECRET_ACCESS_KEY: credentials.full.secretAccessKey,
+    RCLONE_CONFIG_S3_NO_CHECK_BUCKET: 'true',
+  };
+}
+
 function accessConfig(credentials: S3Server['credentials']): object {
   return {
     identities: Object.entries(credentials).map(([name, { accessKeyId, secretAccessKey }]) => ({

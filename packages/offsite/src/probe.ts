@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { clusterPrefix } from './formats/layout.js';
 import { isOffsiteError, OffsiteError } from './formats/offsite-error.js';
 import type { Bucket } from './s3/bucket.js';
@@ -23,16 +22,20 @@ export async function probeBucket(
   prefix = clusterPrefix(bucket.destination, cluster),
 ): Promise<BucketAccess> {
   const key = `${prefix}probe-${who}`;
-  const content = Buffer.from(
-    `etcd-agent wrote this object to test the bucket. You can delete it.\n${randomUUID()}\n`,
-  );
-  await bucket.put(key, content);
+  const content = Buffer.from('etcd-agent wrote this object to test the bucket. You can delete it.\n');
+  try {
+    await bucket.put(key, content);
+  } catch (error) {
+    // Some servers deny a write to a missing bucket, and report the actual problem only for a listing.
+    if (isOffsiteError(error) && error.kind === 'accessDenied') await isAllowed(bucket.list(key));
+    throw error;
+  }
   const readBack = async () => {
     if (content.equals(await bucket.get(key, 4096))) return;
     throw new OffsiteError(
       'badResponse',
       `s3://${bucket.destination.bucket}/${key} differs from what was just written`,
-      'A cache in front of the server returns old data, or another cluster with the same name uses this prefix.',
+      'The server, or a proxy in front of it, changes the data. Check the endpoint and the proxy.',
     );
   };
   return {

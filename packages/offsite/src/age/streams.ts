@@ -3,7 +3,6 @@
  * operations. The payload uses the ChaCha20-Poly1305 in Node.js, which is over ten times as fast as the library's.
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
-import { Decrypter, Encrypter } from 'age-encryption';
 import { ByteReader, type ByteSource } from '../byte-reader.js';
 import { OffsiteError } from '../formats/offsite-error.js';
 
@@ -76,6 +75,7 @@ export function damaged(message: string): OffsiteError {
 /** Encrypts an empty file and keeps its header. An extra recipient, which adds no stanza, receives the file key. */
 async function createHeader(recipients: readonly string[]): Promise<{ header: Uint8Array; fileKey: Buffer }> {
   if (recipients.length === 0) throw new Error('encryption requires at least one recipient');
+  const { Encrypter } = await import('age-encryption');
   const encrypter = new Encrypter();
   for (const recipient of recipients) encrypter.addRecipient(recipient);
   let fileKey: Buffer | undefined;
@@ -96,6 +96,7 @@ async function readHeader(reader: ByteReader, identities: readonly string[], nam
   const end = macLine === -1 ? 0 : start.indexOf('\n', macLine + 1) + 1;
   if (end === 0) throw damaged(`${name} is truncated or is not an age file`);
   reader.unread(start.subarray(end));
+  const { Decrypter } = await import('age-encryption');
   const decrypter = new Decrypter();
   for (const identity of identities) decrypter.addIdentity(identity);
   // The library tries identities in order, so it reaches this one only if no other matches.

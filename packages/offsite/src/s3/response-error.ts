@@ -62,7 +62,7 @@ export function responseError({ status, headers, text }: ErrorResponse, facts: R
   if (status === 403)
     return error(
       'accessDenied',
-      `The credentials need the permission ${facts.permission} for this bucket and prefix.`,
+      `The credentials lack the permission ${facts.permission} for this bucket and prefix, or the bucket name is wrong.`,
     );
   if (code === 'NoSuchKey') return error('notFound', 'The object does not exist. It may have been deleted.');
   if (code === 'NoSuchUpload')

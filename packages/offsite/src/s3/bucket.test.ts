@@ -1,0 +1,167 @@
+/** Responses that a correct server does not send. test/integration/s3-client.test.ts uses a real server. */
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { inspect } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { Bucket, type BucketOptions } from './bucket.js';
+import { bucketUrl } from './client.js';
+import { planParts } from './upload.js';
+
+const credentials = {
+  accessKeyId: 'ACCESSKEY',
+  secretAccessKey: 'secret/key',
+  sessionToken: 'session+token',
+};
+const body = Buffer.from('body');
+const errorXml = (code: string, more = '') => `<Error><Code>${code}</Code>${more}</Error>`;
+
+type Handler = (request: IncomingMessage, response: ServerResponse) => unknown;
+
+async function serve(handler: Handler, options: BucketOptions = {}) {
+  const requests: IncomingMessage[] = [];
+  const server = createServer((request, response) => {
+    requests.push(request);
+    handler(request, response);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const destination = { endpoint, bucket: 'bucket', prefix: '', region: 'us-east-1' };
+  return { requests, endpoint, bucket: new Bucket(destination, credentials, { attempts: 2, ...options }) };
+}
+
+test('a write signs its checksums and the session token', async () => {
+  const { bucket, requests } = await serve((_, response) => response.setHeader('etag', '"1"').end());
+  await bucket.put('key', body);
+  expect(requests[0]?.headers).toMatchObject({
+    'content-md5': createHash('md5').update(body).digest('base64'),
+    'x-amz-content-sha256': createHash('sha256').update(body).digest('hex'),
+    'x-amz-security-token': credentials.sessionToken,
+    authorization: expect.stringContaining(
+      'content-md5;host;x-amz-content-sha256;x-amz-date;x-amz-security-token',
+    ),
+  });
+});
+
+test.for([
+  [400, errorXml('AuthorizationHeaderMalformed', '<Region>eu-west-1</Region>'), 'wrongRegion', 1],
+  [301, errorXml('PermanentRedirect'), 'wrongRegion', 1],
+  [400, errorXml('ExpiredToken'), 'wrongCredentials', 1],
+  [507, errorXml('XMinioStorageFull'), 'bucketFull', 1],
+  [400, errorXml('BadDigest'), 'serverError', 2],
+  [502, '<html>Bad Gateway</html>', 'serverError', 2],
+  [200, errorXml('InternalError'), 'serverError', 2],
+  [200, '<html>Sign in</html>', 'badResponse', 1],
+  [404, '<html>Not Found</html>', 'badResponse', 1],
+] as const)('HTTP %i %s is classified as %s after %i attempts', async ([status, text, kind, attempts]) => {
+  const { bucket, requests } = await serve((_, response) => response.writeHead(status).end(text));
+  await expect(bucket.put('key', body)).rejects.toMatchObject({ kind });
+  expect(requests).toHaveLength(attempts);
+});
+
+test('a redirect is not followed', async () => {
+  const other = await serve((_, response) => response.end());
+  const { bucket } = await serve((_, response) =>
+    response.writeHead(307, { location: other.endpoint }).end(),
+  );
+  await expect(bucket.put('key', body)).rejects.toMatchObject({ kind: 'badResponse' });
+  expect(other.requests).toEqual([]);
+});
+
+test('an error repeats neither secrets nor control characters from the server', async () => {
+  const message = `<Message>\u001b[2J&#27;${Object.values(credentials).join(' ')} ${'x'.repeat(9_000)}</Message>`;
+  const { bucket } = await serve((_, response) =>
+    response.writeHead(403).end(errorXml('AccessDenied', message)),
+  );
+  const error = await bucket.put('key', body).catch((caught) => caught);
+  for (const secret of Object.values(credentials)) expect(inspect(error)).not.toContain(secret);
+  expect(error.message).toMatch(/^[ -~]{1,500}$/);
+});
+
+test.for([
+  [200, 'badResponse'],
+  [403, 'accessDenied'],
+] as const)('an endless response with the status %i is not read to its end', async ([status, kind]) => {
+  const { bucket } = await serve((_, response) => {
+    const write = () => response.write(Buffer.alloc(1 << 20));
+    response.writeHead(status).on('drain', write);
+    write();
+  });
+  await expect(bucket.list('')).rejects.toMatchObject({ kind });
+  await expect(bucket.get('key', 100)).rejects.toMatchObject({
+    kind: status === 200 ? 'damagedObject' : kind,
+  });
+});
+
+test('a response that trickles in reaches the total time limit', async () => {
+  const trickle: Handler = (_, response) => {
+    const timer = setInterval(() => response.write(' '), 10);
+    response.on('close', () => clearInterval(timer));
+  };
+  const { bucket } = await serve(trickle, { requestMs: 100, attempts: 1 });
+  await expect(bucket.list('')).rejects.toMatchObject({ kind: 'timeout' });
+});
+
+test.for([
+  '<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>',
+  '<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>a</NextContinuationToken></ListBucketResult>',
+  '<ListBucketResult><Contents><Key>a</Key></Contents></ListBucketResult>',
+  '<ListBucketResult><Contents>',
+])('an incomplete listing is an error: %s', async (text) => {
+  const { bucket, requests } = await serve((_, response) => response.end(text));
+  await expect(bucket.list('')).rejects.toMatchObject({ kind: 'badResponse' });
+  expect(requests.length).toBeLessThanOrEqual(2);
+});
+
+test('a download does not resume on an object that has been replaced', async () => {
+  const { bucket } = await serve(({ headers }, response) =>
+    headers.range === undefined
+      ? response
+          .writeHead(200, { etag: 'old', 'content-length': 4 })
+          .write('bo', () => response.socket?.end())
+      : response.writeHead(206, { etag: 'new', 'content-range': 'bytes 2-3/4' }).end('dy'),
+  );
+  await expect(buffer(bucket.download('key'))).rejects.toMatchObject({ kind: 'badResponse' });
+});
+
+test('only old and selected uploads are aborted, by the clock of the server', async () => {
+  const upload = (key: string, day: number) =>
+    `<Upload><Key>${key}</Key><UploadId>id</UploadId><Initiated>2020-01-0${day}T00:00:00Z</Initiated></Upload>`;
+  const uploads = [upload('old', 1), upload('foreign', 1), upload('new', 3)].join('');
+  const { bucket, requests } = await serve((_, response) =>
+    response
+      .setHeader('date', 'Fri, 03 Jan 2020 01:00:00 GMT')
+      .end(`<ListMultipartUploadsResult>${uploads}</ListMultipartUploadsResult>`),
+  );
+  expect(await bucket.abortStaleUploads('', 86_400_000, (key) => key !== 'foreign')).toBe(1);
+  expect(requests.filter(({ method }) => method === 'DELETE').map(({ url }) => url)).toEqual([
+    '/bucket/old?uploadId=id',
+  ]);
+});
+
+test('a key cannot address the bucket itself or another bucket', async () => {
+  const { bucket, requests } = await serve((_, response) => response.end());
+  await expect(bucket.delete('')).rejects.toThrow();
+  await expect(bucket.put('../other/key', body)).rejects.toThrow();
+  expect(requests).toEqual([]);
+});
+
+test.for([1, 8, 77, 100, 500])(
+  'a snapshot of %i GiB fits into 10,000 parts and 64 MiB of buffers',
+  (gibibytes) => {
+    const { partBytes, concurrency } = planParts(gibibytes * 2 ** 30);
+    expect(partBytes * 10_000).toBeGreaterThan(gibibytes * 2 ** 30 * 1.001);
+    expect(partBytes * concurrency).toBeLessThanOrEqual(64 * 2 ** 20);
+  },
+);
+
+test('Amazon S3 is addressed by virtual host, unless the bucket name has a dot', () => {
+  const urlOf = (endpoint: string, bucket: string) =>
+    bucketUrl({ endpoint, bucket, prefix: '', region: 'r' }).href;
+  expect(urlOf('https://s3.r.amazonaws.com', 'abc')).toBe('https://abc.s3.r.amazonaws.com/');
+  expect(urlOf('https://s3.r.amazonaws.com', 'a.c')).toBe('https://s3.r.amazonaws.com/a.c/');
+  expect(urlOf('https://s3.test:9000/', 'abc')).toBe('https://s3.test:9000/abc/');
+});
