@@ -7,7 +7,6 @@ import type { EtcdAdmin, Member, MemberId } from '@etcd-agent/etcd';
 import type { MemberSpec } from '@etcd-agent/protocol';
 import { completePems } from '../certificates/stored-pems.js';
 import type { AgentHost } from '../host/agent-host.js';
-import type { EventLog } from '../host/events.js';
 import type { Journal } from '../host/journal.js';
 import type { HealStore } from '../host/memory.js';
 import { quarantineDataDir, readWal, recordDataDir } from '../member/data-dir.js';
@@ -17,39 +16,15 @@ import { rememberFileSystems, requireWalDisk } from '../member/file-systems.js';
 import { etcdFileOwner, markDiskVerified, waitForStartJob } from '../member/start-etcd.js';
 import { gracefulStopMsMax } from '../member/stop-deadlines.js';
 import { linkExistingWal, linkNewWal, walHomeOf } from '../member/wal-links.js';
-import type { Credentials } from './etcd-clients.js';
-import { compact, defragment, measurePrefixes } from './execute-maintenance.js';
-import type { MaintenanceState } from './maintenance-state.js';
+import { compact, defragment, handOver, measurePrefixes } from './execute-maintenance.js';
 import { healthyVotersExcept, proveWrite, tryEachVoter } from './membership-calls.js';
-import type { Observation } from './observe-cluster.js';
 import { isMarkedForQuarantine } from './plan/continue-repair.js';
-import type { ObservedState } from './plan/observed-state.js';
-import type { Decision, HealStep } from './plan/step.js';
+import type { HealStep } from './plan/step.js';
 import { prepareJoin } from './prepare-join.js';
 import { orphanedWal, pruneQuarantines } from './quarantines.js';
+import type { HealStepContext } from './step-context.js';
 
-export interface HealStepContext {
-  readonly host: AgentHost;
-  readonly heal: HealStore;
-  readonly events: EventLog;
-  /** This node's member spec, updated with the current member ID. */
-  readonly spec: MemberSpec;
-  readonly observation: Observation;
-  readonly observed: ObservedState;
-  readonly decision: Decision;
-  readonly maintenance: MaintenanceState;
-  readonly credentials: Credentials | undefined;
-  /** Starts the next iteration of the healing loop. Called when a background step has finished. */
-  readonly wake: () => void;
-  /** Reads the last WAL position and caches it for later observations. */
-  readonly checkDisk: () => Promise<unknown>;
-  readonly onStart: () => void;
-  /**
-   * Throws if the cluster state used to plan this step is stale. Call this immediately before any irreversible action,
-   * because the agent process can be suspended between any two writes.
-   */
-  readonly stillFresh: () => void;
-}
+export type { HealStepContext };
 
 type Executors = {
   readonly [K in HealStep['kind']]: (
@@ -317,11 +292,7 @@ export const healExecutors: Executors = {
 
   compact: (act, { revision }) => compact(act, revision),
 
-  async handOver({ observation, spec, stillFresh }, { to }) {
-    stillFresh();
-    await observation.endpoints.find(({ node }) => node === spec.node)?.admin?.moveLeader(to);
-  },
-
+  handOver: (act, { to }) => handOver(act, to),
   defragment,
   measurePrefixes,
 };

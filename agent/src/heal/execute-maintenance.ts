@@ -8,15 +8,16 @@ import {
   type EtcdConnection,
   EtcdError,
   type MaintenanceClient,
+  type MemberId,
 } from '@etcd-agent/etcd';
 import { type Evidence, sizeText, timeText } from '@etcd-agent/protocol';
 import type { AgentHost } from '../host/agent-host.js';
 import { observeTimeoutMs } from './etcd-clients.js';
-import type { HealStepContext } from './execute-heal.js';
 import { dataBytes } from './plan/maintenance-facts.js';
 import { type MaintenanceScope, maintenanceScope } from './plan/maintenance-scope.js';
 import { prefixReport } from './plan/prefix-report.js';
 import type { HealStep } from './plan/step.js';
+import type { HealStepContext } from './step-context.js';
 
 type BackgroundStep = 'compact' | 'defragment' | 'measurePrefixes';
 
@@ -61,6 +62,28 @@ export async function compact(act: HealStepContext, revision: string): Promise<v
       };
     }
   });
+}
+
+/**
+ * etcd drops all writes while a leadership transfer is pending. A transfer that times out therefore counts as a failed
+ * defragmentation, so that it is retried with the same backoff.
+ */
+export async function handOver(act: HealStepContext, to: MemberId): Promise<void> {
+  const { own, facts } = scopeOf(act);
+  act.stillFresh();
+  try {
+    await act.observation.endpoints.find(({ node }) => node === own.node)?.admin?.moveLeader(to);
+  } catch (error) {
+    if (error instanceof EtcdError && error.kind === 'deadline')
+      act.maintenance.lastDefrag = {
+        atMs: act.host.clock.monotonicMs(),
+        revision: own.revision,
+        failed: true,
+        afterBytes: own.fileBytes,
+        setbacks: (facts.lastDefrag?.setbacks ?? 0) + 1,
+      };
+    throw error;
+  }
 }
 
 export async function defragment(act: HealStepContext): Promise<void> {
