@@ -19,6 +19,7 @@ test('the etcd of a node that was removed on purpose is no trouble', () => {
       agents: ['n1', 'n2'].map(agent),
       reachability: [{ by: 'n1', node: 'n2', ...silent }],
       snapshots: { every: null, newest: null, overdue: false, failures: [] },
+      uploads: null,
       certificates: [],
       failedWrites: [],
       rewrittenFiles: [],
@@ -42,6 +43,7 @@ test.each([
   const rotation = atStage({ startedAt: '', former: { etcd: 'key' } }, stage);
   const status = {
     ...{ verdict: 'ok', record: {}, rotation, trust: { next: [] }, snapshots: { overdue: false } },
+    uploads: null,
     ...{ members: [], advice: [], certificates: [], failedWrites: [], rewrittenFiles: [] },
     agents: [{ ...agent('n1'), pendingRestart: { settings: [], trust: true } }],
   } as unknown as ClusterStatus;
