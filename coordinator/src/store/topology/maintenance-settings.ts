@@ -11,7 +11,7 @@ import { size } from './quantities.js';
 
 const policy = maintenancePolicySchema.shape;
 
-const notTime = 'is not a time of day between "00:00" and "23:59"; use "00:00" for midnight';
+const notTime = 'is not a time of day in the form HH:MM, such as "02:30"; use "00:00" for midnight';
 const timeOfDay = z
   .custom<string>((text) => typeof text === 'string' && timeOfDayPattern.test(text), {
     error: ({ input }) => (input === undefined ? 'is required' : notTime),
