@@ -66,7 +66,7 @@ class Site {
   }
 
   put(key: string, mark: number): Promise<boolean> {
-    return waitFor(`write ${mark} to ${key}`, () => this.tryPut(key, mark), waitMs, 100);
+    return waitFor(`write ${mark} to ${key}`, () => this.tryPut(key, mark), waitMs, 400);
   }
 
   /** Leaves about half of the quota as free pages, which is well below the emergency threshold. */
