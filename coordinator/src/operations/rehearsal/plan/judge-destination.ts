@@ -8,15 +8,9 @@ interface NodeCheck {
   readonly check: DestinationCheck;
 }
 
-/** `coordinator` is undefined if the state is not backed up. Throws Failure if any host cannot write to the bucket. */
-export function judgeDestination(
-  agents: readonly NodeCheck[],
-  coordinator: DestinationCheck | undefined,
-): string[] {
-  const all = [
-    ...agents,
-    ...(coordinator === undefined ? [] : [{ node: 'the coordinator', check: coordinator }]),
-  ];
+/** `own`, the coordinator's result, is undefined if the state is not backed up. Throws Failure if any host cannot write to the bucket. */
+export function judgeDestination(agents: readonly NodeCheck[], own: DestinationCheck | undefined): string[] {
+  const all = [...agents, ...(own === undefined ? [] : [{ node: 'the coordinator', check: own }])];
   const problems = all.flatMap(({ node, check }) =>
     check.kind === 'failed' ? [{ node, ...check.problem }] : [],
   );
@@ -42,7 +36,7 @@ export function judgeDestination(
       : [
           'warning: the S3 credentials cannot read the bucket, so another cluster with the same name and prefix would not be detected',
         ]),
-    ...(coordinator === undefined
+    ...(own === undefined
       ? ["warning: the coordinator's state is not backed up to the bucket, because backup init has not run"]
       : []),
   ];
