@@ -1,7 +1,7 @@
 /** State backups in a real S3 server, and the manual's procedure for the loss of every host and the coordinator. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Bucket, stateKey, statePrefix } from '@etcd-agent/offsite';
+import { Bucket, listSnapshots, readDescription, stateKey, statePrefix } from '@etcd-agent/offsite';
 import { createAuthority } from '@etcd-agent/pki';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
@@ -194,17 +194,15 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       const { clusterId } = await expectWhole(fresh, await next(0, ...confirmed));
       expect(remaining).toEqual([]);
 
-      const app = readdirSync(join(safe, 'app')).map((name) => join(safe, 'app', name));
       const read = await runProgram(fresh.binaries.etcdctl, [
         ...['--endpoints', fresh.nodes[0]!.clientURL, '--command-timeout', '30s', '--dial-timeout', '30s'],
-        ...['--cacert', app.find((name) => name.endsWith('ca.pem'))!],
-        ...['--cert', join(safe, 'app', 'app.pem'), '--key', join(safe, 'app', 'app-key.pem')],
+        ...['--cacert', join(safe, 'app', 'ca.pem')],
+        ...['--cert', join(safe, 'app', 'client.pem'), '--key', join(safe, 'app', 'client-key.pem')],
         ...['get', 'key', '--print-value-only'],
       ]);
       expect(read.stdout.trim(), describeOutcome(read)).toBe('before the loss');
 
       expect(await stateBackups()).toHaveLength(before.length + 1);
-      const { listSnapshots, readDescription } = await import('@etcd-agent/offsite');
       await waitFor(
         'a scheduled snapshot of the restored cluster',
         async () => {
