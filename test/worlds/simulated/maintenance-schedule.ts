@@ -10,7 +10,7 @@ import type { Load } from './sim-load.js';
  * - `liveData`: new keys fill the quota, and an operator deletes them much later.
  * - `fragmentation`: the file stays well below the quota, but a compaction leaves most of it unused.
  */
-export type Workload = 'history' | 'liveData' | 'fragmentation';
+type Workload = 'history' | 'liveData' | 'fragmentation';
 
 export interface MaintenanceSchedule extends Omit<Schedule, 'nodes' | 'rounds'> {
   readonly nodes: 1 | 2 | 3 | 5;

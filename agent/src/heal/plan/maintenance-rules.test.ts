@@ -185,6 +185,16 @@ describe('near the quota', () => {
     expect(outcome({ settings, sizes: full, ...situation })).not.toBe('compact');
   });
 
+  const measured = { prefixes: { agoMs: 0, text: 'largest prefixes: /a/', evidence: {} } };
+  const settled = { sizes: full, facts: measured, durations: { nearQuota: 60_000 } };
+  test.each<[string, Situation]>([
+    ['compactHistory/otherWork', { settings, sizes: full, facts: { heldBy: 'coordinator restart' } }],
+    ['quotaFull/', { ...settled, settings: { emergencyRetention: 5_000 } }],
+    ['quotaFull/noRetention', settled],
+  ])('the agent reports %s', (expected, situation) => {
+    expect(outcome(situation)).toBe(expected);
+  });
+
   test('if live data fills the quota, the agent reports it instead of repeating its steps', () => {
     const facts = {
       lastCompaction: { ...compacted, revision: '4000', wasAlarmed: true },

@@ -309,7 +309,13 @@ describe('for every picture', () => {
       );
     // `stopFormer` never waits. The others are reported outside the planner, under the lock or by a rollback.
     const notPlanned = ['stopFormer', 'oldEntryGone', 'turn', 'rolledBack'];
-    const names = [...waitRules, ...waitCauses].filter((name) => !notPlanned.includes(name));
+    // These states have no maintenance policy. maintenance-rules.test.ts has a case for each of its names.
+    const maintenance =
+      `compactHistory defragment disarmNoSpace quotaFull window noWindow defragBug copySpace backoff
+      agents members otherWork noRetention`.split(/\s+/);
+    const names = [...waitRules, ...waitCauses].filter(
+      (name) => ![...notPlanned, ...maintenance].includes(name),
+    );
     expect([...new Set(seen)].sort()).toEqual([...new Set<string>(names)].sort());
   });
 
