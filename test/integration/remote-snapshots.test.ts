@@ -153,6 +153,11 @@ describe.skipIf(s3Missing)(s3Missing ? s3NotRun(title) : title, () => {
     if (thorough) expectEnd(await verify(`s3:${name}`), 0, 'warning:');
   });
 
+  test('a snapshot with a future date does not become s3:latest', async () => {
+    await uploadNewer({ takenAt: '2099-01-01T00:00:00.000Z' });
+    expectEnd(await verify('s3:latest'), 6, `verify s3:${good}`);
+  });
+
   test('a missing or wrong key and unsuitable credentials are reported without secrets', async () => {
     const [missing, wrongKey, writeOnly, wrong] = await Promise.all([
       cluster.coordinator(['snapshot', 'verify', 's3:latest']),

@@ -11,7 +11,7 @@ import type { Cluster } from '../../cluster/core/open-cluster.js';
 import { clusterIdentity, listBucket } from './bucket-snapshots.js';
 import { readDecryptionKeys } from './decryption-keys.js';
 import type { LocatedSnapshot } from './located-snapshot.js';
-import { isFromOtherCluster, isPostdated, selectRemote } from './plan/remote-snapshot.js';
+import { isFromOtherCluster, selectRemote } from './plan/remote-snapshot.js';
 import { bucketScheme, type SnapshotRequest } from './plan/snapshot-argument.js';
 import { readFailure } from './read-failure.js';
 
@@ -77,7 +77,7 @@ export async function locateInBucket(
     throw new Failure({
       exit: 'refused',
       what: `${name} ${doubt}`,
-      next: `${otherSnapshot.next}\n${refusals.snapshotByName({ command: sameCommandWith(argument, name) }).next}`,
+      ...refusals.snapshotByName({ command: sameCommandWith(argument, name), fixes: [otherSnapshot.next] }),
     });
   if (doubt !== undefined) terminal.show(`warning: ${name} ${doubt}`);
   return {
@@ -109,4 +109,12 @@ function doubtAbout(
   if (description.testRestore === 'failed') return 'failed its test restore';
   if (isPostdated(snapshot)) return `is dated later than its upload at ${snapshot.modifiedAt}`;
   return undefined;
+}
+
+/** S3 servers accept requests from a clock that is this far off. */
+const skewMsMax = 15 * 60_000;
+
+/** Whether the name claims a time after the upload. Such a snapshot remains `latest` while newer ones arrive. */
+function isPostdated({ takenAt, modifiedAt }: RemoteSnapshot): boolean {
+  return Date.parse(takenAt) - Date.parse(modifiedAt) > skewMsMax;
 }

@@ -62,7 +62,8 @@ function latestOnAgents(cluster: Cluster, found: AgentSnapshots): AgentSnapshot 
     return requireScheduled(cluster, found)[0];
   } catch (error) {
     if (!(error instanceof Failure) || cluster.topology.snapshots?.s3 === undefined) throw error;
-    const { next } = refusals.latestInBucket({ command: sameCommandWith('latest', 's3:latest') });
-    throw new Failure({ ...error.parts, next: `${next}\n${error.parts.next}` }, { cause: error });
+    const command = sameCommandWith('latest', 's3:latest');
+    const advice = refusals.latestInBucket({ command, fixes: [error.parts.next ?? ''] });
+    throw new Failure({ ...error.parts, ...advice }, { cause: error });
   }
 }

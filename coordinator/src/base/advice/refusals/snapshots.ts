@@ -12,10 +12,12 @@ export const snapshotRefusals = {
   previousSnapshot: ({ command }: { command: string }) => ({
     next: `${command}   # uses the previous snapshot`,
   }),
-  snapshotByName: ({ command }: { command: string }) => ({
-    next: `${command}   # uses this snapshot anyway`,
+  snapshotByName: ({ command, fixes }: { command: string; fixes: readonly string[] }) => ({
+    next: [...fixes, `${command}   # uses this snapshot anyway`].join('\n'),
   }),
-  latestInBucket: ({ command }: { command: string }) => ({ next: `${command}   # uses the bucket instead` }),
+  latestInBucket: ({ command, fixes }: { command: string; fixes: readonly string[] }) => ({
+    next: [`${command}   # uses the bucket instead`, ...fixes].join('\n'),
+  }),
   decryptionKeyNeeded: () => ({
     cause: 'the state directory does not contain the private key',
     next: `${runAgain} with --recovery-file FILE, where FILE is the recovery file or an age identity file`,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isFromOtherCluster, isPostdated, selectRemote } from './remote-snapshot.js';
+import { isFromOtherCluster, selectRemote } from './remote-snapshot.js';
 
 const time = (day: number) => `2026-01-0${day}T00:00:00.000Z`;
 const snapshot = (day: number, complete = true) => ({
@@ -31,9 +31,4 @@ test.each([
 ])('cluster %s with incarnation %s is another cluster: %s', (cluster, incarnationId, other) => {
   const ours = { name: 'prod', incarnationIds: ['current', 'before a restore'] };
   expect(isFromOtherCluster({ cluster, incarnationId }, ours)).toBe(other);
-});
-
-test('a snapshot is postdated only if its name is later than its upload', () => {
-  expect(isPostdated({ ...snapshot(2), modifiedAt: time(1) })).toBe(true);
-  expect(isPostdated({ ...snapshot(2), modifiedAt: time(3) })).toBe(false);
 });

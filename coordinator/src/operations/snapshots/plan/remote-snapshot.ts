@@ -34,11 +34,3 @@ export function isFromOtherCluster(
     cluster !== ours.name || (incarnationId !== undefined && !ours.incarnationIds.includes(incarnationId))
   );
 }
-
-/** S3 servers accept requests from a clock that is this far off. */
-const skewMsMax = 15 * 60_000;
-
-/** Whether the name claims a time after the upload. Such a snapshot remains `latest` while newer ones arrive. */
-export function isPostdated({ takenAt, modifiedAt }: RemoteSnapshot): boolean {
-  return Date.parse(takenAt) - Date.parse(modifiedAt) > skewMsMax;
-}
