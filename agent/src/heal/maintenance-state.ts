@@ -41,6 +41,9 @@ export class MaintenanceState {
 
   /** Postpones maintenance for `forMs`. Calling again with the same `id` renews the hold, or ends it if `forMs` is 0. */
   hold(id: string, what: string, forMs: number): void {
+    // The command may have freed space, which etcd's in-use size does not show during an alarm.
+    const last = this.lastDefrag;
+    if (forMs === 0 && last?.failed === false && last.setbacks > 0) this.lastDefrag = undefined;
     this.holds.set(id, { what, untilMs: this.nowMs + forMs });
   }
 
