@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { connectKeys } from '@etcd-agent/etcd';
 import { Bucket, type Destination, generateIdentity, listSnapshots } from '@etcd-agent/offsite';
-import { peakMemoryDuring } from '../support/agent-memory.js';
+import { type MemoryPeaks, peakMemoryDuring } from '../support/agent-memory.js';
 import { describeOutcome, runProgram } from '../support/programs.js';
 import * as server from '../support/s3-server.js';
 import { testCluster } from '../support/test-cluster.js';
@@ -113,12 +113,12 @@ async function runFloor({ bucket }: Destination) {
 async function runCommand() {
   const node = cluster.nodes[0]!;
   let ms = 0;
-  const peakMB = await peakMemoryDuring(node.agentPid, async () => {
+  const memory = await peakMemoryDuring(node.agentPid, async () => {
     ms = (await cluster.must(['snapshot', 'upload'], { timeoutMs })).tookMs;
   });
   const testRestore = [...node.agentLog().matchAll(/test restore took (\d+) ms/g)].at(-1);
   if (testRestore === undefined) throw new Error('the agent did not log the duration of the test restore');
-  return { ms, testRestoreMs: Number(testRestore[1]), peakMB };
+  return { ms, testRestoreMs: Number(testRestore[1]), memory };
 }
 
 interface Pair {
@@ -135,7 +135,8 @@ function report(pairs: readonly Pair[]): void {
     `(${isMet ? 'meets' : 'MISSES'} the target of ${target})`;
   const whole: Figure = ({ command }) => command.ms;
   const backup: Figure = ({ command }) => command.ms - command.testRestoreMs;
-  const peakMB = Math.max(...pairs.map(({ command }) => command.peakMB));
+  const peakOf = (name: keyof MemoryPeaks) => Math.max(...pairs.map(({ command }) => command.memory[name]));
+  const peakMB = peakOf('totalMB');
   const [save, encrypt, upload, floor] = (['saveMs', 'encryptMs', 'uploadMs', 'ms'] as const).map((name) =>
     seconds((pair) => pair.floor[name]),
   );
@@ -145,6 +146,7 @@ function report(pairs: readonly Pair[]): void {
     `save, encrypt and upload   ${seconds(backup)}  ratio ${ratioOf(backup).toFixed(2)} ${verdict(ratioOf(backup) <= ratioMax, `${ratioMax}`)}`,
     `with the test restore      ${seconds(whole)}  ratio ${ratioOf(whole).toFixed(2)}`,
     `agent and child processes  peak ${peakMB.toFixed(0)} MB ${verdict(peakMB < peakMBMax, `${peakMBMax} MB`)}`,
+    `separate peaks             agent ${peakOf('agentMB').toFixed(0)} MB, largest child ${peakOf('childMB').toFixed(0)} MB`,
   ];
   process.stdout.write(`${lines.join('\n')}\n`);
 }

@@ -3,17 +3,24 @@ import { readFileSync, readlinkSync } from 'node:fs';
 
 const sampleMs = 20;
 
-/** Returns the largest sum, in MB, of the peak resident memory of processes that ran at the same time during `work`. */
-export async function peakMemoryDuring(agentPid: number, work: () => Promise<unknown>): Promise<number> {
-  let peakKiB = 0;
-  const sample = () => {
-    const sum = [agentPid, ...descendantsOf(agentPid)].reduce((total, pid) => total + peakKiBOf(pid), 0);
-    peakKiB = Math.max(peakKiB, sum);
-  };
-  const sampler = setInterval(sample, sampleMs);
+export interface MemoryPeaks {
+  /** The largest sampled sum of resident memory. */
+  readonly totalMB: number;
+  /** The kernel's high-water marks. They are exact, but the processes can reach them at different times. */
+  readonly agentMB: number;
+  readonly childMB: number;
+}
+
+export async function peakMemoryDuring(agentPid: number, work: () => Promise<unknown>): Promise<MemoryPeaks> {
+  let [totalMB, childMB] = [0, 0];
+  const sampler = setInterval(() => {
+    const children = descendantsOf(agentPid);
+    const sum = [agentPid, ...children].reduce((total, pid) => total + megabytesOf(pid, 'VmRSS'), 0);
+    totalMB = Math.max(totalMB, sum);
+    childMB = Math.max(childMB, ...children.map((pid) => megabytesOf(pid, 'VmHWM')));
+  }, sampleMs);
   await work().finally(() => clearInterval(sampler));
-  sample();
-  return (peakKiB * 1024) / 1e6;
+  return { totalMB, agentMB: megabytesOf(agentPid, 'VmHWM'), childMB };
 }
 
 function descendantsOf(parent: number): number[] {
@@ -27,8 +34,9 @@ function descendantsOf(parent: number): number[] {
   );
 }
 
-function peakKiBOf(pid: number): number {
-  return Number(/^VmHWM:\s+(\d+)/m.exec(proc(`${pid}/status`))?.[1] ?? 0);
+function megabytesOf(pid: number, field: 'VmRSS' | 'VmHWM'): number {
+  const kibibytes = new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(proc(`${pid}/status`))?.[1] ?? 0;
+  return (Number(kibibytes) * 1024) / 1e6;
 }
 
 function proc(path: string, read: (path: string, encoding: 'utf8') => string = readFileSync): string {

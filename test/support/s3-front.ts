@@ -14,7 +14,7 @@ import { virtualHostDomain } from './s3-server.js';
  * - `skew` rejects requests as Amazon S3 does if the client's clock is 20 minutes behind.
  * - `cut` closes the connection during the response body.
  */
-export type S3Fault = 'none' | 'hang' | 'full' | 'skew' | 'unavailable' | 'cut';
+type S3Fault = 'none' | 'hang' | 'full' | 'skew' | 'unavailable' | 'cut';
 
 export interface S3Front {
   readonly endpoint: string;
