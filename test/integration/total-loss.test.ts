@@ -176,10 +176,12 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expectEnd(await next(5), 5, ' rebuild');
       expect(JSON.parse((await next(0, ...confirmed, '-o', 'json')).stdout).missingFiles).toHaveLength(3);
       writeFileSync(join(safe, 's3-ca.pem'), front.ca!);
+      // Connections between loopback addresses come from 127.0.0.1.
+      const newNodes = fresh.topologyText().replaceAll('agentPort:', 'ips: [127.0.0.1], agentPort:');
       const nodeLines = /^( {2}- .*\n)+/m;
       fresh.writeTopology(
         (await next(0)).stdout
-          .replace(nodeLines, nodeLines.exec(fresh.topologyText())![0])
+          .replace(nodeLines, nodeLines.exec(newNodes)![0])
           .replace(/"[^"]*\/(agents|state)\.ini"/g, paths['s3.ini']!)
           .replace(join(old.dir, 's3-ca.pem'), join(safe, 's3-ca.pem')),
       );
