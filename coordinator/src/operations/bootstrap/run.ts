@@ -95,6 +95,8 @@ async function execute(
     if (step.kind === 'preflight') execution.issueEarly(steps);
     await operation.step(wordsOf(step), () => execution.execute(step));
   }
+  if (observed.situation.lost !== undefined)
+    return { record: execution.record!, findings: execution.warnings, seen: undefined, left: [], notes: [] };
   const { state, nodeAddresses } = observed.cluster;
   const { left, notes } = await removeLeaving(parts.context, operation);
   const staying = nodeAddresses.filter(({ name }) => !left.includes(name));
