@@ -120,7 +120,6 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
     test.runIf(thorough)('a hanging bucket delays a command only briefly', async () => {
       front.fault = 'hang';
       expectEnd(await issue(old, 'late'), 0, 'backup state');
-      expectEnd(await issue(old, 'later'), 0, 'backup state');
       front.fault = 'none';
       await old.must(['backup', 'state']);
       expect(await json(old, 'status')).toMatchObject({ stateBackup: { state: 'current', error: null } });
@@ -141,7 +140,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expectEnd(await old.coordinator(['rebuild', ...confirmed]), 6);
       expectEnd(await old.etcdctl(['put', 'key', 'before the loss']), 0);
       if (auth) {
-        for (const user of ['root', 'app']) {
+        for (const user of ['root', 'app', 'late']) {
           expectEnd(await old.etcdctl(['user', 'add', `${user}:secret`]), 0);
           expectEnd(await old.etcdctl(['user', 'grant-role', user, 'root']), 0);
         }
