@@ -281,7 +281,9 @@ describe.each(versions)('three members with etcd %s', (version) => {
   thoroughTest(
     'after the printed advice is followed, the agents defragment and disarm the alarm',
     async () => {
-      await site.cluster.must(['data', 'delete', '/hoard/', '--yes', '--confirm', 'test']);
+      await site.cluster.must(['data', 'delete', '/hoard/', '--yes', '--confirm', 'test'], {
+        cwd: site.cluster.dir,
+      });
       await site.cluster.must(['compact', '--yes']);
       await site.put('/busy/0', 0);
       site.expectOneAtATime();
