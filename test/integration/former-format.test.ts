@@ -9,6 +9,7 @@ import { expect, test } from 'vitest';
 import { type EtcdVersion, etcdBinaries } from '../support/etcd-binaries.js';
 import { wrongClock } from '../support/faketime.js';
 import { programs } from '../support/programs.js';
+import { rcloneProgram, s3Missing, s3NotRun } from '../support/s3-server.js';
 
 test('a cluster, an exported state and a snapshot of the first release open whole, and the cluster goes on', () => {
   const stdout = runFixture(
@@ -159,6 +160,30 @@ test('format 6 opens with kept certificates, a plaintext port and a password log
   expect(stdout).toContain('hardened: value-1 value-2 value-3 after-snapshot "hardening":[]\n');
 });
 
+const format7 = 'format 7 opens with its bucket and recovery file, and uploads continue';
+test.skipIf(s3Missing)(s3Missing ? s3NotRun(format7) : format7, () => {
+  const stdout = runFixture(
+    7,
+    '3.5.30',
+    `
+    RCLONE_CONFIG=/dev/null setpriv --pdeathsig KILL "$RCLONE" serve s3 --addr 127.0.0.1:9000 --auth-key fixture,fixture-secret s3 > s3.log 2>&1 &
+    timeout 60 sh -c 'until grep -qs "Starting s3 server" s3.log; do sleep 0.2; done'
+    etcdctl() (eval "$(coordinator env)"; "$ETCDCTL" "$@")
+    export COORDINATOR_RECOVERY_FILE=recovery.txt
+    coordinator --state imported state import s3:latest --credentials-file s3.ini
+    etcdctl del key/2
+    coordinator data restore key/ --from s3:20261226T024018Z-rev10-etcd1 --yes
+    echo "keys: $(etcdctl get key/ --prefix --print-value-only | xargs)"
+    coordinator snapshot upload
+    coordinator backup verify
+    echo "topology: $(coordinator --state imported topology | grep -c -e emergencyRetention -e credentialsFile)"
+  `,
+    { RCLONE: rcloneProgram() },
+  );
+  expect(stdout).toContain('keys: value-1 value-2 value-3 after-snapshot\n');
+  expect(stdout).toContain('topology: 2\n');
+});
+
 /** For fixtures 2 and 4. etcd uses the real clock, and its certificates last until 2116. */
 function dayAfterFixture() {
   return wrongClock(`${Math.round((Date.parse('2020-01-02T00:00:00Z') - Date.now()) / 1_000)}s`);
@@ -169,7 +194,7 @@ function runFixture(
   format: number,
   version: EtcdVersion,
   commands: string,
-  clock: Readonly<Record<string, string>> = {},
+  env: Readonly<Record<string, string>> = {},
 ): string {
   const dir = `/tmp/etcd-agent-format-${format}`;
   const archive = join(import.meta.dirname, 'testdata', `format-${format}.tar.gz`);
@@ -200,7 +225,7 @@ ${commands}`;
         ETCD: etcd,
         ETCDCTL: etcdctl,
         ETCDCTL_API: '3',
-        ...clock,
+        ...env,
       },
     });
     expect(status, stdout).toBe(0);
