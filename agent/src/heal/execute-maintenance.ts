@@ -124,6 +124,7 @@ export async function defragment(act: HealStepContext): Promise<void> {
 
 export async function measurePrefixes(act: HealStepContext): Promise<void> {
   const { host, maintenance } = act;
+  const { revision } = scopeOf(act).own;
   const connection = { ...ownConnection(act), deadlineMs: scanMs };
   await inBackground(act, 'measurePrefixes', async () => {
     let report = prefixReport({ prefixes: [], complete: false });
@@ -131,7 +132,7 @@ export async function measurePrefixes(act: HealStepContext): Promise<void> {
       report = prefixReport(await host.largestPrefixes(connection));
       return [report.text, report.evidence];
     } finally {
-      maintenance.prefixes = { atMs: host.clock.monotonicMs(), ...report };
+      maintenance.prefixes = { atMs: host.clock.monotonicMs(), revision, ...report };
     }
   });
 }

@@ -15,8 +15,8 @@ import {
   nearQuotaBytes,
   type PastCompaction,
   type PastDefrag,
+  type PastScan,
 } from './plan/maintenance-facts.js';
-import type { PrefixReport } from './plan/prefix-report.js';
 
 /** How long the agent polls more often after a maintenance step, because a database that has filled up may do so again. */
 const vigilantMs = 60_000;
@@ -30,7 +30,7 @@ export class MaintenanceState {
   lastCompaction: Timed<PastCompaction> | undefined;
   lastDefrag: Timed<PastDefrag> | undefined;
   lastDisarmMs: number | undefined;
-  prefixes: ({ readonly atMs: number } & PrefixReport) | undefined;
+  prefixes: Timed<PastScan> | undefined;
   private snapshots = 0;
   private readonly holds = new Map<string, { readonly what: string; readonly untilMs: number }>();
   /** The deadline of a defragmentation that a previous agent process started. Undefined until the marker is read. */

@@ -20,7 +20,7 @@ export interface MaintenanceFacts {
   readonly lastCompaction: PastCompaction | undefined;
   readonly lastDefrag: PastDefrag | undefined;
   readonly lastDisarmAgoMs: number | undefined;
-  readonly prefixes: ({ readonly agoMs: number } & PrefixReport) | undefined;
+  readonly prefixes: PastScan | undefined;
 }
 
 export interface MemberSpace {
@@ -51,6 +51,12 @@ export interface PastDefrag {
   readonly afterBytes: number;
   /** The number of consecutive attempts that failed or left the file near the quota. */
   readonly setbacks: number;
+}
+
+export interface PastScan extends PrefixReport {
+  readonly agoMs: number;
+  /** The member's revision when the scan started. */
+  readonly revision: string;
 }
 
 /** etcd's default for `max-request-bytes`, plus the overhead that the quota check adds to a transaction. */

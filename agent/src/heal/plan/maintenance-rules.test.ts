@@ -185,7 +185,7 @@ describe('near the quota', () => {
     expect(outcome({ settings, sizes: full, ...situation })).not.toBe('compact');
   });
 
-  const measured = { prefixes: { agoMs: 0, text: 'largest prefixes: /a/', evidence: {} } };
+  const measured = { prefixes: { agoMs: 0, revision: '5000', text: 'largest prefixes: /a/', evidence: {} } };
   const settled = { sizes: full, facts: measured, durations: { nearQuota: 60_000 } };
   test.each<[string, Situation]>([
     ['compactHistory/otherWork', { settings, sizes: full, facts: { heldBy: 'coordinator restart' } }],
@@ -206,13 +206,26 @@ describe('near the quota', () => {
   });
 
   test.each([
+    ['keys were deleted during the alarm', '4999', 15_000, [noSpace], true],
+    ['keys are still being deleted', '4999', 1_000, [noSpace], false],
+    ['nothing has changed', '5000', 15_000, [noSpace], false],
+    ['clients are writing', '4999', 15_000, [], false],
+  ])('the largest prefixes are measured again only when needed: %s', (_, revision, agoMs, alarms, isDue) => {
+    const facts = {
+      lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks: 1 },
+      prefixes: { ...measured.prefixes, revision, agoMs },
+    };
+    expect(outcome({ ...settled, nodes: [2, 3, 4], alarms, facts }) === 'measurePrefixes').toBe(isDue);
+  });
+
+  test.each([
     [1, 'defragment'],
     [2, 'defragment/backoff'],
   ])('a compaction after %i ineffective defragmentations leads to %s', (setbacks, expected) => {
     const facts = {
       lastCompaction: { ...compacted, agoMs: 1_000, revision: '4000', wasAlarmed: true },
       lastDefrag: { ...defragged, afterBytes: 1_000 * mib, setbacks },
-      prefixes: { agoMs: 0, text: '', evidence: {} },
+      prefixes: { agoMs: 0, revision: '5000', text: '', evidence: {} },
     };
     expect(outcome({ settings, sizes: full, alarms: [noSpace], facts })).toBe(expected);
   });

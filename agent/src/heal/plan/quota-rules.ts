@@ -19,6 +19,8 @@ const recompactMs = 10 * 60_000;
 const nearQuotaMs = 30_000;
 /** Interval between scans for the largest prefixes. */
 const measureMs = 60 * 60_000;
+/** The same interval after keys were deleted during a NOSPACE alarm, when an operator is likely to be reading the report. */
+const remeasureMs = 10_000;
 
 /**
  * Each agent compacts through its own member, even if a peer has already compacted at that revision. etcd responds only
@@ -96,14 +98,19 @@ export function quotaFull(observed: ObservedState): HealOutcome {
   const retention = facts.policy.emergencyRetention;
   const why = `${usageText(scope)}, ${retention === undefined ? 'and the agents may not compact the history' : `counting the live keys and the last ${retention} revisions`}`;
   const evidence = { dataBytes: dataBytes(own), quotaBytes: facts.quotaBytes };
-  const isStale = facts.prefixes === undefined || facts.prefixes.agoMs >= measureMs;
-  if (isStale && facts.running === undefined)
+  if (isScanDue(scope) && facts.running === undefined)
     return step('quotaFull', { kind: 'measurePrefixes' }, why, evidence);
   return report(
     retention === undefined ? 'quotaFull/noRetention' : 'quotaFull',
     facts.prefixes === undefined ? why : `${why}; ${facts.prefixes.text}`,
     { ...evidence, ...facts.prefixes?.evidence },
   );
+}
+
+function isScanDue({ facts: { prefixes }, own, isAlarmed }: MaintenanceScope): boolean {
+  if (prefixes === undefined) return true;
+  // During the alarm, only a deletion advances the revision.
+  return prefixes.agoMs >= (isAlarmed && own.revision !== prefixes.revision ? remeasureMs : measureMs);
 }
 
 function usageText({ own, facts }: MaintenanceScope): string {

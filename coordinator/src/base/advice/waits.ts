@@ -198,10 +198,11 @@ export const ruleAdvice: Readonly<Record<WaitRule, Row>> = {
   },
   quotaFull: {
     cause:
-      'the live keys and the emergency retention fill the quota; the agents never delete keys or raise the quota',
+      'the live keys and the retained history fill the quota; the agents never delete keys or raise the quota',
     next: (about) => [
       ...largestPrefixes(about),
-      `after deleting keys that you do not need: ${coordinator()} compact`,
+      `if the live keys are small, or after deleting some, discard all history: ${coordinator()} compact`,
+      `if history keeps filling the quota: ${applied('lower maintenance.emergencyRetention')}`,
       `if you need all the data: ${coordinator()} quota set SIZE`,
     ],
   },
