@@ -64,3 +64,10 @@ test.each([
 ])('maintenance: %s is rejected, naming %s', (section, key) => {
   expect(problems(section)).toContain(key);
 });
+
+test.each([
+  ['[]', 'remove the key'],
+  ['[mon, mon, tue, wed, thu, fri, sat, sun]', 'at most once'],
+])('the error for the days %s says how to correct them', (days, advice) => {
+  expect(problems(`{ window: { from: "22:00", to: "04:00", days: ${days} } }`)).toContain(advice);
+});

@@ -32,8 +32,8 @@ const windowSchema = z
   .strictObject({
     days: z
       .array(z.enum(weekdays))
-      .min(1)
-      .max(weekdays.length)
+      .min(1, 'must name at least one day; to open the window every day, remove the key')
+      .max(weekdays.length, 'must name each day at most once')
       .transform((days) => weekdays.filter((day) => days.includes(day)))
       .prefault([...weekdays])
       .describe('Days on which the window opens.'),
