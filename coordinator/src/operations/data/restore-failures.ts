@@ -3,7 +3,7 @@ import { EtcdError } from '@etcd-agent/etcd';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
 import { etcdFailure } from '../../cluster/core/etcd-failure.js';
-import type { KeyRestoreRequest } from './restore-request.js';
+import { fullRestoreCommand, type KeyRestoreRequest, sourceText } from './restore-request.js';
 
 /**
  * Converts an error to a Failure that starts with `what`. Unexpected errors are returned unchanged.
@@ -37,5 +37,16 @@ export function refuseFutureRevision({ prefix, source }: KeyRestoreRequest, curr
     exit: 'usage',
     what: `revision ${source.revision} does not exist yet; the cluster is at revision ${current}`,
     ...refusals.revisionInFuture({ prefix }),
+  });
+}
+
+/** Suggests a dry run with the parent prefix, because `data list` cannot show deleted keys. */
+export function noKeysFailure({ prefix, source }: KeyRestoreRequest): Failure {
+  const parent = prefix.slice(0, prefix.slice(0, -1).lastIndexOf('/') + 1) || '/';
+  const command = `${fullRestoreCommand({ prefix: parent, source, overwrite: false })} --dry-run`;
+  return new Failure({
+    exit: 'failed',
+    what: `${sourceText(source)} has no keys under ${prefix}`,
+    ...refusals.noKeysInSource({ command: parent === prefix ? undefined : command }),
   });
 }

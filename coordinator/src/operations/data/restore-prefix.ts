@@ -17,7 +17,7 @@ import { onceASecond } from './once-a-second.js';
 import { openKeyClient } from './open-keys.js';
 import { deletionRanges, invalidPrefixReason } from './plan/deletion-ranges.js';
 import { type KeyPair, overlapsKubernetes, requestLimits } from './plan/restore-plan.js';
-import { refuseFutureRevision, restoreFailure } from './restore-failures.js';
+import { noKeysFailure, refuseFutureRevision, restoreFailure } from './restore-failures.js';
 import { KeyWriter, type RestoreTally } from './restore-keys.js';
 import { fullRestoreCommand, type KeyRestoreRequest, sourceText } from './restore-request.js';
 import { SnapshotSource } from './snapshot-source.js';
@@ -177,12 +177,7 @@ export class RestorePrefixChange implements Change<Observed, number, KeysRestore
       ).catch(fail),
     );
     const { missing, changed, identical, leased } = difference.counts;
-    if (missing + changed + identical + leased === 0)
-      throw new Failure({
-        exit: 'failed',
-        what: `${sourceText(source)} has no keys under ${prefix}`,
-        ...refusals.noKeysInSource(),
-      });
+    if (missing + changed + identical + leased === 0) throw noKeysFailure(request);
     const warnings = [
       ...(backend === undefined || isFromCluster(backend, cluster.nodeAddresses)
         ? []

@@ -36,6 +36,12 @@ export async function checkSnapshotFile(
 ): Promise<SnapshotFile> {
   const path = resolve(file);
   const status = await stat(path).catch(() => undefined);
+  if (status?.isDirectory() === true)
+    throw new Failure({
+      exit: 'usage',
+      what: `${path} is a directory, not a snapshot file`,
+      ...refusals.snapshotIsDirectory({ directory: path }),
+    });
   if (status?.isFile() !== true)
     throw new Failure({
       exit: 'usage',

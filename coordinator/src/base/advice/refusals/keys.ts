@@ -30,9 +30,12 @@ export const keyRefusals = {
   revisionInFuture: ({ prefix }: { prefix: string }) => ({
     next: `${restoreCommand(prefix)} --revision N --dry-run   # N is a revision before the keys were deleted or changed`,
   }),
-  noKeysInSource: () => ({
-    cause: 'the prefix is misspelled, or the keys did not exist at that time',
-    next: `compare the prefix with the output of ${coordinator()} data list; otherwise, use another snapshot or revision`,
+  noKeysInSource: ({ command }: { command: string | undefined }) => ({
+    cause: 'the prefix is misspelled, or the keys did not exist at that time; wildcards are not supported',
+    next: [
+      ...(command === undefined ? [] : [`${command}   # shows the keys under a shorter prefix`]),
+      'if the prefix is correct, use a snapshot or revision from after the keys were written and before they were deleted',
+    ].join('\n'),
   }),
   comparisonOutdated: () => ({ next: `${sameCommand()}   # compares again and restores the remaining keys` }),
   restoreStoppedByAlarm: () => ({

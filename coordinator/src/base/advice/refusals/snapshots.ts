@@ -6,6 +6,9 @@ import { shellWord } from '../shell-word.js';
 
 export const snapshotRefusals = {
   noSuchSnapshot: () => ({ next: `${coordinator()} snapshot list` }),
+  snapshotIsDirectory: ({ directory }: { directory: string }) => ({
+    next: `ls -lt ${shellWord(directory)}   # choose one of these files`,
+  }),
   snapshotDamaged: () => ({
     next: `use another copy or a different snapshot: ${coordinator()} snapshot list`,
   }),
