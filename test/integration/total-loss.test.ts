@@ -1,5 +1,14 @@
 /** State backups in a real S3 server, and the manual's procedure for the loss of every host and the coordinator. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { Bucket, listSnapshots, readDescription, stateKey, statePrefix } from '@etcd-agent/offsite';
 import { createAuthority } from '@etcd-agent/pki';
@@ -136,6 +145,20 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       await bucket.delete(planted);
     });
 
+    test('status names the agents that missed a key rotation, until apply reaches them', async () => {
+      const unconfigured = async () =>
+        ((await json(old, 'status')).uploads as { unconfigured: string[] }).unconfigured;
+      expect(await unconfigured()).toEqual([]);
+      const rotated = join(safe, 'rotated');
+      await old.must(['backup', 'init', '--rotate', '--recovery-file', rotated]);
+      renameSync(rotated, recoveryFile);
+      expect(await unconfigured()).toHaveLength(old.nodes.length);
+      await old.must(['snapshot', 'upload']);
+      expectEnd(await old.coordinator(['backup', 'verify', ...keys]), 3, 'apply -f');
+      await old.must(['apply', '-f', old.topologyFile]);
+      expect(await unconfigured()).toEqual([]);
+    });
+
     test('the manual brings the cluster back, and the application keeps its certificate', async () => {
       expectEnd(await old.coordinator(['rebuild', ...confirmed]), 6);
       expectEnd(await old.etcdctl(['put', 'key', 'before the loss']), 0);
@@ -172,8 +195,11 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
         return outcome;
       };
 
+      expectEnd(await fresh.coordinator(['status']), 2, 'state import s3:latest');
       expectEnd(await next(5), 5, ' rebuild');
+      expect((await fresh.coordinator(['status'])).stdout).not.toContain('none yet');
       expect(JSON.parse((await next(0, ...confirmed, '-o', 'json')).stdout).missingFiles).toHaveLength(3);
+      expect((await fresh.coordinator(['status'])).stderr).toContain('#undo-a-rebuild');
       writeFileSync(join(safe, 's3-ca.pem'), front.ca!);
       // Connections between loopback addresses come from 127.0.0.1.
       const newNodes = fresh.topologyText().replaceAll('agentPort:', 'ips: [127.0.0.1], agentPort:');
@@ -185,6 +211,7 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
           .replace(join(old.dir, 's3-ca.pem'), join(safe, 's3-ca.pem')),
       );
       await next(0);
+      expectEnd(await fresh.coordinator(['restore', 's3:latest', ...keys, ...confirmed]), 1, ' bootstrap');
       // These hosts have no ssh, so they get join tokens instead.
       expect(remaining.shift()).toMatch(/^install /);
       await fresh.giveTokens();

@@ -89,6 +89,9 @@ export async function backupVerify(context: CommandContext, flags: RecoveryFlags
     exit: problems.length === 0 ? 'ok' : 'degraded',
     notes: [
       ...problems.map((problem) => `warning: ${problem}`),
+      ...(snapshot?.matchesKey === false
+        ? [`if the agents still have the previous key, first run: ${coordinator()} apply -f cluster.yaml`]
+        : []),
       snapshot?.matchesKey === true
         ? `to test a restore: ${coordinator()} snapshot verify s3:latest --recovery-file ${shellWord(flags.recoveryFile!)}`
         : `to upload a snapshot now: ${coordinator()} snapshot upload`,

@@ -25,6 +25,7 @@ export async function rebuild(
     table: `Cluster ${cluster.topology.name} is ready for new hosts. etcd will not start until a snapshot is restored.`,
     notes: [
       ...(outcome.kind === 'done' ? [`the previous state is kept in ${outcome.result}`] : []),
+      refusals.undoRebuild().next,
       ...missing.map(
         ({ key, path }) => `warning: ${path} does not exist on this host; create it, or change ${key}`,
       ),

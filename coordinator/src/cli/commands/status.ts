@@ -15,7 +15,8 @@ export async function status({ stateDir }: CommandContext): Promise<View> {
   const facts = await gatherStatus(cluster);
   const found = clusterStatus(facts);
   const backup = await stateBackupStatus(cluster);
-  const isRebuilding = facts.record !== undefined && (await readLostCluster(cluster.state)) !== undefined;
+  const isLost = (await readLostCluster(cluster.state)) !== undefined;
+  const isRebuilding = isLost && facts.record !== undefined;
   const restore = refusals.restoreRebuilt({ hasS3: backup !== undefined });
   return {
     document: { ...statusDocument(found), stateBackup: backup ?? null },
@@ -23,6 +24,7 @@ export async function status({ stateDir }: CommandContext): Promise<View> {
     exit: found.verdict,
     notes: [
       ...(await keyPermissionWarnings(cluster.state)),
+      ...(isLost && !isRebuilding ? [`the cluster is being rebuilt; ${refusals.undoRebuild().next}`] : []),
       ...(isRebuilding
         ? [`the cluster is being rebuilt; next: ${restore.next}`]
         : statusNotes(found, facts.agents.notes)),

@@ -130,9 +130,7 @@ export function statusPage(status: ClusterStatus): string {
         ? []
         : [`to be removed once every new node has joined: ${record.leaving.join(', ')}`],
     ),
-    ...section(
-      record === undefined ? [] : [...scheduledLines(status.snapshots), ...uploadLines(status.uploads)],
-    ),
+    ...section(record === undefined ? [] : snapshotLines(status)),
     '',
     certificateLine(certificates),
     ...certificateWarnings(certificates),
@@ -281,4 +279,9 @@ function pauseLines(healing: readonly HealStatus[]): readonly string[] {
     pause === null ? [] : [`healing is paused until ${pause.until} by ${pause.by}: ${pause.reason}`],
   );
   return [...new Set(pauses)];
+}
+
+function snapshotLines({ agents, snapshots, uploads }: ClusterStatus): string[] {
+  const isComplete = agents.every(({ connected }) => connected);
+  return [...scheduledLines(snapshots, isComplete), ...uploadLines(uploads, isComplete)];
 }

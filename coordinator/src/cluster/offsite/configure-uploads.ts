@@ -35,9 +35,14 @@ export async function readUploadConfig(
   return { settings, credentials, ...(ca && { ca }), recipients, owner: await ownerId(state) };
 }
 
+/** Returns the digest that an agent with this configuration reports. */
+export function uploadConfigDigest(config: UploadConfig): string {
+  return createHash('sha256').update(uploadConfigText(config)).digest('hex');
+}
+
 /** Returns the agents that do not have exactly this configuration, including those too old to have any. */
 export function outdatedAgents(config: UploadConfig, links: readonly NodeLink[]): Promise<NodeLink[]> {
-  const sha256 = createHash('sha256').update(uploadConfigText(config)).digest('hex');
+  const sha256 = uploadConfigDigest(config);
   return agentsWhere(links, (stored) => stored?.sha256 !== sha256);
 }
 

@@ -5,6 +5,7 @@ import type { ClusterRecord } from '../../store/state/records.js';
 import { wantedNodes } from '../core/finished-record.js';
 import type { Cluster } from '../core/open-cluster.js';
 import type { NodeLink } from '../link/dial-node.js';
+import { readUploadConfig, uploadConfigDigest } from '../offsite/configure-uploads.js';
 import { unchangedMs } from './schedule-history.js';
 import type { AgentUploads, UploadFacts } from './uploaded-snapshots.js';
 
@@ -20,6 +21,7 @@ export async function agentUploads(link: NodeLink, settings: S3Settings): Promis
   return {
     node,
     isConfigured: true,
+    configSha256: status.config?.sha256,
     newest: newest && { name: newest.name, ageMs: ageOf(newest.takenAt) },
     failure: failure && { ...failure.problem, forMs: ageOf(failure.since) },
   };
@@ -31,9 +33,16 @@ export async function uploadFacts(
   record: ClusterRecord | undefined,
   reported: readonly AgentUploads[],
 ): Promise<UploadFacts | undefined> {
-  if (cluster.topology.snapshots?.s3 === undefined) return undefined;
+  const settings = cluster.topology.snapshots?.s3;
+  if (settings === undefined) return undefined;
   if (record?.completedAt === undefined || record.underWay !== undefined) return undefined;
   const wanted = wantedNodes(cluster.nodeAddresses, record);
-  const agents = wanted.flatMap(({ name }) => reported.find(({ node }) => node === name) ?? []);
+  // If the coordinator's files are unreadable, the agents' configuration may still be current.
+  const current = await readUploadConfig(cluster.state, settings).then(uploadConfigDigest, () => undefined);
+  const agents = wanted
+    .flatMap(({ name }) => reported.find(({ node }) => node === name) ?? [])
+    .map((agent) =>
+      current === undefined || agent.configSha256 === current ? agent : { ...agent, isConfigured: false },
+    );
   return { agents, isComplete: agents.length === wanted.length, unchangedMs: await unchangedMs(cluster) };
 }

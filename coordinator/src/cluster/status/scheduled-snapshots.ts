@@ -77,8 +77,17 @@ export function scheduledSnapshots(
   return { ...onTime, overdue, failures };
 }
 
-export function scheduledLines({ every, newest, overdue, failures }: ScheduledSnapshots): string[] {
-  const age = newest === null ? 'none yet' : `the newest is ${ageText(newest.ageMs)} old (${newest.node})`;
+/** `isComplete` is false if an agent did not respond. That agent may have a snapshot. */
+export function noneText(isComplete: boolean): string {
+  return isComplete ? 'none yet' : 'the newest is unknown, because not all agents respond';
+}
+
+export function scheduledLines(
+  { every, newest, overdue, failures }: ScheduledSnapshots,
+  isComplete: boolean,
+): string[] {
+  const age =
+    newest === null ? noneText(isComplete) : `the newest is ${ageText(newest.ageMs)} old (${newest.node})`;
   if (every === null)
     return [
       `snapshots: not scheduled (the topology has no snapshots section)${newest === null ? '' : `; ${age}`}`,

@@ -2,13 +2,14 @@
 import type { UploadProblem } from '@etcd-agent/protocol';
 import { ageText } from '../../base/durations.js';
 import type { SnapshotSettings } from '../../store/topology/snapshot-settings.js';
-import { snapshotGraceMs } from './scheduled-snapshots.js';
+import { noneText, snapshotGraceMs } from './scheduled-snapshots.js';
 
 /** One agent's uploads. Ages are measured on that agent's clock, so clock skew does not affect them. */
 export interface AgentUploads {
   readonly node: string;
-  /** Whether the agent has credentials for the destination in the topology. */
+  /** Whether the agent has the current destination, credentials and encryption keys. */
   readonly isConfigured: boolean;
+  readonly configSha256?: string | undefined;
   readonly newest: { readonly name: string; readonly ageMs: number } | null;
   readonly failure: (UploadProblem & { readonly forMs: number }) | null;
 }
@@ -29,7 +30,7 @@ export interface UploadedSnapshots {
   readonly overdue: boolean;
   /** The agents whose latest attempt failed, even within the grace period. */
   readonly failures: readonly ({ readonly node: string; readonly forMs: number } & UploadProblem)[];
-  /** The agents that lack the credentials. */
+  /** The agents that lack the current credentials or encryption keys. */
   readonly unconfigured: readonly string[];
 }
 
@@ -60,16 +61,19 @@ export function uploadedSnapshots(
   };
 }
 
-export function uploadLines(uploads: UploadedSnapshots | null): string[] {
+export function uploadLines(uploads: UploadedSnapshots | null, isComplete: boolean): string[] {
   if (uploads === null) return [];
   const { destination, newest, overdue, failures, unconfigured } = uploads;
-  const age = newest === null ? 'none yet' : `the newest is ${ageText(newest.ageMs)} old (s3:${newest.name})`;
+  const age =
+    newest === null ? noneText(isComplete) : `the newest is ${ageText(newest.ageMs)} old (s3:${newest.name})`;
   return [
     `uploads: to ${destination}; ${age}${overdue ? '; OVERDUE' : ''}`,
     ...failures.map(({ node, forMs, message }) => `  ${node}: failing for ${ageText(forMs)}: ${message}`),
     ...new Set(failures.map(({ likelyCause }) => `  ${likelyCause}`)),
     ...(unconfigured.length === 0
       ? []
-      : [`  ${unconfigured.join(', ')}: the S3 credentials have not been received`]),
+      : [
+          `  ${unconfigured.join(', ')}: the current S3 credentials or encryption keys have not been received`,
+        ]),
   ];
 }

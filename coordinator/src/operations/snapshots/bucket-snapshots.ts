@@ -1,9 +1,11 @@
 /** Lists the snapshots in the bucket. Needs neither the agents nor a private key. */
+
 import type { Bucket, BucketOptions, RemoteSnapshot } from '@etcd-agent/offsite';
 import { type Destination, describeDestination, isOffsiteError } from '@etcd-agent/offsite/formats';
 import type { S3Settings } from '@etcd-agent/protocol';
 import { refusals } from '../../base/advice/refusals.js';
 import { Failure } from '../../base/failure.js';
+import { readLostCluster } from '../../cluster/core/lost-cluster.js';
 import { type Cluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { readCredentials, readDestination } from '../../cluster/offsite/s3-access.js';
 import type { ClusterIdentity } from './plan/remote-snapshot.js';
@@ -74,7 +76,7 @@ async function destinationOf(
 }
 
 export async function clusterIdentity({ state, topology }: Cluster): Promise<ClusterIdentity> {
-  const record = await readClusterRecord(state);
+  const record = (await readClusterRecord(state)) ?? (await readLostCluster(state));
   const incarnations = record === undefined ? [] : [record, ...record.previous];
   return { name: topology.name, incarnationIds: incarnations.map(({ bootstrapId }) => bootstrapId) };
 }

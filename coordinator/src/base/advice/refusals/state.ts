@@ -7,6 +7,9 @@ import { shellWord } from '../shell-word.js';
 const importCopy =
   'import a state export into a new directory: coordinator --state NEWDIR state import FILE' as const;
 
+const fromBucket =
+  'if you have state backups in S3: coordinator --state NEWDIR state import s3:latest --recovery-file FILE --credentials-file FILE';
+
 const noCopy =
   'if you have no export, adopt the running cluster again: follow docs/recovery.md#the-coordinator-is-lost';
 
@@ -20,7 +23,10 @@ export const stateRefusals = {
   }),
   unforeseen: () => ({ next: 'run again with COORDINATOR_DEBUG=1 to get a stack trace, and report the bug' }),
   stateMissing: () => ({
-    next: `${coordinator()} init -f cluster.yaml, or select an existing state directory with --state DIR (or COORDINATOR_STATE)\nif you have lost the state directory of a running cluster, do not run init; ${importCopy}\n${noCopy}`,
+    next: `${coordinator()} init -f cluster.yaml, or select an existing state directory with --state DIR (or COORDINATOR_STATE)\nif you have lost the state directory of a running cluster, do not run init; ${importCopy}\n${fromBucket}\n${noCopy}`,
+  }),
+  undoRebuild: () => ({
+    next: 'if the previous hosts come back, do not enrol them: follow docs/recovery.md#undo-a-rebuild',
   }),
   stateLocked: () => ({ next: 'wait for the other command to finish, then try again' }),
   changedMeanwhile: () => ({
