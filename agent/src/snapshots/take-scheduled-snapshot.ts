@@ -7,6 +7,7 @@ import { BoltError, readBackend } from '@etcd-agent/etcd';
 import { Fault, type MemberSpec, type StoredSnapshot } from '@etcd-agent/protocol';
 import { clientCredentials } from '../certificates/client-certificate.js';
 import type { AgentHost } from '../host/agent-host.js';
+import { collectGarbage } from '../host/collect-garbage.js';
 import { ownEndpoint } from '../member/own-endpoint.js';
 import { assertRestorable } from './requirements.js';
 import type { SnapshotStore } from './snapshot-store.js';
@@ -42,6 +43,8 @@ export async function takeScheduledSnapshot(
     }
   } finally {
     await files.remove(part).catch(() => {});
+    // The upload worker may start next, and needs the memory.
+    collectGarbage();
   }
 }
 

@@ -7,8 +7,8 @@ const mebibyte = 1024 * 1024;
 const partBytesMin = 8 * mebibyte;
 /** S3's limit. */
 const partsMax = 10_000;
-/** Three parts of the minimum size. Above 75 GiB, parts are larger and fewer of them are sent at once. */
-const bufferBytesMax = 24 * mebibyte;
+/** Two parts of the minimum size. Above 75 GiB, parts are larger and are sent one at a time. */
+const bufferBytesMax = 16 * mebibyte;
 const abortMsMax = 5_000;
 
 /** Leaves a margin of 2% for the encryption overhead. */
