@@ -219,7 +219,9 @@ describe.skipIf(s3Missing)('with an S3 server', () => {
       expectEnd(await next(0, '--yes'), 0, 'restore s3:latest');
       expect(fresh.nodes.flatMap((node) => node.etcdPids())).toEqual([]);
       expect(await stateBackups()).toEqual(before);
-      const { clusterId } = await expectWhole(fresh, await next(0, ...confirmed));
+      const restored = await next(0, ...confirmed);
+      expect(restored.stderr).not.toContain('previous data is kept');
+      const { clusterId } = await expectWhole(fresh, restored);
       expect(remaining).toEqual([]);
 
       const read = await runProgram(fresh.binaries.etcdctl, [

@@ -4,6 +4,7 @@ import { refusals } from '../../base/advice/refusals.js';
 import type { CommandContext } from '../../base/context.js';
 import { Failure } from '../../base/failure.js';
 import type { View } from '../../base/view.js';
+import { readLostCluster } from '../../cluster/core/lost-cluster.js';
 import { type Cluster, openCluster, readClusterRecord } from '../../cluster/core/open-cluster.js';
 import { unfinishedMigration } from '../../operations/migrate/migration-record.js';
 import type { RestorePlan } from '../../operations/restore/plan/plan-restore.js';
@@ -74,12 +75,13 @@ async function restoreFrom(
   const { sha256, bytes, seal } = file;
   const preview = (plan: RestorePlan, observed: ObservedRestore) =>
     restorePlanText({ ...file, path }, plan, observed);
+  const isRebuild = (await readLostCluster(cluster.state)) !== undefined;
   const outcome = await runChange(context, new RestoreChange(context, { ...flags, file }), {
     ...flags,
     preview,
   });
   const { plan, observed, notes } = outcome;
-  if (outcome.kind === 'done') return restoredView(observed.cluster, outcome.result);
+  if (outcome.kind === 'done') return restoredView(observed.cluster, outcome.result, isRebuild);
   return {
     document: {
       ...plan,

@@ -51,16 +51,20 @@ export function undoPlanText(
   ].join('\n');
 }
 
-/** Shows the cluster state after a restore and explains how to roll back. */
+/** Shows the cluster state after a restore and explains how to roll back. New hosts have no previous data. */
 export function restoredView(
   { nodeAddresses }: Cluster,
   { operation, record, seen, missed, authDrift }: OperationResult,
+  onNewHosts = false,
 ): View {
   const shown = nodeAddresses.filter(({ name }) => seen.endpoints.some((endpoint) => endpoint.name === name));
   const rows = memberRows(shown, seen);
   const unhealthy = seen.endpoints
     .filter(({ health }) => health.kind === 'unhealthy')
     .map(({ name }) => name);
+  const previousData = canUndoOperation(operation, record)
+    ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
+    : 'the previous data is kept on every node, next to the data directory';
   return {
     document: {
       kind: 'Restore',
@@ -90,9 +94,7 @@ export function restoredView(
         : [
             `once those nodes are reachable: ${storedCommand(operation.command)}; they will then rejoin automatically`,
           ]),
-      canUndoOperation(operation, record)
-        ? `the previous data is kept on every node; to roll back: ${coordinator()} restore undo`
-        : 'the previous data is kept on every node, next to the data directory',
+      ...(onNewHosts ? [] : [previousData]),
     ],
   };
 }

@@ -1,5 +1,5 @@
 /**
- * A cluster that lost all its hosts is rebuilt from `state import --rebuild` until a restore begins. In that period,
+ * A cluster that lost all its hosts is rebuilt from `coordinator rebuild` until a restore begins. In that period,
  * `bootstrap` does not start etcd, so no client sees an empty database and no backup of one replaces a good backup.
  */
 import { existsSync } from 'node:fs';
