@@ -157,12 +157,16 @@ export function tellMainJob(version: EtcdVersion, { apart }: { readonly apart: b
     };
     const serial = Buffer.from(readCertificate(inState('admin', 'etcd-client.pem')).serial, 'hex');
     const at = new Date();
-    writeFileSync(
-      join(node!.confDir, 'etcd.crl'),
-      await createRevocationList(authority, [{ serial, at }], at),
-    );
+    const list = await createRevocationList(authority, [{ serial, at }], at);
     const read = () => cluster.etcdctl(['get', 'greeting'], [node!]);
-    expect((await read()).code).not.toBe(0);
+    // A running agent could replace the list before etcdctl connects.
+    node!.pauseAgent();
+    try {
+      writeFileSync(join(node!.confDir, 'etcd.crl'), list);
+      expect((await read()).code).not.toBe(0);
+    } finally {
+      node!.resumeAgent();
+    }
     await waitFor('the list of the agent', async () => (await read()).code === 0, 60_000);
   });
 
