@@ -114,21 +114,24 @@ test('a rotation can be aborted at every stage, and a resumed one changes nothin
   await operator.expectHealthy();
 });
 
-test('--stolen bars the previous clients and operator: under the same root, to a signer, and from a signer', async () => {
-  const { operator, company } = await setUp();
-  const { clients } = operator;
-  const first = await company(2);
-  await operator.mustBootstrap(1, { etcdCa: first.setting });
-  for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
-    await operator.must(operator.nameCas({ etcdCa: next?.setting }));
-    await clients.copyOperator();
-    clients.barred.push(...clients.valid.splice(0));
-    await operator.must(rotateCa('--stolen'));
-    await operator.issue('app');
-    await clients.expectBarred();
-  }
-  await operator.expectHealthy();
-});
+test.runIf(thorough)(
+  '--stolen bars the previous clients and operator: under the same root, to a signer, and from a signer',
+  async () => {
+    const { operator, company } = await setUp();
+    const { clients } = operator;
+    const first = await company(2);
+    await operator.mustBootstrap(1, { etcdCa: first.setting });
+    for (const next of [await company(1, undefined, 0, first.root), await company(2, 'signer'), undefined]) {
+      await operator.must(operator.nameCas({ etcdCa: next?.setting }));
+      await clients.copyOperator();
+      clients.barred.push(...clients.valid.splice(0));
+      await operator.must(rotateCa('--stolen'));
+      await operator.issue('app');
+      await clients.expectBarred();
+    }
+    await operator.expectHealthy();
+  },
+);
 
 test('a certificate that fails only on the real member is rolled back, and renewal replaces a revoked operator key', async () => {
   const { cluster, operator, company } = await setUp();
