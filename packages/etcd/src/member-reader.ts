@@ -147,6 +147,7 @@ export function statusIn(reply: Uint8Array): MemberStatus {
   let version = '';
   let leader: MemberId | 'none' = 'none';
   let dbSizeBytes = 0;
+  let dbSizeInUseBytes = 0;
   let isLearner = false;
   const raft = { raftIndex: '0', raftTerm: '0', raftAppliedIndex: '0' };
   const errors: string[] = [];
@@ -159,6 +160,7 @@ export function statusIn(reply: Uint8Array): MemberStatus {
     else if (fields.field === 6) raft.raftTerm = String(fields.uint64());
     else if (fields.field === 7) raft.raftAppliedIndex = String(fields.uint64());
     else if (fields.field === 8) errors.push(textOf(fields));
+    else if (fields.field === 9) dbSizeInUseBytes = Number(fields.uint64());
     else if (fields.field === 10) isLearner = fields.uint64() !== 0;
   }
   return {
@@ -167,6 +169,7 @@ export function statusIn(reply: Uint8Array): MemberStatus {
     clusterId: clusterIdFromUint64(header.clusterId),
     leader,
     dbSizeBytes,
+    ...(dbSizeInUseBytes === 0 ? {} : { dbSizeInUseBytes }),
     ...raft,
     revision: header.revision,
     errors,
